@@ -1,4 +1,4 @@
-//! The data folder of `dev` and `serve`. Only its owner can read it, one process uses it, and that ends if it is deleted.
+//! The data folder of `dev` and `serve`: its file names, its permissions, its lock, and a watch for its deletion.
 
 pub(crate) mod loss;
 pub(crate) mod owner;
@@ -47,7 +47,7 @@ const OWN_NAMES: [&str; 11] = [
     USED_FILE,
 ];
 /// Time between checks.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Error)]
 pub(crate) enum FolderError {
@@ -137,8 +137,7 @@ fn close_to_others(path: &Path) {
 /// Detects that the folder or a database in it was deleted or replaced.
 #[derive(Debug)]
 pub(crate) struct Watch {
-    /// Paths with device and inode.
-    watched: Vec<(PathBuf, (u64, u64))>,
+    watched: Vec<(PathBuf, FileId)>,
 }
 
 impl Watch {
@@ -153,7 +152,7 @@ impl Watch {
     /// Returns when one of them is gone.
     pub(crate) async fn until_lost(&self) {
         while self.check().is_ok() {
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -170,9 +169,16 @@ impl Watch {
     }
 }
 
-fn identity(path: &Path) -> io::Result<(u64, u64)> {
+/// Tells a file from another one that has replaced it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct FileId {
+    device: u64,
+    inode: u64,
+}
+
+fn identity(path: &Path) -> io::Result<FileId> {
     let metadata = fs::metadata(path)?;
-    Ok((metadata.dev(), metadata.ino()))
+    Ok(FileId { device: metadata.dev(), inode: metadata.ino() })
 }
 
 #[cfg(test)]
@@ -201,7 +207,8 @@ mod tests {
     #[test]
     fn a_folder_with_other_things_in_it_keeps_its_rights() {
         let folder = tempfile::tempdir().unwrap();
-        let (ours, other) = (folder.path().join("mail"), folder.path().join("letters"));
+        let ours = folder.path().join("mail");
+        let other = folder.path().join("letters");
         for path in [&ours, &other] {
             fs::create_dir(path).unwrap();
             readable(path);

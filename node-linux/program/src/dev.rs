@@ -171,7 +171,8 @@ async fn start(
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
     let connections =
         Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown: stop.clone() };
-    let (stop, scraped) = (stop.clone(), CancellationToken::new());
+    let stop = stop.clone();
+    let scraped = CancellationToken::new();
     let ended = scraped.clone();
     spawn::<DevError>(parts, async move {
         match scraper::run(&config.scraper, connections).await {

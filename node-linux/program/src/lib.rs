@@ -60,7 +60,7 @@ pub fn main(version: &'static str) -> ExitCode {
     let sources = cli.sources();
     match cli.command {
         Command::Role(command) => match sources.load() {
-            Ok(loaded) => play(&command, loaded),
+            Ok(loaded) => run_role(&command, loaded),
             Err(error) => output::refuse(&error),
         },
         Command::Config { command } => commands::config::run(&command, &sources),
@@ -88,7 +88,8 @@ pub fn main(version: &'static str) -> ExitCode {
     }
 }
 
-fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
+/// Starts the log, the metrics and the runtime, and runs a role until a signal stops it.
+fn run_role(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     if matches!(command, RoleCommand::Scraper(_) | RoleCommand::Dev(_) | RoleCommand::Serve(_)) {
         symphony_service::memory::share_freed_memory();
     }

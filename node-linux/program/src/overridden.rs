@@ -1,4 +1,4 @@
-//! The settings that `dev` and `serve` choose themselves. A user who has set one must learn that it has no effect.
+//! Warns about settings that have no effect, because `dev` or `serve` overrides them.
 
 use symphony_config::Loaded;
 

@@ -38,7 +38,7 @@ use crate::{
 };
 
 /// File in the data folder with the address that was printed, for `symphony password`.
-pub(crate) const ADDRESS_FILE: &str = "serve-url";
+pub(crate) const PUBLIC_URL_FILE: &str = "serve-url";
 
 /// Time between two questions whether the node accepts writes yet.
 const START_INTERVAL: Duration = Duration::from_millis(50);
@@ -68,11 +68,14 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     let sockets = [take(0).await?, take(config.manager.listen.port()).await?, take(0).await?];
     let [node_url, manager_url, scraper_url] =
         sockets.each_ref().map(|socket| address(socket).map(|it| format!("http://{it}")));
-    let (node_url, manager_url) = (node_url?, manager_url?);
-    (config.web.url, config.manager.web) = (Some(node_url.clone()), vec![node_url.clone()]);
-    (config.web.managers, config.manager.scrapers) = (vec![manager_url.clone()], vec![scraper_url?]);
+    let node_url = node_url?;
+    let manager_url = manager_url?;
+    config.web.url = Some(node_url.clone());
+    config.manager.web = vec![node_url.clone()];
+    config.web.managers = vec![manager_url.clone()];
+    config.manager.scrapers = vec![scraper_url?];
     let public_url = config.web.public_url.as_deref().map_or(own_url, |url| url.trim_end_matches('/').to_owned());
-    for (name, url) in [(URLS_FILE, &node_url), (MANAGER_FILE, &manager_url), (ADDRESS_FILE, &public_url)] {
+    for (name, url) in [(URLS_FILE, &node_url), (MANAGER_FILE, &manager_url), (PUBLIC_URL_FILE, &public_url)] {
         data_folder::write(folder, name, url)?;
     }
     let [inner, manager, progress] = sockets.map(|socket: TcpListener| listen::with_hosts(socket.into(), &config));
@@ -90,7 +93,8 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
         stop_node.clone(),
     ));
 
-    let (mut parts, stop) = (Parts::new(), CancellationToken::new());
+    let mut parts = Parts::new();
+    let stop = CancellationToken::new();
     let work = async {
         while !matches!(leader.client.leader(&leader.url).await, Ok(Some(_))) {
             sleep(START_INTERVAL).await;

@@ -150,7 +150,8 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
 }
 
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
-    let (changes, mut items) = (latest(client, url, last).await?, HashMap::new());
+    let changes = latest(client, url, last).await?;
+    let mut items = HashMap::new();
     for id in rules.iter().flat_map(|rule| dry_run::needed_items(rule, &changes)) {
         if let Entry::Vacant(place) = items.entry(id) {
             let path = format!("/v1/items/{}", encoded(place.key()));
@@ -168,7 +169,8 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
 
 /// Returns the `last` changes, the oldest first.
 async fn latest(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>, ClientError> {
-    let (mut changes, mut cursor) = (Vec::new(), format!("-{last}"));
+    let mut changes = Vec::new();
+    let mut cursor = format!("-{last}");
     loop {
         let path = format!("/v1/changes?limit={PAGE_LEN}&cursor={}", encoded(&cursor));
         let ChangeFeed { rows, next, more } = client.get_json(url, &path, TIMEOUT).await?;

@@ -21,7 +21,7 @@ use crate::{
     data_folder::{self, DATABASE_FILE, FolderError, loss, sqlite_file},
     options::{DataOptions, setting},
     output,
-    serve::{self, ADDRESS_FILE, database::MOVED_FILE},
+    serve::{self, PUBLIC_URL_FILE, database::MOVED_FILE},
 };
 
 #[derive(Debug, Subcommand)]
@@ -120,7 +120,7 @@ async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataEr
             "the database has no password yet: start `symphony serve` or the web nodes first, or check --data and database.url".into(),
         ));
     }
-    let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(ADDRESS_FILE)).ok());
+    let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(PUBLIC_URL_FILE)).ok());
     let url = url.unwrap_or_else(|| config.local_url(address_of_pages(config)));
     Ok(format!(
         "The password is deleted, and its logins have ended. Choose a new one with this link, which works once:\n\n  {}{}\n\n",
@@ -136,7 +136,8 @@ fn address_of_pages(config: &Config) -> SocketAddr {
 }
 
 async fn move_to_postgres(config: &Config, folder: &Path) -> Result<String, DataError> {
-    let (from, to) = (data_folder::sqlite(folder, DATABASE_FILE), config.database.url.expose());
+    let from = data_folder::sqlite(folder, DATABASE_FILE);
+    let to = config.database.url.expose();
     if sqlite_file(to).is_some() {
         return Err(DataError::Refused("name the database with --to postgres://…, or set database.url".into()));
     }

@@ -149,7 +149,7 @@ impl ActionOptions {
         let request = async |client: &WebClient, url: &str| {
             client.retry_dead(url, kind, self.id.as_deref()).await.map(Json::from)
         };
-        manager::run(&self.manager, sources, request, |answer| format!("{} {done}\n", answer.as_ref().changed))
+        manager::run(&self.manager, sources, request, |response| format!("{} {done}\n", response.as_ref().changed))
     }
 
     fn discard(&self, sources: &Sources, kind: DeadKind) -> ExitCode {
@@ -174,12 +174,16 @@ fn letter_line(letter: &DeadLetterInfo) -> String {
 }
 
 fn mail_line(DeadMail { id, subject, attempts, error, given_up_at_ms, .. }: &DeadMail) -> String {
-    let (at, subject, error) = (format_time(*given_up_at_ms), one_line(subject), one_line(error));
+    let at = format_time(*given_up_at_ms);
+    let subject = one_line(subject);
+    let error = one_line(error);
     format!("{at}  {id}  {subject:?}  after {attempts} attempts: {error}")
 }
 
 fn file_line(DeadFile { file, reason, given_up_at_ms }: &DeadFile) -> String {
-    let (at, path, reason) = (format_time(*given_up_at_ms), one_line(&file.path), one_line(reason));
+    let at = format_time(*given_up_at_ms);
+    let path = one_line(&file.path);
+    let reason = one_line(reason);
     format!("{at}  {path}  {} bytes: {reason}", file.size)
 }
 

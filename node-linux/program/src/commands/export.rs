@@ -121,7 +121,8 @@ impl ExportOptions {
     /// Returns path and query of the request, or the mistake in the options.
     fn path(&self) -> Result<String, String> {
         let list = self.list.to_possible_value().unwrap_or_default();
-        let (list, mut query) = (list.get_name(), Serializer::new(String::new()));
+        let list = list.get_name();
+        let mut query = Serializer::new(String::new());
         for (name, value, lists) in [
             ("site", self.site.as_deref(), &[List::Items, List::Changes][..]),
             ("search", self.search.as_deref(), &[List::Items]),

@@ -13,7 +13,7 @@ use url::Url;
 use crate::{options::Options, output};
 
 /// Most bytes of an answer that are shown.
-const ANSWER_SIZE_MAX: usize = 4096;
+const RESPONSE_SIZE_MAX: usize = 4096;
 
 #[derive(Debug, Error)]
 enum HealthError {
@@ -55,10 +55,10 @@ pub(crate) fn run(options: &HealthOptions, sources: &Sources) -> ExitCode {
         Err(error) => return output::refuse(&error),
     };
     let url = match &options.target {
-        HealthTarget::Url(url) => Ok(readiness_of(url)),
+        HealthTarget::Url(url) => Ok(readiness_url(url)),
         HealthTarget::Address(address) => {
             Url::parse(&format!("{}://{address}", super::server_url::usual_scheme(&config)))
-                .map(|url| readiness_of(&url))
+                .map(|url| readiness_url(&url))
                 .map_err(|error| HealthError::NoAnswer(error.to_string()))
         }
         HealthTarget::Role(role) => address(&config, *role)
@@ -94,17 +94,17 @@ async fn ask(url: &str, options: &HealthOptions, tls: &Tls) -> Result<(), Health
         return Ok(());
     }
     let mut body = Vec::new();
-    while body.len() < ANSWER_SIZE_MAX {
+    while body.len() < RESPONSE_SIZE_MAX {
         // The status is enough, so an incomplete body is shown as it is.
         let Ok(Some(chunk)) = response.chunk().await else { break };
         body.extend_from_slice(&chunk);
     }
-    body.truncate(ANSWER_SIZE_MAX);
+    body.truncate(RESPONSE_SIZE_MAX);
     Err(HealthError::NotReady { status, body: String::from_utf8_lossy(&body).into_owned() })
 }
 
 /// Adds `/readyz` to a URL without a path.
-fn readiness_of(url: &Url) -> String {
+fn readiness_url(url: &Url) -> String {
     let mut url = url.clone();
     if url.path() == "/" {
         url.set_path("/readyz");

@@ -116,7 +116,7 @@ fn write_all(options: &InitOptions) -> Result<String, InitError> {
     for service in SERVICES {
         let group = options.groups.iter().find_map(|(name, group)| (name == service).then_some(*group));
         let mut folder = Folder::open(&options.out, service, group)?;
-        for (name, content) in secrets.files_of(service)? {
+        for (name, content) in secrets.service_files(service)? {
             folder.write(name, content.as_bytes())?;
         }
         let certificate = [
@@ -157,9 +157,13 @@ impl Secrets {
     /// Reads the secrets in the folder, and makes the missing ones.
     fn load(folder: &mut Folder) -> Result<Self, InitError> {
         let mut secret = |name: &str| folder.read_or_make(name, || random_secret().map(|secret| secret.to_string()));
-        let (api_token, broker) = (secret("api.token")?, secret("broker.password")?);
-        let (database, database_superuser) = (secret("database.password")?, secret("database-superuser.password")?);
-        let (ftp, mail, mail_page) = (secret("ftp.password")?, secret("mail.password")?, secret("mail-page.password")?);
+        let api_token = secret("api.token")?;
+        let broker = secret("broker.password")?;
+        let database = secret("database.password")?;
+        let database_superuser = secret("database-superuser.password")?;
+        let ftp = secret("ftp.password")?;
+        let mail = secret("mail.password")?;
+        let mail_page = secret("mail-page.password")?;
         let grafana = secret("grafana.password")?;
         let keys = folder.path("cluster.keys");
         if !folder.has("cluster.keys")? {
@@ -171,7 +175,7 @@ impl Secrets {
     }
 
     /// Returns the files of a service. Files with a single value have no newline at the end.
-    fn files_of(&self, service: &str) -> Result<Vec<(&'static str, Zeroizing<String>)>, InitError> {
+    fn service_files(&self, service: &str) -> Result<Vec<(&'static str, Zeroizing<String>)>, InitError> {
         let url = |scheme: &str, password: &str, rest: &str| {
             Zeroizing::new(format!("{scheme}://{ACCOUNT}:{password}@{rest}"))
         };

@@ -1,4 +1,4 @@
-//! Requests to the manager and to nodes.
+//! Shared steps of commands that call the API: find the manager, send a request, and print the response or the error.
 
 use std::process::ExitCode;
 
@@ -57,7 +57,7 @@ impl RequestError {
     }
 }
 
-/// Sends a request to the manager, and prints the answer as JSON or as `text` formats it.
+/// Sends a request to the manager, and prints the response as JSON or as `text` formats it.
 pub(super) fn run<T: Serialize>(
     options: &ManagerTarget,
     sources: &Sources,
@@ -100,13 +100,13 @@ fn block_on(command: LocalBoxFuture<'_, Result<ExitCode, RequestError>>) -> Exit
     }
 }
 
-/// Prints an answer as JSON, or as `text` formats it.
+/// Prints a response as JSON, or as `text` formats it.
 pub(super) fn print_answer<T: Serialize>(
     json: bool,
-    answer: &T,
+    response: &T,
     text: impl FnOnce(&T) -> String,
 ) -> Result<ExitCode, RequestError> {
-    Ok(output::print(&if json { serde_json::to_string_pretty(answer)? + "\n" } else { text(answer) }))
+    Ok(output::print(&if json { serde_json::to_string_pretty(response)? + "\n" } else { text(response) }))
 }
 
 /// Describes a failed request for an operator.

@@ -201,7 +201,8 @@ impl MemberSettings {
 /// Adds a member, and waits until it has its vote.
 async fn add(client: &WebClient, url: &str, member: &MemberInfo) -> Result<Members, ClientError> {
     at_leader(client, url, async |leader| client.set_member(leader, member).await).await?;
-    let (id, address) = (member.id, member.address.as_deref().unwrap_or_default());
+    let id = member.id;
+    let address = member.address.as_deref().unwrap_or_default();
     at_leader(client, url, async |leader| {
         if find(&client.members(leader).await?, &id.to_string())?.joining {
             return Err(ClientError::Unavailable(format!(

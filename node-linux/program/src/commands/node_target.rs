@@ -46,7 +46,7 @@ pub(crate) struct NodeTarget {
 }
 
 impl NodeTarget {
-    /// Sends a request to the node, and prints the answer as JSON or as `text` formats it.
+    /// Sends a request to the node, and prints the response as JSON or as `text` formats it.
     pub(super) fn run<T: serde::Serialize>(
         &self,
         sources: &Sources,
@@ -76,7 +76,8 @@ impl NodeTarget {
         config: &'a Config,
     ) -> LocalBoxFuture<'a, Result<(WebClient, String), RequestError>> {
         Box::pin(async move {
-            let (tls, dev) = (config.tls.client()?, Running::find(config));
+            let tls = config.tls.client()?;
+            let dev = Running::find(config);
             let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();
             let url = match &self.url {
                 Some(url) => complete(&WebClient::with_tls(&tls, None)?, config, url).await?,
@@ -90,9 +91,10 @@ impl NodeTarget {
 /// Returns the URL at which a node answers first, or why none does.
 pub(super) async fn first_that_answers(client: &WebClient, urls: &[String]) -> Result<String, Vec<String>> {
     let probes = urls.iter().map(|url| async move { (url, client.get_json(url, "/v1/node", PROBE_TIMEOUT).await) });
-    let (mut probes, mut errors) = (probes.collect::<FuturesUnordered<_>>(), Vec::new());
-    while let Some((url, answer)) = probes.next().await {
-        match answer {
+    let mut probes = probes.collect::<FuturesUnordered<_>>();
+    let mut errors = Vec::new();
+    while let Some((url, response)) = probes.next().await {
+        match response {
             // A private node tells nothing without the token.
             Ok(IgnoredAny) | Err(ClientError::Refused { status: 401, .. }) => return Ok(url.clone()),
             Err(error) => errors.push(RequestError::at(url)(error).to_string()),
@@ -121,13 +123,13 @@ async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> 
     let others = other_members(config);
     let probes = others.iter().filter(|url| !members.contains(url));
     let mut probes: FuturesUnordered<_> = probes.map(|url| async move { (url, client.members(url).await) }).collect();
-    while let Some((url, answer)) = probes.next().await {
-        match answer {
-            Ok(answer) if answer.cluster == config.node.cluster => {
-                complain(format_args!("no node answers on this machine; asking node {} at {url}", answer.node));
+    while let Some((url, response)) = probes.next().await {
+        match response {
+            Ok(response) if response.cluster == config.node.cluster => {
+                complain(format_args!("no node answers on this machine; asking node {} at {url}", response.node));
                 return Ok(url.clone());
             }
-            Ok(answer) => tried.push(format!("{url}: it belongs to the cluster {:?}", answer.cluster)),
+            Ok(response) => tried.push(format!("{url}: it belongs to the cluster {:?}", response.cluster)),
             Err(error) => tried.push(RequestError::at(url)(error).to_string()),
         }
     }
@@ -166,7 +168,8 @@ pub(super) async fn at_leader<T>(
     // A wrong URL fails at once.
     client.members(url).await?;
     let mut search = LeaderSearch::new(client, [url.to_owned()]);
-    let (began, mut shown) = (Instant::now(), BTreeSet::new());
+    let began = Instant::now();
+    let mut shown = BTreeSet::new();
     loop {
         let reason = match search.find().await {
             Ok((leader, _)) => match change(&leader).await {

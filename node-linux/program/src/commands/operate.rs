@@ -198,10 +198,10 @@ where
     let request = async |client: &WebClient, url: &str| {
         let mut path = path.to_owned();
         loop {
-            let answer = client.post_json(url, &path, &(), ACTION_TIMEOUT).await;
-            let Err(ClientError::Refused { problem, .. }) = &answer else { return answer };
+            let response = client.post_json(url, &path, &(), ACTION_TIMEOUT).await;
+            let Err(ClientError::Refused { problem, .. }) = &response else { return response };
             let resume = problem.extensions.get(RESUME).and_then(serde_json::Value::as_str);
-            let Some(resume) = resume.filter(|path| path.starts_with("/v1/cluster/")) else { return answer };
+            let Some(resume) = resume.filter(|path| path.starts_with("/v1/cluster/")) else { return response };
             complain(format_args!("waiting: {}", one_line(problem.detail.as_deref().unwrap_or_default())));
             resume.clone_into(&mut path);
         }

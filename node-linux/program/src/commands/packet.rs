@@ -67,8 +67,8 @@ pub(crate) fn run(command: &PacketCommand, sources: &Sources) -> ExitCode {
     let cluster = cluster_id(&cluster_name);
     let secrets = Decryption { key_file, keys, cluster_name, cluster, state: options.state.clone() };
     match decode(&options.datagram.concat(), &secrets) {
-        Ok((text, Ok(()))) => crate::output::print(&text),
-        Ok((text, Err(reason))) => {
+        Ok(Decoded { text, decryption_error: None }) => crate::output::print(&text),
+        Ok(Decoded { text, decryption_error: Some(reason) }) => {
             crate::output::print(&text);
             fail(&format!("cannot decrypt it: {reason}"))
         }
@@ -80,8 +80,12 @@ fn fail(reason: &str) -> ExitCode {
     crate::output::fail(reason)
 }
 
-/// The text to print, and why the datagram could not be decrypted, if so.
-type Decoded = (String, Result<(), String>);
+/// A datagram as text.
+struct Decoded {
+    text: String,
+    /// Why the text has only the header.
+    decryption_error: Option<String>,
+}
 
 fn decode(digits: &str, secrets: &Decryption) -> Result<Decoded, String> {
     let digits = digits.trim_start_matches("0x").replace(|c: char| c.is_whitespace() || c == ':', "");
@@ -95,9 +99,9 @@ fn decode(digits: &str, secrets: &Decryption) -> Result<Decoded, String> {
     Ok(match decrypt(&envelope, &mut datagram, secrets) {
         Ok(content) => {
             content::describe(&mut text, &content);
-            (text, Ok(()))
+            Decoded { text, decryption_error: None }
         }
-        Err(reason) => (text, Err(reason)),
+        Err(reason) => Decoded { text, decryption_error: Some(reason) },
     })
 }
 

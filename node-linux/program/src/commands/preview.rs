@@ -70,8 +70,8 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
         Ok(loaded) => loaded.config,
         Err(error) => return output::refuse(&error),
     };
-    if let Some(path) = options.source.as_deref().filter(|source| !is_address(source) && options.url.is_none())
-        && (options.list || price_list::is_one(path))
+    if let Some(path) = options.source.as_deref().filter(|source| !is_url(source) && options.url.is_none())
+        && (options.list || price_list::is_price_list(path))
     {
         return price_list::run(path, options, &config.feeds);
     }
@@ -79,12 +79,12 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
     if let Some(code) = link::by_name(options, &config) {
         return code;
     }
-    let (site, preview) = match look(options, &config) {
+    let (site, preview) = match preview_site(options, &config) {
         Ok(result) => result,
         Err(error) => return output::fail(one_line(&error)),
     };
     let is_unknown_address =
-        options.source.as_deref().is_some_and(is_address) && options.site.is_none() && !options.browser;
+        options.source.as_deref().is_some_and(is_url) && options.site.is_none() && !options.browser;
     if preview.may_be_list
         && is_unknown_address
         && let Some(code) = link::by_content(options, &config)
@@ -99,14 +99,14 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
     }
     let Some(failure) = &preview.failure else { return printed };
     let goes_on = preview.sitemap.is_some() || !preview.links.is_empty();
-    let is_online = options.source.as_deref().is_none_or(is_address);
+    let is_online = options.source.as_deref().is_none_or(is_url);
     let advice = format!("\nTo look further, add --pages {}", options.pages.get().saturating_mul(20));
     output::fail(format_args!("{}{}", one_line(failure), if goes_on && is_online { &advice } else { "" }))
 }
 
 /// Adds the site of `--site` from the cluster, if the configuration lacks it. A saved page causes no request.
 fn add_stored_site(options: &PreviewOptions, config: &mut Config) {
-    let Some(name) = options.site.as_ref().filter(|_| options.source.as_deref().is_none_or(is_address)) else { return };
+    let Some(name) = options.site.as_ref().filter(|_| options.source.as_deref().is_none_or(is_url)) else { return };
     if config.scraper.sites.iter().any(|site| site.name == *name) {
         return;
     }
@@ -118,10 +118,10 @@ fn add_stored_site(options: &PreviewOptions, config: &mut Config) {
     config.scraper.sites.push(site);
 }
 
-fn look(options: &PreviewOptions, config: &Config) -> Result<(Site, Preview), String> {
+fn preview_site(options: &PreviewOptions, config: &Config) -> Result<(Site, Preview), String> {
     let (start, saved) = match (options.source.as_deref(), &options.url) {
-        (Some(source), None) if is_address(source) => (Some(config::page_url(source)?), None),
-        (Some(source), Some(_)) if is_address(source) => return Err("--url is only for a saved page".to_owned()),
+        (Some(source), None) if is_url(source) => (Some(config::page_url(source)?), None),
+        (Some(source), Some(_)) if is_url(source) => return Err("--url is only for a saved page".to_owned()),
         (Some(path), url) => (url.clone(), Some(read(Path::new(path))?)),
         (None, _) => (None, None),
     };
@@ -157,7 +157,7 @@ fn look(options: &PreviewOptions, config: &Config) -> Result<(Site, Preview), St
     Ok((site, preview.map_err(|error| error.to_string())?))
 }
 
-fn is_address(source: &str) -> bool {
+fn is_url(source: &str) -> bool {
     source.split_once("://").is_some_and(|(scheme, _)| scheme.chars().all(|c| c.is_ascii_alphabetic()))
 }
 
@@ -198,7 +198,8 @@ fn describe(site: &Site, preview: &Preview, is_configured: bool) -> String {
         text.push_str("A run would follow no further link.\n");
     }
     if !is_configured && (!preview.items.is_empty() || count > 0) {
-        let (name, start) = (toml::Value::from(site.name.as_str()), toml::Value::from(site.start.clone()));
+        let name = toml::Value::from(site.name.as_str());
+        let start = toml::Value::from(site.start.clone());
         let note = if site.start == [NOWHERE] { "  # the address of the page" } else { "" };
         let browser = if site.browser { "\nbrowser = true" } else { "" };
         let _ = writeln!(

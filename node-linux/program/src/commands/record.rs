@@ -34,14 +34,15 @@ pub(super) fn run(node: &NodeTarget, out: &Path, sources: &Sources) -> ExitCode 
         let download =
             async |id| (id, client.get_json(url, &format!("/v1/cluster/nodes/{id}/recording"), ACTION_TIMEOUT).await);
         let mut file = RecordFile { format: Some(FORMAT), ..RecordFile::default() };
-        for (id, answer) in join_all(report.members.iter().map(|member| download(member.id))).await {
-            match answer {
+        for (id, response) in join_all(report.members.iter().map(|member| download(member.id))).await {
+            match response {
                 Ok(recording) => file.nodes.push(recording),
                 Err(error) if id == report.node => return Err(RequestError::at(url)(error)),
                 Err(error) => drop(file.missing.insert(id, explain(&error))),
             }
         }
-        let (content, name) = (serde_json::to_vec(&file)?, out.display().to_string());
+        let content = serde_json::to_vec(&file)?;
+        let name = out.display().to_string();
         // An earlier recording may be the only evidence of a failover.
         if let Err(error) = File::create_new(out).and_then(|mut out| out.write_all(&content)) {
             return Ok(output::fail(format_args!("cannot write {name}: {error}; choose another --out")));
@@ -49,7 +50,9 @@ pub(super) fn run(node: &NodeTarget, out: &Path, sources: &Sources) -> ExitCode 
         let ids: Vec<_> = file.nodes.iter().map(|recording| recording.node).collect();
         let summary = json!({ "file": name, "bytes": content.len(), "nodes": ids, "missing": file.missing });
         print_answer(node.json, &summary, |_| {
-            let (recorded, all, size) = (ids.len(), report.members.len(), content.len().div_ceil(1000));
+            let recorded = ids.len();
+            let all = report.members.len();
+            let size = content.len().div_ceil(1000);
             format!(
                 "{}Recorded {recorded} of {all} nodes, {size} kB. Next: symphony replay {name}\n",
                 missing_text(&file.missing)

@@ -98,7 +98,9 @@ async fn disagreements(client: &WebClient, url: &str) -> Vec<String> {
 /// Prints reports until the output is closed. When the node fails, another member takes its place.
 async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool) -> Result<ExitCode, RequestError> {
     let client = client.for_reading();
-    let (mut url, mut urls, mut latest) = (start.to_owned(), Vec::new(), Ok::<_, RequestError>(first));
+    let mut url = start.to_owned();
+    let mut urls = Vec::new();
+    let mut latest = Ok::<_, RequestError>(first);
     loop {
         let head = format!(
             "{}{}  {}\n",
@@ -120,14 +122,14 @@ async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool)
             urls = report.cluster.members.into_iter().filter_map(|member| member.url).chain([start.into()]).collect();
         }
         tokio::time::sleep(WATCH_INTERVAL).await;
-        let mut answer = fetch(&client, &url).await;
-        if answer.is_err()
+        let mut response = fetch(&client, &url).await;
+        if response.is_err()
             && let Ok(other) = first_that_answers(&client, &urls).await
         {
             url = other;
-            answer = fetch(&client, &url).await;
+            response = fetch(&client, &url).await;
         }
-        latest = answer.map_err(RequestError::at(&url));
+        latest = response.map_err(RequestError::at(&url));
     }
 }
 

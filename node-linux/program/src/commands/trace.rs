@@ -99,7 +99,8 @@ mod tests {
             Ok(TraceResponse { item: "a1".into(), steps: steps.iter().map(step).collect() })
         };
         let unknown = || Err(ClientError::Refused { status: 404, problem: Box::new(Problem::not_found("a1")) });
-        let (scraped, queued) = (TraceStepKind::Scraped, TraceStepKind::Queued);
+        let scraped = TraceStepKind::Scraped;
+        let queued = TraceStepKind::Queued;
         let manager = [(scraped, Some(1), "message m"), (queued, Some(2), "message m")];
         // The clocks differ.
         let scraper = [(queued, Some(3), "message m"), (scraped, Some(4), "message n"), (queued, None, "message n: …")];

@@ -1,4 +1,4 @@
-//! Finds out at the start what a used folder has lost: its database, or the state of a node.
+//! Detects at the start that a used data folder has lost its database, or has a damaged state file.
 
 use std::{fs, io, path::Path};
 

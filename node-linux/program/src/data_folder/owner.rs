@@ -1,4 +1,4 @@
-//! A service has its own user, and `restore` is often run by root. What it creates must belong to that user.
+//! Gives restored files to the owner of the data folder, because root often runs `restore` for a service's user.
 
 use std::{
     fs::{self, File},

@@ -69,7 +69,8 @@ impl Nodes {
         csrf: String,
     ) -> Self {
         let seen = watch::Sender::new(planned.keys().map(|id| (*id, None)).collect());
-        let (mut setups, mut states) = (BTreeMap::new(), BTreeMap::new());
+        let mut setups = BTreeMap::new();
+        let mut states = BTreeMap::new();
         for (id, PlannedNode { config, address, listener, held }) in planned {
             setups.insert(id, NodeSetup { config, address, _held: held });
             states.insert(id, NodeState::Bound(listener));

@@ -27,7 +27,7 @@ const STALL_MAX: Duration = Duration::from_secs(300);
 const FILES_CHECKED_MAX: u32 = 50;
 
 /// Time between checks.
-const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Time between listings of the FTP server. A file is fetched when two listings show it unchanged.
 pub(super) const LISTING_INTERVAL: Duration = Duration::from_millis(100);
@@ -66,7 +66,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     let mut last = (Vec::new(), Instant::now());
     let (leader, counts) = loop {
         let leader = pipeline.nodes.leader();
-        let (mut missing, counts) = match look(pipeline, &mut list_progress, started_at_ms).await {
+        let (mut missing, counts) = match poll(pipeline, &mut list_progress, started_at_ms).await {
             Ok((missing, counts)) => (missing, Some(counts)),
             Err(error) => (vec![format!("the answer of queue or database ({error})")], None),
         };
@@ -81,7 +81,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
         } else if last.1.elapsed() > STALL_MAX {
             return Err(DevError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     };
     faults.extend(lists::faults(pipeline).await?);
     print(&figures(pipeline, &leader, &counts, &faults, started), options.json);
@@ -89,7 +89,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
 }
 
 /// Returns what has not arrived yet, for people, and the counts. Those include what earlier passes have stored.
-async fn look(
+async fn poll(
     pipeline: &Pipeline,
     list_progress: &mut ListProgress,
     started_at_ms: i64,

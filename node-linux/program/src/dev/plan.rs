@@ -54,8 +54,8 @@ pub(super) struct PlannedNode {
 /// nothing answers there and the node can bind them again. Instead, every `dev` process binds the same port number in
 /// the other protocol (UDP for TCP, TCP for UDP).
 pub(super) struct HeldPorts {
-    _of_web: UdpSocket,
-    _of_election: TcpSocket,
+    _web: UdpSocket,
+    _election: TcpSocket,
 }
 
 /// The reserved sockets and the configuration.
@@ -74,7 +74,7 @@ pub(super) struct Plan {
     pub(super) addresses: Addresses,
 }
 
-/// For people to read.
+/// The addresses that `dev` prints at its start.
 pub(super) struct Addresses {
     pub(super) shop: SocketAddr,
     pub(super) ftp: SocketAddr,
@@ -98,26 +98,9 @@ impl Plan {
         let control = take(8099).await?;
         let web = [hold_web(8081).await?, hold_web(8082).await?, hold_web(8083).await?];
 
-        config.broker.url = sqlite(data, QUEUE_FILE);
-        if !servers.contains(&OwnServer::Database) {
-            config.database.url = sqlite(data, DATABASE_FILE);
-        }
-        if !servers.contains(&OwnServer::Mail) {
-            config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
-        }
-        if config.mail.to.is_empty() {
-            config.mail.to = vec!["you@localhost".into()];
-        }
-
+        choose_servers(&mut config, data, servers);
         config.api.token = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
-        config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
-        config.ftp_server.root = data.join("ftp");
-        (config.ftp_server.passive_port_min, config.ftp_server.passive_port_max) = (0, 0);
-        let ftp = bind_ftp(&mut config).await?;
-        config.ftp.address = ftp.local_address().to_string();
-        config.ftp.tls = config::FtpTls::None;
-        config.ftp.user.clone_from(&config.ftp_server.user);
-        config.ftp.password = config.ftp_server.password.clone();
+        let ftp = plan_ftp(&mut config, data).await?;
 
         let addresses = Addresses {
             shop: address(&shop)?,
@@ -162,6 +145,37 @@ impl Plan {
     }
 }
 
+/// Puts queue, database and mails into the data folder, except for the servers that `--use` names.
+fn choose_servers(config: &mut Config, data: &Path, servers: &[OwnServer]) {
+    config.broker.url = sqlite(data, QUEUE_FILE);
+    if !servers.contains(&OwnServer::Database) {
+        config.database.url = sqlite(data, DATABASE_FILE);
+    }
+    if !servers.contains(&OwnServer::Mail) {
+        config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
+    }
+    if config.mail.to.is_empty() {
+        config.mail.to = vec!["you@localhost".into()];
+    }
+}
+
+/// Binds the FTP server, and gives its account to the scraper and the manager.
+async fn plan_ftp(config: &mut Config, data: &Path) -> Result<FtpServer, DevError> {
+    config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+    config.ftp_server.root = data.join("ftp");
+    config.ftp_server.passive_port_min = 0;
+    config.ftp_server.passive_port_max = 0;
+    let ftp = bind_ftp(config).await?;
+
+    config.ftp.address = ftp.local_address().to_string();
+    config.ftp.tls = config::FtpTls::None;
+    config.ftp.user.clone_from(&config.ftp_server.user);
+    config.ftp.password = config.ftp_server.password.clone();
+
+    Ok(ftp)
+}
+
+/// Reserves a UDP port for each web node, and returns the configuration of each.
 fn plan_nodes(
     data: &Path,
     config: &mut Config,
@@ -188,14 +202,16 @@ fn plan_nodes(
         elections.push((address, held));
     }
     let mut nodes = BTreeMap::new();
-    for ((id, (listener, of_web)), (election, of_election)) in NODES.into_iter().zip(web).zip(elections) {
+    for ((id, (listener, web_reservation)), (election, election_reservation)) in
+        NODES.into_iter().zip(web).zip(elections)
+    {
         let address = address(&listener)?;
         let mut config = config.clone();
         config.node.id = id;
         config.node.listen = election;
         config.node.state = data.join(format!("node-{id}.state"));
         config.web.listen = address;
-        let held = HeldPorts { _of_web: of_web, _of_election: of_election };
+        let held = HeldPorts { _web: web_reservation, _election: election_reservation };
         nodes.insert(id, PlannedNode { config, address, listener, held });
     }
     Ok(nodes)
@@ -215,8 +231,8 @@ async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), DevError> {
     let hold = async |port| {
         let listener = listen::bind(loopback(port)).await?;
         let address = loopback(port);
-        let of_web = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
-        Ok((listener, of_web))
+        let web_reservation = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
+        Ok((listener, web_reservation))
     };
     let mut held = hold(usual).await;
     for number in 1..PORTS_TRIED_MAX {

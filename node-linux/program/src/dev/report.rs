@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 /// Time between checks. Events within this time share a line.
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait for a figure, so that a stalled database does not delay other lines.
 const FIGURE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Most subjects of mails that one check prints.
@@ -28,7 +28,7 @@ const SUBJECTS_MAX: u32 = 20;
 /// Prints the addresses.
 pub(super) fn print_table(plan: &Plan) {
     let addresses = &plan.addresses;
-    let row = |what: &str, whereabouts: String, why: &str| println!("  {what:<9} {whereabouts:<34} {why}");
+    let row = |what: &str, location: String, why: &str| println!("  {what:<9} {location:<34} {why}");
     println!("symphony dev, data in {}\n", plan.data.display());
     row(
         "start",
@@ -79,16 +79,16 @@ pub(super) async fn print_events(
     let started_at_ms = now_ms();
     let mut stalls = Stalls::default();
     loop {
-        let mut now = Snapshot::of(&pipeline, &before, started_at_ms).await;
+        let mut now = Snapshot::take(&pipeline, &before, started_at_ms).await;
         now.findings.extend(findings(&pipeline, |_| warns));
-        let stalled = stalls.look(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
+        let stalled = stalls.poll(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
         for line in now.since(&before).into_iter().chain(stalled) {
             println!("{}  {line}", clock());
         }
         before = now;
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            () = tokio::time::sleep(LOOK_INTERVAL) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
     }
 }
@@ -110,7 +110,7 @@ struct Snapshot {
     items_seen: u64,
     published: u64,
     /// Items seen and published by earlier runs.
-    of_ended_runs: (u64, u64),
+    finished_runs: ItemCounts,
     uploaded: u64,
     counts: Counts,
     /// The subjects of the latest mails since the start, by id.
@@ -121,8 +121,14 @@ struct Snapshot {
     findings: BTreeSet<String>,
 }
 
+#[derive(Clone, Copy, Default)]
+struct ItemCounts {
+    seen: u64,
+    published: u64,
+}
+
 impl Snapshot {
-    async fn of(pipeline: &Pipeline, before: &Self, started_at_ms: i64) -> Self {
+    async fn take(pipeline: &Pipeline, before: &Self, started_at_ms: i64) -> Self {
         let progress = pipeline.progress.borrow().clone();
         // If a figure is late, the next check shows it.
         let counts = match timeout(FIGURE_TIMEOUT, pipeline.database.counts()).await {
@@ -144,9 +150,9 @@ impl Snapshot {
             runs_finished: progress.runs_finished,
             items_seen: progress.totals.items_seen,
             published: progress.totals.items_published,
-            of_ended_runs: match progress.runs_finished > before.runs_finished {
-                true => (progress.totals.items_seen, progress.totals.items_published),
-                false => before.of_ended_runs,
+            finished_runs: match progress.runs_finished > before.runs_finished {
+                true => ItemCounts { seen: progress.totals.items_seen, published: progress.totals.items_published },
+                false => before.finished_runs,
             },
             uploaded: progress.totals.files_uploaded,
             counts,
@@ -157,6 +163,7 @@ impl Snapshot {
         }
     }
 
+    /// Returns a line for each event between the two snapshots.
     fn since(&self, before: &Self) -> Vec<String> {
         let mut lines = Vec::new();
         for (id, running) in &self.running {
@@ -179,8 +186,8 @@ impl Snapshot {
             lines.push(format!("database {stored} new items, {} in all, {} waiting", self.counts.items, self.waiting));
         }
         if self.runs_finished > before.runs_finished {
-            let (seen, published) = before.of_ended_runs;
-            let (seen, published) = (self.items_seen - seen, self.published - published);
+            let seen = self.items_seen - before.finished_runs.seen;
+            let published = self.published - before.finished_runs.published;
             lines.push(format!(
                 "scraper  run {} over: {seen} items seen, {published} new or changed",
                 self.runs_finished

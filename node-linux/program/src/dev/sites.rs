@@ -17,11 +17,13 @@ const PUBLIC_EVERY: Duration = Duration::from_secs(3600);
 
 /// Takes the addresses, or else the configured sites, or else the demonstration shop.
 pub(super) fn choose(config: &mut Config, addresses: &[Url], shop: SocketAddr) {
-    let (scraper, mut every) = (&mut config.scraper, EVERY);
+    let scraper = &mut config.scraper;
+    let mut every = EVERY;
     if !addresses.is_empty() {
         scraper.sites = by_host(addresses);
     } else if scraper.sites.is_empty() {
-        (scraper.sites, every) = (vec![demonstration(shop, config.shop.products)], SHOP_EVERY);
+        scraper.sites = vec![demonstration(shop, config.shop.products)];
+        every = SHOP_EVERY;
     }
     if scraper.every.is_none() {
         scraper.every = Some(every);
@@ -35,7 +37,8 @@ pub(super) fn choose(config: &mut Config, addresses: &[Url], shop: SocketAddr) {
 fn demonstration(address: SocketAddr, products: usize) -> Site {
     let mut site = shop::site(&format!("http://{address}"));
     let enough = products.saturating_mul(2);
-    (site.pages_max, site.items_max) = (site.pages_max.max(enough), site.items_max.max(enough));
+    site.pages_max = site.pages_max.max(enough);
+    site.items_max = site.items_max.max(enough);
     site.is_in_process = true;
     site
 }

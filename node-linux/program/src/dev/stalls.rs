@@ -23,12 +23,12 @@ pub(super) struct Stalls {
 #[derive(Debug)]
 struct Silence {
     since: Instant,
-    told: bool,
+    is_reported: bool,
 }
 
 impl Stalls {
     /// Returns the lines to print at `now`.
-    pub(super) fn look(&mut self, servers: &Report, scraper: &Progress, now: Instant) -> Vec<String> {
+    pub(super) fn poll(&mut self, servers: &Report, scraper: &Progress, now: Instant) -> Vec<String> {
         let mut silent = BTreeMap::new();
         for DependencyReport { name, status, detail, .. } in &servers.dependencies {
             if *status == DependencyStatus::Down {
@@ -47,16 +47,16 @@ impl Stalls {
         let mut lines = Vec::new();
         self.silences.retain(|name, silence| {
             let is_over = !silent.contains_key(name);
-            if is_over && silence.told {
+            if is_over && silence.is_reported {
                 let seconds = now.duration_since(silence.since).as_secs();
                 lines.push(format!("{name:<8} answers, after {seconds} s"));
             }
             !is_over
         });
         for (name, (patience, reason)) in silent {
-            let silence = self.silences.entry(name.clone()).or_insert(Silence { since: now, told: false });
-            if !silence.told && now.duration_since(silence.since) >= patience {
-                silence.told = true;
+            let silence = self.silences.entry(name.clone()).or_insert(Silence { since: now, is_reported: false });
+            if !silence.is_reported && now.duration_since(silence.since) >= patience {
+                silence.is_reported = true;
                 lines.push(format!("{name:<8} does not answer: {reason}"));
             }
         }
@@ -72,43 +72,51 @@ mod tests {
 
     #[test]
     fn a_stalled_server_is_told_once_and_so_is_its_return() {
-        let (health, progress, start) = (Health::new(), Progress::default(), Instant::now());
-        let (ftp, mut stalls) = (health.dependency("ftp"), Stalls::default());
-        let mut look = |seconds| stalls.look(&health.report(), &progress, start + Duration::from_secs(seconds));
+        let health = Health::new();
+        let progress = Progress::default();
+        let start = Instant::now();
+        let ftp = health.dependency("ftp");
+        let mut stalls = Stalls::default();
+        let mut poll = |seconds| stalls.poll(&health.report(), &progress, start + Duration::from_secs(seconds));
         ftp.up();
-        assert!(look(0).is_empty());
+        assert!(poll(0).is_empty());
         ftp.down("greeting: timed out");
-        assert!(look(10).is_empty());
-        assert_eq!(look(13), ["ftp      does not answer: greeting: timed out"]);
-        assert!(look(20).is_empty());
+        assert!(poll(10).is_empty());
+        assert_eq!(poll(13), ["ftp      does not answer: greeting: timed out"]);
+        assert!(poll(20).is_empty());
         ftp.up();
-        assert_eq!(look(25), ["ftp      answers, after 15 s"]);
-        assert!(look(30).is_empty());
+        assert_eq!(poll(25), ["ftp      answers, after 15 s"]);
+        assert!(poll(30).is_empty());
     }
 
     #[test]
     fn a_short_silence_is_not_worth_a_line() {
-        let (health, progress, start) = (Health::new(), Progress::default(), Instant::now());
-        let (leader, mut stalls) = (health.dependency("leader"), Stalls::default());
+        let health = Health::new();
+        let progress = Progress::default();
+        let start = Instant::now();
+        let leader = health.dependency("leader");
+        let mut stalls = Stalls::default();
         leader.down("no leader is known");
-        assert!(stalls.look(&health.report(), &progress, start).is_empty());
+        assert!(stalls.poll(&health.report(), &progress, start).is_empty());
         leader.up();
-        assert!(stalls.look(&health.report(), &progress, start + Duration::from_secs(60)).is_empty());
+        assert!(stalls.poll(&health.report(), &progress, start + Duration::from_secs(60)).is_empty());
     }
 
     #[test]
     fn a_site_stalls_when_no_page_comes() {
-        let (servers, mut progress, start) = (Health::new().report(), Progress::default(), Instant::now());
+        let servers = Health::new().report();
+        let mut progress = Progress::default();
+        let start = Instant::now();
         let mut stalls = Stalls::default();
         let site = SiteProgress { pages_visited: 2, pages_waiting: 5, ..SiteProgress::default() };
         progress.current.insert("shop".to_owned(), site);
         for seconds in [0, 1, 30] {
-            assert!(stalls.look(&servers, &progress, start + Duration::from_secs(seconds)).is_empty());
+            assert!(stalls.poll(&servers, &progress, start + Duration::from_secs(seconds)).is_empty());
         }
-        let told = stalls.look(&servers, &progress, start + Duration::from_secs(31));
-        assert_eq!(told, ["site shop does not answer: 2 pages visited, 5 waiting"]);
+        let lines = stalls.poll(&servers, &progress, start + Duration::from_secs(31));
+        assert_eq!(lines, ["site shop does not answer: 2 pages visited, 5 waiting"]);
         progress.current.clear();
-        let told = stalls.look(&servers, &progress, start + Duration::from_secs(41));
-        assert_eq!(told, ["site shop answers, after 40 s"]);
+        let lines = stalls.poll(&servers, &progress, start + Duration::from_secs(41));
+        assert_eq!(lines, ["site shop answers, after 40 s"]);
     }
 }

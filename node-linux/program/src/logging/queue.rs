@@ -45,7 +45,8 @@ impl LogQueue {
     pub(super) fn start() -> io::Result<(Self, QueueFlush)> {
         // A blocked write to `io::stderr` would hold its lock.
         let output = File::from(io::stderr().as_fd().try_clone_to_owned()?);
-        let (queue, writer) = (Self::default(), thread::Builder::new().name("log".to_owned()));
+        let queue = Self::default();
+        let writer = thread::Builder::new().name("log".to_owned());
         let own = queue.clone();
         writer.spawn(move || own.write_to(&output))?;
         Ok((queue.clone(), QueueFlush(queue)))

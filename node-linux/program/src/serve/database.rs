@@ -59,7 +59,9 @@ async fn adopt(database: &Store, config: &Config) -> Result<Vec<String>, Databas
         let is_own = own.iter().any(|entry| (entry.kind, &entry.name) == (found.kind, &found.name));
         found.exists() && !found.declarations.is_empty() && !is_own
     };
-    let (last, mut after, mut paused) = (database.definition_head().await?.revision, 0, Vec::new());
+    let last = database.definition_head().await?.revision;
+    let mut after = 0;
+    let mut paused = Vec::new();
     loop {
         let page = database.revised_definitions(after, last).await?;
         let Some(end) = page.last() else { return Ok(paused) };

@@ -23,7 +23,7 @@ const BAUD_RATE: u32 = 115_200;
 const VERSION: u32 = 1;
 
 /// Longest wait for an answer. Erasing all pages of a board takes several seconds.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(30);
+const RESPONSE_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Time between the first two greetings. Opening the port restarts some boards, and they miss the first one.
 const GREETING_INTERVAL: Duration = Duration::from_secs(1);
@@ -85,8 +85,9 @@ impl Console {
     pub(super) fn open(port: &Path) -> Result<Self, ConsoleError> {
         let file = open_serial(port).map_err(|error| ConsoleError::Port { port: port.to_owned(), error })?;
         let mut console = Self { port: port.to_owned(), file, lines: Lines::default() };
-        let (began, mut number) = (Instant::now(), std::process::id());
-        while began.elapsed() < ANSWER_TIME_MAX {
+        let began = Instant::now();
+        let mut number = std::process::id();
+        while began.elapsed() < RESPONSE_TIME_MAX {
             number = number.wrapping_add(1);
             console.lines = Lines::default();
             // Ctrl-C discards half a line. The number tells this answer from earlier ones.
@@ -131,7 +132,8 @@ impl Console {
 
     /// Returns the lines before `ok`.
     fn read_answer(&mut self) -> Result<Vec<String>, ConsoleError> {
-        let (deadline, mut lines) = (Instant::now() + ANSWER_TIME_MAX, Vec::new());
+        let deadline = Instant::now() + RESPONSE_TIME_MAX;
+        let mut lines = Vec::new();
         while let Some(line) = self.read_line(deadline)? {
             if line.split(';').next() == Some("ok") {
                 return Ok(lines);

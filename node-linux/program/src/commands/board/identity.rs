@@ -1,4 +1,4 @@
-//! The id of a board. It keeps its id as long as its state, and never gets one that another node has run with.
+//! Chooses a board's node id. A board keeps its id until its state is erased, and never gets another node's id.
 
 use symphony_model::api::{MemberInfo, Members};
 use thiserror::Error;

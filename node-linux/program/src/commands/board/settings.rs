@@ -31,7 +31,7 @@ const TIMEOUT_FOR_FLASH: Duration = Duration::from_secs(1);
 pub(super) struct Network {
     /// Fixed IPv4 address of the board, and the length of its network's prefix, such as 10.0.0.3/24
     #[arg(long, value_name = "IP/PREFIX", value_parser = parse_address)]
-    address: (Ipv4Addr, u8),
+    address: InterfaceAddress,
     /// Its UDP port
     #[arg(long, value_name = "NUMBER", default_value_t = 7400)]
     udp_port: u16,
@@ -46,9 +46,16 @@ pub(super) struct Network {
     wifi_password_file: Option<PathBuf>,
 }
 
+/// An IP address with the length of its network's prefix, such as `10.0.0.3/24`.
+#[derive(Clone, Copy, Debug)]
+struct InterfaceAddress {
+    ip: Ipv4Addr,
+    prefix_length: u8,
+}
+
 impl Network {
     pub(super) const fn socket(&self) -> SocketAddrV4 {
-        SocketAddrV4::new(self.address.0, self.udp_port)
+        SocketAddrV4::new(self.address.ip, self.udp_port)
     }
 }
 
@@ -120,7 +127,7 @@ pub(super) fn text(
     let [heartbeat, min, max] =
         [node.heartbeat, node.election_timeout_min, node.election_timeout_max].map(|time| time.as_millis());
     let _ = writeln!(text, "heartbeat_ms = {heartbeat}\nelection_timeout_ms = {min} {max}");
-    let _ = writeln!(text, "prefix_length = {}", network.address.1);
+    let _ = writeln!(text, "prefix_length = {}", network.address.prefix_length);
     if let Some(gateway) = network.gateway {
         let _ = writeln!(text, "gateway = {gateway}");
     }
@@ -164,9 +171,13 @@ fn is_line(text: &str, sizes: std::ops::RangeInclusive<usize>) -> bool {
     sizes.contains(&text.len()) && !text.contains(char::is_control)
 }
 
-fn parse_address(text: &str) -> Result<(Ipv4Addr, u8), &'static str> {
-    let parse = |(ip, length): (&str, &str)| ip.parse().ok().zip(length.parse().ok().filter(|length| *length <= 32));
-    text.split_once('/').and_then(parse).ok_or("expected an IPv4 address and a prefix length, such as 10.0.0.3/24")
+fn parse_address(text: &str) -> Result<InterfaceAddress, &'static str> {
+    let parse = || {
+        let (ip, length) = text.split_once('/')?;
+        let prefix_length = length.parse().ok().filter(|length| *length <= 32)?;
+        Some(InterfaceAddress { ip: ip.parse().ok()?, prefix_length })
+    };
+    parse().ok_or("expected an IPv4 address and a prefix length, such as 10.0.0.3/24")
 }
 
 #[cfg(test)]

@@ -136,7 +136,8 @@ pub struct Made {
 
 impl fmt::Display for Made {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (certificate, key) = (self.certificate.display(), self.key.display());
+        let certificate = self.certificate.display();
+        let key = self.key.display();
         match self.new_until {
             None => write!(f, "{certificate}, {key}: kept"),
             Some(until) if self.names.is_empty() => {

@@ -79,7 +79,8 @@ impl Server {
 
     async fn check(self, loaded: &Loaded, role: Option<Role>, tls: &Tls) -> Vec<Finding> {
         let config = &loaded.config;
-        let (as_scraper, as_manager) = (role != Some(Role::Manager), role != Some(Role::Scraper));
+        let as_scraper = role != Some(Role::Manager);
+        let as_manager = role != Some(Role::Scraper);
         let trial = async {
             match self {
                 Self::Broker => {

@@ -1,4 +1,4 @@
-//! The commands `add` and `edit`.
+//! The subcommands `add` and `edit` of `symphony site`, `feed` and `rule`.
 
 use std::{
     env,
@@ -37,13 +37,13 @@ impl Changes {
         self.remote.send(name, DefinitionAction::Put(&SettingsRequest(keys), expected)).await
     }
 
-    fn tell(&self, verb: &str, definition: &DefinitionView) -> Result<(), RequestError> {
+    fn report(&self, verb: &str, definition: &DefinitionView) -> Result<(), RequestError> {
         print_answer(self.json, definition, |definition| text::done(verb, definition)).map(drop)
     }
 
     async fn add_one(&self, keys: Keys) -> Result<(), RequestError> {
-        let name = name_of(&keys).ok_or_else(|| refuse("name: each table needs a name"))?.to_owned();
-        self.tell("Added", &self.put(&name, keys, Expected::Absent).await?)
+        let name = name_key(&keys).ok_or_else(|| refuse("name: each table needs a name"))?.to_owned();
+        self.report("Added", &self.put(&name, keys, Expected::Absent).await?)
     }
 }
 
@@ -51,11 +51,11 @@ impl Changes {
 pub(super) async fn add(changes: &Changes, given: Given) -> Result<(), RequestError> {
     let tables = given.tables.clone().unwrap_or_else(|| vec![Keys::new()]);
     let is_one = tables.len() == 1;
-    if !is_one && name_of(&given.over(Keys::new())).is_some() {
+    if !is_one && name_key(&given.over(Keys::new())).is_some() {
         return Err(refuse("the file has several tables, which cannot share a name"));
     }
     for keys in tables.into_iter().map(|table| given.over(table)) {
-        let name = one_line(name_of(&keys).unwrap_or_default());
+        let name = one_line(name_key(&keys).unwrap_or_default());
         changes.add_one(keys).await.map_err(|error| if is_one { error } else { refuse(format!("{name}: {error}")) })?;
     }
     Ok(())
@@ -80,8 +80,8 @@ pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: Gi
         }
     }
     for (host, urls) in shops {
-        let (name, site) = site_of(&changes.remote, name_of(&keys), &host, &urls).await?;
-        let mut merged = site.as_ref().map(keys_of).unwrap_or_default();
+        let (name, site) = find_site(&changes.remote, name_key(&keys), &host, &urls).await?;
+        let mut merged = site.as_ref().map(stored_keys).unwrap_or_default();
         merged.extend(given.tables.iter().flatten().flatten().map(|(key, value)| (key.clone(), value.clone())));
         let mut merged = given.over(merged);
         let mut start = merged.remove("start").and_then(|start| start.as_array().cloned()).unwrap_or_default();
@@ -91,10 +91,10 @@ pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: Gi
         merged.extend([("start".to_owned(), start.into()), ("name".to_owned(), name.clone().into())]);
         match site {
             None => changes.add_one(merged).await?,
-            Some(site) if merged == keys_of(&site) => changes.tell("Nothing to add to", &site)?,
+            Some(site) if merged == stored_keys(&site) => changes.report("Nothing to add to", &site)?,
             Some(site) => {
                 let verb = if new.is_empty() { "Changed".to_owned() } else { format!("Added {} to", new.join(", ")) };
-                changes.tell(&verb, &changes.put(&name, merged, Expected::Version(site.version)).await?)?;
+                changes.report(&verb, &changes.put(&name, merged, Expected::Version(site.version)).await?)?;
             }
         }
     }
@@ -102,7 +102,7 @@ pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: Gi
 }
 
 /// Returns the name for the addresses of a shop, and its site if it has one.
-async fn site_of(
+async fn find_site(
     remote: &Remote,
     name: Option<&str>,
     host: &str,
@@ -112,7 +112,7 @@ async fn site_of(
         Ok::<_, RequestError>(remote.find(name).await?.filter(|site| site.state != State::Undefined))
     };
     let usual = urls.first().map(Site::name_for).unwrap_or_default();
-    let mut sites = remote.of_host(host).await?;
+    let mut sites = remote.sites_on_host(host).await?;
     if let Some(name) = name {
         let site = sites.into_iter().find(|site| site.name == name);
         if site.is_none() && defined(name).await?.is_some() {
@@ -148,14 +148,14 @@ pub(super) async fn edit(changes: &Changes, name: &str, given: Given, unset: &[S
     let save = async |keys: Keys| {
         let after = changes.put(name, keys, Expected::Version(before.version)).await?;
         match after.version == before.version {
-            true => changes.tell("Nothing has changed in", &after),
-            false if after.name != name => changes.tell(&format!("{name:?} is now"), &after),
-            false => changes.tell("Changed", &after),
+            true => changes.report("Nothing has changed in", &after),
+            false if after.name != name => changes.report(&format!("{name:?} is now"), &after),
+            false => changes.report("Changed", &after),
         }
     };
     // The leader says whose file it is, before anybody has typed in vain.
     if given.tables.is_some() || !given.set.is_empty() || !unset.is_empty() || !before.declared_by.is_empty() {
-        let mut keys = given.tables.clone().map_or_else(|| Ok(keys_of(&before)), only)?;
+        let mut keys = given.tables.clone().map_or_else(|| Ok(stored_keys(&before)), only)?;
         for key in unset {
             if keys::set(&mut keys, key, None).is_none() {
                 return Err(refuse(format!(
@@ -195,11 +195,11 @@ fn only(tables: Vec<Keys>) -> Result<Keys, RequestError> {
     <[Keys; 1]>::try_from(tables).map(|[keys]| keys).map_err(|_| refuse("the file must have one table"))
 }
 
-fn keys_of(definition: &DefinitionView) -> Keys {
+fn stored_keys(definition: &DefinitionView) -> Keys {
     definition.settings.as_object().cloned().unwrap_or_default()
 }
 
-fn name_of(keys: &Keys) -> Option<&str> {
+fn name_key(keys: &Keys) -> Option<&str> {
     keys.get("name")?.as_str()
 }
 

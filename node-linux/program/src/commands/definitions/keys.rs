@@ -1,4 +1,4 @@
-//! The keys of a definition, from a TOML file and from the command line.
+//! Reads the settings of a site, feed or rule from a TOML file and from the command line.
 
 use std::{
     fs::File,

@@ -1,4 +1,4 @@
-//! Requests about definitions, to a web node or a manager.
+//! The API client of `symphony site`, `feed` and `rule`. It retries requests, and follows the leader.
 
 use std::{cell::RefCell, time::Duration};
 
@@ -42,7 +42,8 @@ impl Remote {
             Err(error @ RequestError::NoNode(_)) => (manager::client(node.url.as_ref(), config)?, Some(error)),
             found => (found?, None),
         };
-        let remote = Self::new(kind, found);
+        let (client, url) = found;
+        let remote = Self::new(kind, client, url);
         // A wrong URL fails at once.
         match remote.client.get_status(&format!("{}/healthz", remote.url), PROBE_TIMEOUT).await {
             Ok(_) => Ok(remote),
@@ -50,15 +51,17 @@ impl Remote {
         }
     }
 
-    fn new(kind: Kind, (client, url): (WebClient, String)) -> Self {
+    fn new(kind: Kind, client: WebClient, url: String) -> Self {
         Self { kind, client, url, leader: RefCell::default() }
     }
 
     /// Returns all definitions, by name.
     pub(super) async fn all(&self) -> Result<Vec<DefinitionView>, RequestError> {
-        let (mut all, mut next) = (Vec::new(), Some(String::new()));
+        let mut all = Vec::new();
+        let mut next = Some(String::new());
         while let Some(cursor) = next {
-            let page = self.patiently(async |url| self.client.definitions(url, self.kind, ("cursor", &cursor)).await);
+            let page =
+                self.with_retries(async |url| self.client.definitions(url, self.kind, ("cursor", &cursor)).await);
             let page = page.await.map_err(|error| self.explain(error))?;
             all.extend(page.rows);
             next = page.next;
@@ -67,8 +70,8 @@ impl Remote {
     }
 
     /// Returns the sites that start on a host.
-    pub(super) async fn of_host(&self, host: &str) -> Result<Vec<DefinitionView>, RequestError> {
-        let page = self.patiently(async |url| self.client.definitions(url, self.kind, ("host", host)).await).await;
+    pub(super) async fn sites_on_host(&self, host: &str) -> Result<Vec<DefinitionView>, RequestError> {
+        let page = self.with_retries(async |url| self.client.definitions(url, self.kind, ("host", host)).await).await;
         page.map(|page| page.rows).map_err(|error| self.explain(error))
     }
 
@@ -89,12 +92,13 @@ impl Remote {
     }
 
     async fn try_send(&self, name: &str, action: DefinitionAction<'_>) -> Result<DefinitionView, ClientError> {
-        self.patiently(async |url| self.client.definition(url, (self.kind, name), action).await).await
+        self.with_retries(async |url| self.client.definition(url, (self.kind, name), action).await).await
     }
 
     /// Repeats a request after a temporary error, at the leader if a node names it.
-    async fn patiently<T>(&self, request: impl AsyncFn(&str) -> Result<T, ClientError>) -> Result<T, ClientError> {
-        let (began, mut has_told) = (Instant::now(), false);
+    async fn with_retries<T>(&self, request: impl AsyncFn(&str) -> Result<T, ClientError>) -> Result<T, ClientError> {
+        let began = Instant::now();
+        let mut has_reported = false;
         loop {
             let url = self.leader.borrow().clone().unwrap_or_else(|| self.url.clone());
             let (leader, error) = match request(&url).await {
@@ -108,7 +112,7 @@ impl Remote {
             if began.elapsed() >= WAIT_MAX {
                 return Err(error);
             }
-            if began.elapsed() >= SILENCE_MAX && !std::mem::replace(&mut has_told, true) {
+            if began.elapsed() >= SILENCE_MAX && !std::mem::replace(&mut has_reported, true) {
                 complain(format_args!("waiting: {}", one_line(&error.to_string())));
             }
             sleep(INTERVAL).await;
@@ -129,7 +133,8 @@ impl Remote {
 /// Returns the definitions that a manager knows; none if it does not answer at once.
 pub(in crate::commands) fn stored(kind: Kind, url: Option<&ServerUrl>, config: &Config) -> Vec<DefinitionView> {
     let read = async {
-        let remote = Remote::new(kind, manager::client(url, config).ok()?);
+        let (client, url) = manager::client(url, config).ok()?;
+        let remote = Remote::new(kind, client, url);
         remote.client.definitions(&remote.url, kind, ("cursor", "")).await.ok()?;
         remote.all().await.ok()
     };

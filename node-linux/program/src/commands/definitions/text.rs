@@ -1,4 +1,4 @@
-//! Definitions for people, and as tables of a configuration file.
+//! Formats sites, feeds and rules: as text for the terminal, and as TOML.
 
 use serde_json::Value;
 use symphony_cluster::operate::format_span;

@@ -43,7 +43,8 @@ pub(super) fn write(out: &Path, count: u8) -> Result<String, InitError> {
     save(CLIENT_FILE, &format!("# For commands such as symphony status. Each node has its own file.\n{shared}"))?;
     let mut starts = String::new();
     for (id, port) in nodes {
-        let (keys, state) = (quoted("cluster.keys"), quoted(&format!("node{id}.state")));
+        let keys = quoted("cluster.keys");
+        let state = quoted(&format!("node{id}.state"));
         let text = format!(
             r#"# Node {id}. To see all keys: symphony config example
 {shared}id = {id}

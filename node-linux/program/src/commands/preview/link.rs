@@ -12,7 +12,7 @@ use symphony_model::feed::{
 use symphony_scraper::preview::may_get_secrets;
 use url::Url;
 
-use super::{PreviewOptions, is_address, price_list};
+use super::{PreviewOptions, is_url, price_list};
 use crate::output::{self, one_line};
 
 /// Endings that a sitemap may have too.
@@ -21,10 +21,10 @@ const SHARED_ENDINGS: [&str; 3] = [".xml", ".txt", ".gz"];
 /// Bytes that tell a list from a web page.
 const HEAD_SIZE: usize = 4096;
 
-/// Shows the list that the arguments name, by a flag, a feed or the ending of the address. Returns none for a site.
+/// Shows the list that the arguments name, by a flag, a feed or the ending of the URL. Returns none for a site.
 pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitCode> {
     let is_site = options.browser || config.scraper.sites.iter().any(|site| Some(&site.name) == options.site.as_ref());
-    if options.url.is_some() || !options.source.as_deref().is_none_or(is_address) || (is_site && !options.list) {
+    if options.url.is_some() || !options.source.as_deref().is_none_or(is_url) || (is_site && !options.list) {
         return None;
     }
     if !options.list && configured(options, config).is_none() {
@@ -41,7 +41,7 @@ pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitC
     })
 }
 
-/// Shows the list at an address. Returns none if there is none.
+/// Shows the list at a URL. Returns none if there is none.
 pub(super) fn by_content(options: &PreviewOptions, config: &Config) -> Option<ExitCode> {
     name(options)?;
     let (settings, content) = fetch(options, config).ok()?;
@@ -55,13 +55,13 @@ pub(super) fn by_content(options: &PreviewOptions, config: &Config) -> Option<Ex
     (!report.columns.is_empty() || is_table).then(|| price_list::show(content, &settings, options, &config.feeds))
 }
 
-/// Returns the last segment of the address in lower case, unless it names a sitemap.
+/// Returns the last segment of the URL in lower case, unless it names a sitemap.
 fn name(options: &PreviewOptions) -> Option<String> {
     let url = Url::parse(options.source.as_deref()?).ok()?;
     Some(file_name(url.path()).to_lowercase()).filter(|name| !name.contains("sitemap"))
 }
 
-/// Returns the feed that `--site` names, or else the one with this address.
+/// Returns the feed that `--site` names, or else the one with this URL.
 fn configured<'a>(options: &PreviewOptions, config: &'a Config) -> Option<&'a FeedSettings> {
     config.feeds.iter().find(|feed| match &options.site {
         Some(name) => feed.name == *name,
@@ -94,15 +94,4 @@ fn fetch(options: &PreviewOptions, config: &Config) -> Result<(FeedSettings, Byt
         .block_on(symphony_scraper::download(&link, &LinkValidators::default(), &tls))
         .map_err(|failure| format!("cannot fetch the list: {}", failure.reason))?;
     Ok((settings, fetched.map(|file| file.content.into()).unwrap_or_default()))
-}
-
-/// Returns the keys of a feed as TOML. The address is the one that the user has typed.
-pub(super) fn as_toml(settings: &FeedSettings) -> String {
-    let Some(url) = &settings.url else { return toml::to_string(settings).unwrap_or_default() };
-    let keys = toml::to_string(&settings.without_link()).unwrap_or_default();
-    let line = |line: &str| match line.starts_with("path = ") {
-        true => format!("url = {}\n", toml::Value::from(url.expose())),
-        false => format!("{line}\n"),
-    };
-    keys.lines().map(line).collect()
 }

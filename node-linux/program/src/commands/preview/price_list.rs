@@ -34,7 +34,7 @@ const PROBLEMS_MAX: usize = 20;
 const ROW_CHARS_MAX: usize = 70;
 
 /// Returns whether a file is meant as a price list, and not as a saved page or answer.
-pub(super) fn is_one(path: &str) -> bool {
+pub(super) fn is_price_list(path: &str) -> bool {
     let mut head = Vec::new();
     let is_read = File::open(path).and_then(|file| file.take(4096).read_to_end(&mut head)).is_ok();
     if is_read { symphony_feed::is_list(path, &head) } else { symphony_feed::has_list_name(path) }
@@ -114,7 +114,8 @@ fn read(path: &str) -> Result<Vec<u8>, String> {
 }
 
 fn print_items(mut list: CheckedList) -> ExitCode {
-    let (mut out, mut written) = (BufWriter::new(io::stdout().lock()), Ok(()));
+    let mut out = BufWriter::new(io::stdout().lock());
+    let mut written = Ok(());
     let read = list.items(0, |_, item| {
         written = serde_json::to_string(&item)
             .map_err(io::Error::from)
@@ -148,14 +149,26 @@ fn describe(report: &ListReport, settings: &FeedSettings, is_configured: bool) -
         parts.push(table::format(["ROW", "CELLS", "READ AS"], rows));
     }
     if report.refusal.is_none() {
-        let (bad, other) = (many(report.bad_rows, "bad row"), many(report.skipped_rows, "other row"));
+        let bad = many(report.bad_rows, "bad row");
+        let other = many(report.skipped_rows, "other row");
         parts.push(format!("{}, {bad}, {other}.\n", many(report.items, "item")));
     }
     if is_configured {
         parts.push(format!("These are the settings of the feed {:?}.\n", settings.name));
     } else if !report.first_rows.is_empty() {
-        let block = super::link::as_toml(settings);
+        let block = as_toml(settings);
         parts.push(format!("To track it, add this to symphony.toml:\n\n[[feeds]]\n{block}"));
     }
     parts.join("\n")
+}
+
+/// Returns the keys of a feed as TOML. The URL is the one that the user has typed.
+fn as_toml(settings: &FeedSettings) -> String {
+    let Some(url) = &settings.url else { return toml::to_string(settings).unwrap_or_default() };
+    let keys = toml::to_string(&settings.without_link()).unwrap_or_default();
+    let line = |line: &str| match line.starts_with("path = ") {
+        true => format!("url = {}\n", toml::Value::from(url.expose())),
+        false => format!("{line}\n"),
+    };
+    keys.lines().map(line).collect()
 }

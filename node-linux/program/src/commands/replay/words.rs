@@ -9,7 +9,9 @@ use super::Step;
 /// Returns the indices of the steps that are not routine. The last heartbeat before a silence is among them.
 pub(super) fn notable(steps: &[Step]) -> BTreeSet<usize> {
     let is_routine = |message: Message| matches!(message.body, Body::Heartbeat { .. } | Body::HeartbeatReply { .. });
-    let (mut notable, mut last_heartbeat, mut is_saving) = (BTreeSet::new(), None, false);
+    let mut notable = BTreeSet::new();
+    let mut last_heartbeat = None;
+    let mut is_saving = false;
     for (index, step) in steps.iter().enumerate() {
         let is_notable = match step.input {
             Input::Message(_, message) if is_routine(message) => {
@@ -72,15 +74,15 @@ fn message(message: &Message, step: &Step) -> String {
         Body::HeartbeatReply { promise, .. } => format!("heartbeat reply, promises {} ms", promise.as_millis()),
         Body::RequestPreVote { .. } => "request for a pre-vote".to_owned(),
         Body::RequestVote { .. } => "request for a vote".to_owned(),
-        Body::RequestPreVoteReply { verdict, .. } => format!("pre-vote {}", answer(verdict)),
-        Body::RequestVoteReply { verdict, .. } => format!("vote {}", answer(verdict)),
+        Body::RequestPreVoteReply { verdict, .. } => format!("pre-vote {}", describe_verdict(verdict)),
+        Body::RequestVoteReply { verdict, .. } => format!("vote {}", describe_verdict(verdict)),
         Body::TimeoutNow { .. } => "request to take over".to_owned(),
         Body::CompareDocuments => "request to compare members".to_owned(),
     };
     if message.term == step.term { body } else { format!("{body} (term {})", message.term.0) }
 }
 
-fn answer(verdict: Verdict) -> String {
+fn describe_verdict(verdict: Verdict) -> String {
     if verdict == Verdict::Granted { verdict.to_string() } else { format!("refused, {verdict}") }
 }
 
