@@ -2,9 +2,7 @@
 
 mod buttons;
 mod control;
-mod error;
 mod feeds;
-mod leader;
 mod lists;
 mod nodes;
 mod once;
@@ -14,30 +12,35 @@ mod report;
 mod sites;
 mod stalls;
 
-use std::{fs::File, future::Future, sync::Arc, time::Instant};
+use std::{fs::File, sync::Arc, time::Instant};
 
 use futures_util::TryFutureExt as _;
 use symphony_client::WebClient;
 use symphony_cluster::election;
 use symphony_config::Config;
-use symphony_manager::{ManagerRole, mailer};
-use symphony_pipeline::{ManagerError, PipelineError};
+use symphony_manager::mailer;
+use symphony_pipeline::PipelineError;
 use symphony_protocols::{
     broker::{Broker as _, embedded::EmbeddedBroker},
-    http::{self, Health, Listener},
+    ftp_server::FtpServer,
+    http::{self, Health},
     secret::create_private_files,
 };
-use symphony_scraper::{self as scraper, Connections, LatestFindings, Leader, Progress, ScrapeError, role::FtpUpload};
+use symphony_scraper::{self as scraper, LatestFindings, Progress, ScrapeError, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_shop as shop;
 use symphony_store::Store;
-use tokio::{net::TcpListener, sync::watch, task::JoinSet};
+use tokio::{net::TcpListener, sync::watch};
 use tokio_util::sync::CancellationToken;
 
-use self::{error::DevError, leader::OwnLeader, lists::ListSources, nodes::Nodes, options::DevOptions, plan::Plan};
-use crate::data_folder::{self, DATABASE_FILE, loss};
+use self::{lists::ListSources, nodes::Nodes, options::DevOptions, plan::Plan};
+use crate::{
+    data_folder::{self, DATABASE_FILE, loss},
+    launcher::{CurrentLeader, LaunchError, Launcher, LeaderClient},
+};
 
-pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: CancellationToken) -> Result<(), DevError> {
+/// Runs until `shutdown`, or with `--once` until one pass of the pipeline is complete.
+pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: CancellationToken) -> Result<(), LaunchError> {
     let started = Instant::now();
     // Other users must not read the data.
     create_private_files();
@@ -51,27 +54,23 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     if !options.json {
         report::print_table(&plan);
     }
+
     let urls = [plan.config.database.url.clone(), plan.config.broker.url.clone()];
-    let stop = CancellationToken::new();
-    let mut parts = JoinSet::new();
-    let pipeline = Arc::new(Box::pin(start(plan, &mut parts, &stop)).await?);
+    let (mut launcher, pipeline) = Box::pin(start(plan)).await?;
+    let pipeline = Arc::new(pipeline);
     if !options.json {
-        spawn(&mut parts, report::print_events(pipeline.clone(), !options.once, stop.clone()));
+        launcher.spawn(report::print_events(pipeline.clone(), !options.once, launcher.stop_token()));
     }
+
     let watch = data_folder::Watch::start(&options.data, urls.each_ref())?;
     let result = tokio::select! {
-        () = shutdown.cancelled() => if options.once { Err(DevError::Partial("it was stopped".into())) } else { Ok(()) },
+        () = shutdown.cancelled() => if options.once { Err(LaunchError::Partial("it was stopped".into())) } else { Ok(()) },
         () = watch.until_lost() => Ok(()),
         passed = once::pass(&pipeline, started, options) => passed,
-        ended = parts.join_next() => ended.map_or(Ok(()), |ended| ended.unwrap_or_else(|error| Err(part_failed(error)))),
+        result = launcher.first_exit() => result,
     };
-    // Stop the nodes last, so that the leader can store what is in flight.
-    stop.cancel();
-    // If the data were deleted, every other error follows from that.
-    let mut result = watch.check().map_err(DevError::from).and(result);
-    while let Some(ended) = parts.join_next().await {
-        result = result.and(ended.unwrap_or_else(|error| Err(part_failed(error))));
-    }
+
+    let result = launcher.stop(&watch, result).await;
     pipeline.nodes.stop_all().await;
     pipeline.broker.close().await;
     pipeline.database.close().await;
@@ -93,15 +92,12 @@ struct Pipeline {
     _lock: File,
 }
 
-/// Starts every part as a task, until `stop`.
-async fn start(
-    plan: Plan,
-    parts: &mut JoinSet<Result<(), DevError>>,
-    stop: &CancellationToken,
-) -> Result<Pipeline, DevError> {
+/// Opens the queue and the database, and starts every role.
+async fn start(plan: Plan) -> Result<(Launcher, Pipeline), LaunchError> {
     // The parts talk over loopback without encryption. Sites may be on other machines.
     let tls = plan.config.tls.client().map_err(ServiceError::from)?;
     listen::watch_certificates(&tls);
+
     // Opening the queue and the database migrates them, so the checks that could refuse the start come first.
     let mailer = mailer(&plan.config.mail, &tls)?;
     let has_own_database = plan.config.database.url == data_folder::sqlite(&plan.data, DATABASE_FILE);
@@ -112,6 +108,7 @@ async fn start(
     for node in plan.nodes.values() {
         election::prepare(&node.config.node).await?;
     }
+
     let lock = data_folder::lock(&plan.data)?;
     let broker = Arc::new(EmbeddedBroker::open(plan.config.broker.url.expose(), &plan.config.broker.queue).await?);
     plan.write_token()?;
@@ -122,88 +119,77 @@ async fn start(
     }
     let earlier_failures = lists::final_failures(&database).await?;
 
-    let called = |socket: TcpListener| listen::with_hosts(Listener::from(socket), &config);
-    let manager = called(manager);
-    let shop = shop::serve(called(shop), config.shop.clone(), stop.clone());
-    spawn(parts, shop.map_err(ServiceError::system("serve the shop")));
-    let ftp_stop = stop.clone();
-    spawn::<DevError>(parts, async move {
-        ftp.serve(ftp_stop).await;
+    let mut launcher = Launcher::new(config, tls.clone(), broker.clone(), database.clone());
+    start_shop(&mut launcher, shop);
+    start_ftp(&mut launcher, ftp);
+
+    let bearer = launcher.config.api.bearer().map_err(PipelineError::from)?;
+    let control_url = format!("http://{}", addresses.control);
+    let nodes = Arc::new(Nodes::new(nodes, tls, broker.clone(), control_url, buttons::csrf(&bearer)));
+    nodes.start_all().await?;
+
+    let manager_url = format!("http://{}", addresses.manager);
+    let progress = launcher.progress.subscribe();
+    let routes = control::routes(nodes.clone(), bearer.clone())
+        .merge(buttons::routes(nodes.clone(), bearer, format!("{manager_url}/app/cluster")))
+        .merge(scraper::progress::stages::routes(progress.clone()));
+    let control = http::serve(listen::with_hosts(control.into(), &launcher.config), routes, launcher.stop_token());
+    launcher.spawn(control.map_err(ServiceError::system("serve the control")));
+
+    let client = launcher.api_client()?;
+    let findings = launcher.findings.subscribe();
+    let health = launcher.start_manager(listen::with_hosts(manager.into(), &launcher.config), mailer)?;
+    let scraped = start_scraper(&mut launcher, nodes.clone(), client.clone());
+
+    let lists = ListSources { client, manager_url, earlier_failures };
+    Ok((launcher, Pipeline { nodes, broker, database, progress, findings, scraped, health, lists, _lock: lock }))
+}
+
+fn start_shop(launcher: &mut Launcher, socket: TcpListener) {
+    let listener = listen::with_hosts(socket.into(), &launcher.config);
+    let shop = shop::serve(listener, launcher.config.shop.clone(), launcher.stop_token());
+    launcher.spawn(shop.map_err(ServiceError::system("serve the shop")));
+}
+
+fn start_ftp(launcher: &mut Launcher, server: FtpServer) {
+    let stop = launcher.stop_token();
+    launcher.spawn::<LaunchError>(async move {
+        server.serve(stop).await;
         Ok(())
     });
-    let bearer = config.api.bearer().map_err(PipelineError::from)?;
-    let nodes = Arc::new(Nodes::new(
-        nodes,
-        tls.clone(),
-        broker.clone(),
-        format!("http://{}", addresses.control),
-        buttons::csrf(&bearer),
-    ));
-    nodes.start_all().await?;
-    let (progress, seen) = watch::channel(Progress::default());
-    let routes = control::routes(nodes.clone(), bearer.clone())
-        .merge(buttons::routes(nodes.clone(), bearer.clone(), format!("http://{}/app/cluster", addresses.manager)))
-        .merge(scraper::progress::stages::routes(seen.clone()));
-    let control = http::serve(called(control), routes, stop.clone());
-    spawn(parts, control.map_err(ServiceError::system("serve the control")));
+}
 
-    let client =
-        WebClient::with_tls(&tls, Some(bearer.clone())).map_err(ManagerError::from).map_err(PipelineError::from)?;
-    let manager_url = format!("http://{}", addresses.manager);
-    let lists = ListSources { client: client.clone(), manager_url, earlier_failures };
-    let leader = Some(Leader::InProcess(Arc::new(OwnLeader { nodes: nodes.clone(), client })));
-    let health = Health::new();
-    let role = ManagerRole {
-        config: config.clone(),
-        fetches_files: true,
-        fetchers: Some(crate::roles::FETCHERS),
-        leader_api: symphony_web::leader_api,
-        broker: broker.clone(),
-        database: database.clone(),
-        mailer,
-        bearer,
-        tls: tls.clone(),
-        health: health.clone(),
-    };
-    spawn(parts, role.run(manager, stop.clone()).map_err(PipelineError::from));
+/// Starts the scraper. Returns a token that is cancelled when a single run has ended.
+fn start_scraper(launcher: &mut Launcher, nodes: Arc<Nodes>, client: WebClient) -> CancellationToken {
+    let find_leader = Box::new(move || {
+        let leader = nodes.leader()?;
+        Some(CurrentLeader { url: nodes.url(leader.id.0)?, term: leader.term })
+    });
+    let upload = Arc::new(FtpUpload::new(&launcher.config.ftp, &launcher.tls));
+    let scraper = Box::pin(launcher.scraper(LeaderClient { client, find_leader }, upload));
 
-    let (findings, told) = watch::channel(LatestFindings::new());
-    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
-    let connections =
-        Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown: stop.clone() };
-    let stop = stop.clone();
+    let stop = launcher.stop_token();
     let scraped = CancellationToken::new();
     let ended = scraped.clone();
-    spawn::<DevError>(parts, async move {
-        match scraper::run(&config.scraper, connections).await {
-            // The findings tell of a site that has failed, after the items of the others are stored.
+    launcher.spawn(async move {
+        match scraper.await {
+            // The findings report a failed site, after the items of the other sites are stored.
             Ok(()) | Err(ScrapeError::Unreachable { .. } | ScrapeError::NoItems { .. }) => ended.cancel(),
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(error),
         }
-        // The other parts still deliver what was scraped.
+        // The other roles still deliver what was scraped.
         stop.cancelled().await;
         Ok(())
     });
-    Ok(Pipeline { nodes, broker, database, progress: seen, findings: told, scraped, health, lists, _lock: lock })
+    scraped
 }
 
 /// Lets all nodes begin with new states if one is damaged. Here, a node cannot join under a new id.
-fn renew_damaged_states(plan: &Plan) -> Result<(), DevError> {
+fn renew_damaged_states(plan: &Plan) -> Result<(), LaunchError> {
     let states: Vec<_> = plan.nodes.values().map(|node| node.config.node.state.as_path()).collect();
     if states.iter().any(|state| loss::is_damaged_state(state)) {
         let _lock = data_folder::lock(&plan.data)?;
         loss::set_states_aside(&plan.data, &states)?;
     }
     Ok(())
-}
-
-fn spawn<E: Into<DevError> + 'static>(
-    parts: &mut JoinSet<Result<(), DevError>>,
-    part: impl Future<Output = Result<(), E>> + Send + 'static,
-) {
-    parts.spawn(part.err_into());
-}
-
-fn part_failed(error: tokio::task::JoinError) -> DevError {
-    ServiceError::Part(error).into()
 }

@@ -4,7 +4,7 @@
 //! - `roles`: starts the role that the command line names.
 //! - `commands`: commands that do one thing and end, such as `status`, `member`, `preview` and `dlq`.
 //! - `serve`, `dev`: all roles in one process, for daily use and as a demonstration.
-//! - `data_folder`, `loopback`: the files and the inner sockets of those two.
+//! - `launcher`, `data_folder`, `loopback`: the tasks, the files and the inner sockets of those two.
 //! - `logging`, `output`: the log of roles, through a bounded queue; the output of commands.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -14,6 +14,7 @@ mod commands;
 mod data_folder;
 mod dev;
 mod dual_stack;
+mod launcher;
 pub mod logging;
 mod loopback;
 mod options;

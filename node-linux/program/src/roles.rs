@@ -2,21 +2,11 @@
 
 use std::error::Error;
 
-use futures_util::TryFutureExt as _;
 use symphony_config::Config;
 use symphony_manager::Fetchers;
 use symphony_service::shutdown::Shutdown;
 
-use crate::{cli::roles::RoleCommand, dev, serve};
-
-/// The manager fetches lists and previews with the client of the scraper, so that the same rules hold for both.
-pub(crate) const FETCHERS: Fetchers = Fetchers {
-    download: |link, known, tls| Box::pin(symphony_scraper::download(link, known, tls)),
-    preview: |site, tls, browser| {
-        Box::pin(symphony_scraper::preview::for_pages(site, tls, browser).map_err(|error| error.to_string()))
-    },
-    is_beside_scraper: true,
-};
+use crate::{cli::roles::RoleCommand, dev, launcher::FETCHERS, serve};
 
 /// Runs the role until `shutdown` is requested and the work in flight is done.
 pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shutdown) -> Result<(), Box<dyn Error>> {

@@ -5,8 +5,8 @@ use std::{fs, io};
 use symphony_config::{Config, Shop};
 use symphony_model::feed::FeedSettings;
 
-use super::{DevError, options::DevOptions};
-use crate::data_folder;
+use super::options::DevOptions;
+use crate::{data_folder, launcher::LaunchError};
 
 /// The feeds of the demonstration, with their lists. The names of their files begin with theirs.
 const DEMONSTRATION: [(&str, &str); 2] =
@@ -14,7 +14,7 @@ const DEMONSTRATION: [(&str, &str); 2] =
 
 /// Adds a feed for all files unless some are configured, and two suppliers to the usual demonstration shop. Returns the
 /// user's files in words.
-pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String, DevError> {
+pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String, LaunchError> {
     let feeds = &mut config.feeds;
     if !feeds.is_empty() {
         let paths: Vec<_> = feeds.iter().map(|feed| feed.path.as_str()).filter(|path| !path.is_empty()).collect();

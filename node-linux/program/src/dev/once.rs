@@ -16,7 +16,7 @@ use super::{
     report,
 };
 use crate::{
-    dev::{DevError, options::DevOptions},
+    dev::{LaunchError, options::DevOptions},
     output,
 };
 
@@ -49,7 +49,7 @@ struct Pass {
 
 /// Returns when the site is scraped, every item and price list stored, the file delivered and the mails written; never
 /// without `--once`.
-pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), DevError> {
+pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOptions) -> Result<(), LaunchError> {
     if !options.once {
         return std::future::pending().await;
     }
@@ -60,7 +60,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
     }
     let mut faults = report::findings(pipeline, |severity| severity != Severity::Warning);
     if !faults.is_empty() && pipeline.progress.borrow().totals.items_seen == 0 {
-        return Err(DevError::Partial(faults.join("; ")));
+        return Err(LaunchError::Partial(faults.join("; ")));
     }
     let mut list_progress = ListProgress::default();
     let mut last = (Vec::new(), Instant::now());
@@ -79,13 +79,13 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
         if missing != last.0 {
             last = (missing, Instant::now());
         } else if last.1.elapsed() > STALL_MAX {
-            return Err(DevError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
+            return Err(LaunchError::Incomplete { seconds: STALL_MAX.as_secs(), missing: missing.join(", ") });
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     };
     faults.extend(lists::faults(pipeline).await?);
     print(&figures(pipeline, &leader, &counts, &faults, started), options.json);
-    if faults.is_empty() { Ok(()) } else { Err(DevError::Partial(faults.join("; "))) }
+    if faults.is_empty() { Ok(()) } else { Err(LaunchError::Partial(faults.join("; "))) }
 }
 
 /// Returns what has not arrived yet, for people, and the counts. Those include what earlier passes have stored.
@@ -93,7 +93,7 @@ async fn poll(
     pipeline: &Pipeline,
     list_progress: &mut ListProgress,
     started_at_ms: i64,
-) -> Result<(Vec<String>, Counts), DevError> {
+) -> Result<(Vec<String>, Counts), LaunchError> {
     let totals = pipeline.progress.borrow().totals;
     // Each step is read after the one that feeds it.
     let lists = list_progress.missing(pipeline).await?;

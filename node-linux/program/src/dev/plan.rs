@@ -16,12 +16,13 @@ use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::{
-    DevError, feeds,
+    feeds,
     options::{DevOptions, OwnServer},
     sites,
 };
 use crate::{
     data_folder::{self, DATABASE_FILE, MANAGER_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE, URLS_FILE, sqlite},
+    launcher::LaunchError,
     loopback::{address, loopback, take},
 };
 
@@ -84,13 +85,13 @@ pub(super) struct Addresses {
 
 impl Plan {
     /// Takes shop and manager from the configuration, and puts everything else on this machine.
-    pub(super) async fn make(options: &DevOptions, mut config: Config) -> Result<Self, DevError> {
+    pub(super) async fn make(options: &DevOptions, mut config: Config) -> Result<Self, LaunchError> {
         let DevOptions { data, once, servers, .. } = options;
         if servers.contains(&OwnServer::Mail) && config.mail.url.is_none() {
-            return Err(DevError::NoMailServer);
+            return Err(LaunchError::NoMailServer);
         }
         if data.join(SERVE_STATE_FILE).exists() {
-            return Err(DevError::FolderOfServe(data.clone()));
+            return Err(LaunchError::FolderOfServe(data.clone()));
         }
         data_folder::prepare(data)?;
         let shop = take(8093).await?;
@@ -137,7 +138,7 @@ impl Plan {
     }
 
     /// Writes the secrets and the URLs of this run. Call it when it is certain that no other process uses the data.
-    pub(super) fn write_token(&self) -> Result<(), DevError> {
+    pub(super) fn write_token(&self) -> Result<(), LaunchError> {
         data_folder::write(&self.data, URLS_FILE, &self.config.manager.web.join("\n"))?;
         data_folder::write(&self.data, MANAGER_FILE, &format!("http://{}", self.addresses.manager))?;
         data_folder::write(&self.data, "ftp.password", self.config.ftp.password.expose())?;
@@ -160,7 +161,7 @@ fn choose_servers(config: &mut Config, data: &Path, servers: &[OwnServer]) {
 }
 
 /// Binds the FTP server, and gives its account to the scraper and the manager.
-async fn plan_ftp(config: &mut Config, data: &Path) -> Result<FtpServer, DevError> {
+async fn plan_ftp(config: &mut Config, data: &Path) -> Result<FtpServer, LaunchError> {
     config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
     config.ftp_server.root = data.join("ftp");
     config.ftp_server.passive_port_min = 0;
@@ -180,7 +181,7 @@ fn plan_nodes(
     data: &Path,
     config: &mut Config,
     web: [(TcpListener, UdpSocket); NODES.len()],
-) -> Result<BTreeMap<u16, PlannedNode>, DevError> {
+) -> Result<BTreeMap<u16, PlannedNode>, LaunchError> {
     config.node.cluster = "dev".into();
     config.node.keys = data.join("cluster.keys");
     if !config.node.keys.exists() {
@@ -227,7 +228,7 @@ async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
 }
 
 /// Binds the default port of a web node, or the next free one. Also returns its reservation.
-async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), DevError> {
+async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), LaunchError> {
     let hold = async |port| {
         let listener = listen::bind(loopback(port)).await?;
         let address = loopback(port);

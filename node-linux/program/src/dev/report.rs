@@ -14,7 +14,7 @@ use symphony_scraper::Severity;
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{Pipeline, plan::Plan, stalls::Stalls};
-use crate::{dev::DevError, output::one_line};
+use crate::{launcher::LaunchError, output::one_line};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -74,7 +74,7 @@ pub(super) async fn print_events(
     pipeline: Arc<Pipeline>,
     warns: bool,
     stop: CancellationToken,
-) -> Result<(), DevError> {
+) -> Result<(), LaunchError> {
     let mut before = Snapshot::default();
     let started_at_ms = now_ms();
     let mut stalls = Stalls::default();

@@ -7,8 +7,11 @@ use symphony_model::steering::definition::{Definition, Kind, PLACEHOLDER};
 use symphony_store::{DatabaseError, Lock, SERVE_LOCK, Store};
 use tokio::time::sleep;
 
-use super::{ServeError, settings::CLUSTER};
-use crate::data_folder::{self, DATABASE_FILE, FolderError, loss};
+use super::settings::CLUSTER;
+use crate::{
+    data_folder::{self, DATABASE_FILE, FolderError, loss},
+    launcher::LaunchError,
+};
 
 /// What `symphony move` leaves of the database.
 pub(crate) const MOVED_FILE: &str = "symphony.db.moved";
@@ -17,10 +20,10 @@ pub(crate) const MOVED_FILE: &str = "symphony.db.moved";
 const LOCK_RENEWAL: Duration = Duration::from_secs(60);
 
 /// Refuses to begin an empty database in a folder whose data have moved to PostgreSQL, or are lost.
-pub(super) fn check_present(config: &Config, folder: &Path) -> Result<(), ServeError> {
+pub(super) fn check_present(config: &Config, folder: &Path) -> Result<(), LaunchError> {
     let is_own = config.database.url == data_folder::sqlite(folder, DATABASE_FILE);
     if is_own && !folder.join(DATABASE_FILE).exists() && folder.join(MOVED_FILE).exists() {
-        return Err(ServeError::Moved(folder.join(MOVED_FILE)));
+        return Err(LaunchError::Moved(folder.join(MOVED_FILE)));
     }
     if let Some(file) = data_folder::sqlite_file(config.database.url.expose()) {
         loss::check_database_file(folder, file)?;
@@ -29,11 +32,11 @@ pub(super) fn check_present(config: &Config, folder: &Path) -> Result<(), ServeE
 }
 
 /// Takes the database, and returns the names of the sites that it has paused.
-pub(super) async fn claim(database: &Store, config: &Config, folder: &Path) -> Result<Vec<String>, ServeError> {
+pub(super) async fn claim(database: &Store, config: &Config, folder: &Path) -> Result<Vec<String>, LaunchError> {
     let own_file = folder.join(DATABASE_FILE);
     let is_new = database.leader().await?.is_none();
     if is_new && !database.is_sqlite() && own_file.exists() {
-        return Err(ServeError::NotMoved(own_file));
+        return Err(LaunchError::NotMoved(own_file));
     }
     if is_new && loss::has_served(folder) {
         return Err(FolderError::Emptied { folder: folder.to_owned(), database: "the database".into() }.into());
@@ -45,7 +48,7 @@ pub(super) async fn claim(database: &Store, config: &Config, folder: &Path) -> R
             database.disown().await?;
             Ok(paused)
         }
-        Some(other) => Err(ServeError::Foreign(other.to_owned())),
+        Some(other) => Err(LaunchError::Foreign(other.to_owned())),
     }
 }
 
@@ -90,15 +93,15 @@ fn cannot_run(site: &Definition) -> bool {
 }
 
 /// Keeps a second `serve` away from a database in PostgreSQL. Both would be node 1, which the fence cannot tell apart.
-pub(super) async fn lock(database: &Store) -> Result<Option<Lock>, ServeError> {
+pub(super) async fn lock(database: &Store) -> Result<Option<Lock>, LaunchError> {
     if database.is_sqlite() {
         return Ok(None);
     }
-    database.try_lock(SERVE_LOCK).await?.map(Some).ok_or(ServeError::Shared)
+    database.try_lock(SERVE_LOCK).await?.map(Some).ok_or(LaunchError::Shared)
 }
 
 /// Holds the lock through outages of the database. Returns if another process has taken it meanwhile.
-pub(super) async fn keep_locked(database: &Store, mut held: Option<Lock>) -> ServeError {
+pub(super) async fn keep_locked(database: &Store, mut held: Option<Lock>) -> LaunchError {
     loop {
         sleep(LOCK_RENEWAL).await;
         if let Some(lock) = &mut held
@@ -108,7 +111,7 @@ pub(super) async fn keep_locked(database: &Store, mut held: Option<Lock>) -> Ser
         }
         drop(held.take());
         held = match lock(database).await {
-            Err(ServeError::Shared) => return ServeError::Shared,
+            Err(LaunchError::Shared) => return LaunchError::Shared,
             result => result.unwrap_or_default(),
         };
     }

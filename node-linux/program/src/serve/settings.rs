@@ -6,9 +6,9 @@ use symphony_cluster::{election::ElectionError, keys};
 use symphony_config::{Config, Database, Ftp, Loaded, Node, Secret};
 use symphony_pipeline::access::random_secret;
 
-use super::ServeError;
 use crate::{
     data_folder::{self, DATABASE_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE},
+    launcher::LaunchError,
     loopback::loopback,
 };
 
@@ -58,7 +58,7 @@ pub(crate) fn fill_defaults(loaded: &mut Loaded, folder: &Path) {
 
 /// Reads the secrets in the folder, and makes them at the first start. The token stays the same, and so do the logins
 /// that are signed with it.
-pub(super) fn provide_secrets(config: &mut Config, folder: &Path) -> Result<(), ServeError> {
+pub(super) fn provide_secrets(config: &mut Config, folder: &Path) -> Result<(), LaunchError> {
     if !config.node.keys.exists() {
         keys::generate(&config.node.keys).map_err(ElectionError::from)?;
     }

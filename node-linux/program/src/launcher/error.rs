@@ -1,4 +1,4 @@
-//! Errors of `dev`.
+//! Errors of `serve` or `dev`.
 
 use std::path::PathBuf;
 
@@ -13,9 +13,24 @@ use thiserror::Error;
 
 use crate::data_folder::FolderError;
 
-/// An error that ended `dev`.
+/// An error that ended `serve` or `dev`.
 #[derive(Debug, Error)]
-pub(crate) enum DevError {
+pub(crate) enum LaunchError {
+    // Only `serve`.
+    #[error("the data have moved to PostgreSQL: set database.url, or choose another folder with --data to begin without them; the old data are in {}", .0.display())]
+    Moved(PathBuf),
+    #[error("the database of database.url is empty, and {} is not: run `symphony move` first, or choose another folder with --data", .0.display())]
+    NotMoved(PathBuf),
+    #[error(
+        "the database belongs to the cluster {0:?}: to work on a copy, use `symphony backup`, and `symphony restore` with another folder"
+    )]
+    Foreign(String),
+    #[error(
+        "another `symphony serve` uses the database of database.url: stop it, or give this one a database of its own"
+    )]
+    Shared,
+
+    // Only `dev`.
     #[error("{} has the data of `symphony serve`: give the demonstration another folder, such as --data demo", .0.display())]
     FolderOfServe(PathBuf),
     #[error("not everything arrived within {seconds} s: {missing}")]
@@ -24,6 +39,8 @@ pub(crate) enum DevError {
     NoMailServer,
     #[error("this is no full pass: {0}")]
     Partial(String),
+
+    // Both.
     #[error(transparent)]
     Folder(#[from] FolderError),
     #[error(transparent)]
