@@ -20,7 +20,8 @@ def command_line(program, folder, command=()):
     name = " ".join(["symphony", *command])
     yield name
     yield from (f"{name} {flag}" for flag in re.findall(r"^ +(?:-\w, )?(--[a-z-]+)", text, re.MULTILINE))
-    listed = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    # The heading is "Commands:", or that of a group, such as "Commands to track prices:".
+    listed = "".join(re.findall(r"^Commands\b.*:\n((?:.+\n)+)", text, re.MULTILINE))
     for word in set(re.findall(r"^  ([a-z-]+)", listed, re.MULTILINE)) - {"help"}:
         yield from command_line(program, folder, (*command, word))
 

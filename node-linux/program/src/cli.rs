@@ -1,6 +1,7 @@
 //! The command line.
 
 pub(crate) mod exec;
+pub(crate) mod groups;
 pub(crate) mod roles;
 
 use std::env;
@@ -34,8 +35,8 @@ use roles::RoleCommand;
 
 const EXAMPLES: &str = "\
 Examples:
-  symphony serve                    track prices, and steer it in the browser
-  symphony preview URL              show the product and the price at an address
+  symphony serve                    track prices, with a web interface
+  symphony preview URL              show the product and the price at a URL
   symphony site add URL             track one more shop, without a restart
   symphony backup prices.backup     save everything in one file
   symphony dev                      see a demonstration of the whole pipeline

@@ -48,7 +48,7 @@ pub fn main(version: &'static str) -> ExitCode {
         return code;
     }
     symphony_protocols::tls::install_provider();
-    let definition = || Cli::command().version(version);
+    let definition = || cli::groups::with_grouped_help(Cli::command().version(version));
     let parse = |matches| Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut definition()));
     let cli = match definition().try_get_matches().and_then(parse) {
         Ok(cli) => cli,

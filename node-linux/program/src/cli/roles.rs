@@ -33,7 +33,7 @@ SYMPHONY_LEADER and SYMPHONY_VALUE.";
 /// A role with its options.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RoleCommand {
-    /// Track prices on this machine, and steer it in the browser; needs no configuration
+    /// Track prices on this machine, with a web interface; needs no configuration
     Serve(ServeOptions),
     /// Web node: serves the shared database; the leader among the nodes writes to it
     Web(WebOptions),
