@@ -101,7 +101,7 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: DefinitionCommand,
     },
-    /// Save items, changes, sites or files as CSV, XLSX or JSON Lines
+    /// Save items, changes, sites, files or the comparison of prices as CSV, XLSX or JSON Lines
     #[command(after_help = export::EXAMPLES)]
     Export(ExportOptions),
     #[command(flatten)]

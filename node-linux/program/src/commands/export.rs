@@ -26,7 +26,8 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   symphony export -o items.xlsx
   symphony export --search 'oak table' --sort price_asc --hide-gone -o tables.csv
-  symphony export changes --site shop --kind gone --format jsonl";
+  symphony export changes --site shop --kind gone --format jsonl
+  symphony export comparison --mine shop --undercut -o undercut.xlsx";
 
 /// Exit code for an invalid command line, as clap has it.
 const EXIT_USAGE: u8 = 2;
@@ -72,6 +73,27 @@ pub(crate) struct ExportOptions {
     /// Changes of the item with this id
     #[arg(long, value_name = "ID")]
     item: Option<String>,
+    #[command(flatten)]
+    comparison: ComparisonOptions,
+}
+
+#[derive(Debug, Args)]
+struct ComparisonOptions {
+    /// Compare this site or feed; repeat it for each [default: all]
+    #[arg(long, value_name = "NAME")]
+    source: Vec<String>,
+    /// Compare the prices of this site or feed with the cheapest of the others
+    #[arg(long, value_name = "NAME")]
+    mine: Option<String>,
+    /// Only products that another source has cheaper than --mine
+    #[arg(long, requires = "mine")]
+    undercut: bool,
+    /// Also products that only one source of the comparison has
+    #[arg(long)]
+    unmatched: bool,
+    /// Begin the comparison with the lowest difference
+    #[arg(long)]
+    ascending: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -80,6 +102,7 @@ enum List {
     Changes,
     Sites,
     Files,
+    Comparison,
 }
 
 #[derive(Debug, Error)]
@@ -123,7 +146,7 @@ impl ExportOptions {
         let list = self.list.to_possible_value().unwrap_or_default();
         let list = list.get_name();
         let mut query = Serializer::new(String::new());
-        for (name, value, lists) in [
+        let mut filters = vec![
             ("site", self.site.as_deref(), &[List::Items, List::Changes][..]),
             ("search", self.search.as_deref(), &[List::Items]),
             ("field", self.field.as_deref(), &[List::Items]),
@@ -132,7 +155,16 @@ impl ExportOptions {
             ("sort", self.sort.as_deref(), &[List::Items]),
             ("kind", self.kind.as_deref(), &[List::Changes]),
             ("item", self.item.as_deref(), &[List::Changes]),
-        ] {
+            ("mine", self.comparison.mine.as_deref(), &[List::Comparison]),
+            ("undercut", self.comparison.undercut.then_some("true"), &[List::Comparison]),
+            ("unmatched", self.comparison.unmatched.then_some("true"), &[List::Comparison]),
+            ("ascending", self.comparison.ascending.then_some("true"), &[List::Comparison]),
+        ];
+        for source in &self.comparison.source {
+            filters.push(("source", Some(source), &[List::Comparison]));
+        }
+
+        for (name, value, lists) in filters {
             if value.is_some() && !lists.contains(&self.list) {
                 return Err(format!("--{} does not apply to {list}", name.replace('_', "-")));
             }
