@@ -1,0 +1,95 @@
+"""Makes the pictures in docs/: `tests/browser/python tests/browser/pictures.py [tracker] [cluster] [simulator]`.
+
+Without an argument, it makes all of them. It runs target/debug/symphony, or $SYMPHONY.
+"""
+
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from playwright.sync_api import Page, expect, sync_playwright
+from processes import REPOSITORY, Dev, get, wait_for
+from serving import Serve
+from waiting import DEADLINE, free_port
+
+DOCS = REPOSITORY / "docs"
+WINDOW = {"width": 1180, "height": 760}
+
+
+class Demonstration(Dev):
+    """`symphony dev` with its default settings, which give it two suppliers and changing prices."""
+
+    def spawn(self, name: str, role: str, _settings: dict[str, object]) -> None:
+        super().spawn(name, role, {})
+
+
+def save(page: Page, name: str, *, whole: bool = False) -> None:
+    page.screenshot(path=DOCS / name, full_page=whole, caret="initial")
+    print(f"docs/{name}", flush=True)
+
+
+def tracker(page: Page) -> None:
+    """Follows docs/tracking.md to the preview of a product."""
+    with Serve() as serve:
+        shop = f"127.0.0.1:{free_port()}"
+        product = f"http://{shop}/product/nordic-stoneware-mixing-bowl"
+        serve.spawn("shop", "shop", {"shop.listen": shop})
+        wait_for("the shop", lambda: get(product).ok)
+
+        page.goto(serve.link)
+        page.locator("input[type=password]").fill("a long password")
+        page.get_by_role("button", name="Save and log in").click()
+        page.get_by_label("Address of a product").fill(product)
+        page.get_by_role("button", name="Read it", exact=True).click()
+        expect(page.get_by_role("button", name="Track it")).to_be_visible()
+        save(page, "add.png", whole=True)
+
+
+def cluster(page: Page) -> None:
+    """Shows the demonstration after its first changes of prices, and after a failover."""
+    with Demonstration() as dev:
+        output = dev.folder / "dev.log"
+        wait_for("the second run", lambda: "run 2 over" in output.read_text(), seconds=3 * DEADLINE)
+        wait_for("changed prices", lambda: len(get(f"{dev.manager}/v1/changes?kind=changed").json()["rows"]) >= 10)
+
+        page.goto(f"{dev.manager}/app/")
+        save(page, "items.png")
+        page.goto(f"{dev.manager}/app/changes")
+        save(page, "changes.png")
+        page.goto(f"{dev.manager}/app/compare?mine=shop")
+        save(page, "compare.png", whole=True)
+
+        former = dev.leader()["node"]
+        page.goto(f"{dev.manager}/app/cluster")
+        page.get_by_role("button", name="Stop the leader").click()
+        wait_for("another leader", lambda: dev.leader()["node"] != former)
+        page.get_by_role("button", name="Start").click()
+        expect(page.get_by_role("button", name="Start")).to_have_count(0)
+        # The timeline is to show the new term as a bar of some length.
+        page.wait_for_timeout(10_000)
+        save(page, "cluster.png", whole=True)
+
+
+def simulator(_page: Page) -> None:
+    """Takes the picture from the simulator's test, which builds the firmware for WebAssembly."""
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([sys.executable, "tests/firmware/simulator.py", folder], cwd=REPOSITORY, check=True)
+        shutil.copyfile(Path(folder, "desktop.png"), DOCS / "simulator.png")
+    print("docs/simulator.png")
+
+
+def main() -> None:
+    scenes = {"tracker": tracker, "cluster": cluster, "simulator": simulator}
+    expect.set_options(timeout=DEADLINE * 1000)
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=["--disable-gpu"])
+        for name in sys.argv[1:] or scenes:
+            with browser.new_page(viewport=WINDOW, reduced_motion="reduce") as page:
+                page.set_default_timeout(DEADLINE * 1000)
+                scenes[name](page)
+
+
+if __name__ == "__main__":
+    main()
