@@ -1,10 +1,12 @@
 //! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
 mod alerts;
+mod commands;
 mod feeds;
 mod limits;
 mod markdown;
 mod reader;
+mod tutorial;
 
 use std::{collections::BTreeSet, fs};
 
@@ -19,13 +21,15 @@ enum Runner {
     Here(&'static [&'static str], fn(&[Section])),
     /// As [`Runner::Here`], with an emulated board.
     Board(fn(&[Section])),
+    /// [`tutorial::follow`], which runs all such sections in one folder, and compares their output.
+    Tutorial,
     /// These scripts of CI contain every command.
     Scripts(&'static [&'static str]),
     /// This script of CI reads the commands from the page, and fails if it has not run one.
     Reads(&'static str),
 }
 
-use Runner::{Board, Here, Reads, Scripts};
+use Runner::{Board, Here, Reads, Scripts, Tutorial};
 
 /// Page, section title (`""` for the whole page), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
@@ -51,7 +55,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
         "",
         Scripts(&[".ci/run", ".ci/steps/chaos", ".ci/steps/simulate", ".ci/steps/soak", ".github/workflows/ci.yml"]),
     ),
-    ("docs/feeds.md", "A first list", Here(&["curl"], feeds::uploads_workbooks)),
+    ("docs/feeds.md", "Lists by FTP", Here(&["curl"], feeds::uploads_workbooks)),
     ("docs/feeds.md", "Lists by URL", Here(&[], feeds::fetches_a_link)),
     ("docs/firmware.md", "Watch it in the browser", Scripts(&["tests/firmware/simulator.py"])),
     ("docs/own-firmware.md", "On your embassy stack", Scripts(&[".ci/steps/firmware"])),
@@ -67,8 +71,13 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/serve.md", "With Debian", Scripts(&["tests/debian/package"])),
     ("docs/serve.md", "Backup", Here(&[], reader::backs_up)),
     ("docs/servers.md", "", Here(&[], reader::tries_servers)),
-    ("docs/sites.md", "", Here(&[], reader::steers)),
-    ("docs/tracking.md", "", Here(&["curl"], reader::serves)),
+    ("docs/tracking.md", "Start", Here(&["curl"], reader::serves)),
+    // In the order of the manual's index.
+    ("docs/tracking.md", "From the command line", Tutorial),
+    ("docs/feeds.md", "A first list", Tutorial),
+    ("docs/compare.md", "", Tutorial),
+    ("docs/sites.md", "", Tutorial),
+    ("docs/api.md", "", Tutorial),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     // The test `exec` runs this example of `--help`.
     ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
@@ -98,6 +107,10 @@ pub(crate) fn trials() -> Vec<Trial> {
     let mut trials = vec![
         check("every command is run by something", every_command_is_run_by_something),
         check("every command of symphony exists", every_command_of_symphony_exists),
+        check("the list of commands is that of the help", commands::the_list_is_that_of_the_help),
+        trial("pages: the tutorial and its tasks work in one folder", &["curl", "jq", "python3"], || {
+            tutorial::follow(&tutorial_sections());
+        }),
         check("every link leads somewhere", every_link_leads_somewhere),
         check("every file that is named exists", every_file_that_is_named_exists),
         check("every function of a walk exists", every_function_of_a_walk_exists),
@@ -112,16 +125,21 @@ pub(crate) fn trials() -> Vec<Trial> {
                 board_programs = board::programs();
                 (board_programs.as_slice(), *run)
             }
-            Scripts(_) | Reads(_) => continue,
+            Tutorial | Scripts(_) | Reads(_) => continue,
         };
         let name = format!("pages: the commands of {page}, {title:?}");
-        trials.push(trial(&name, programs, move || {
-            let sections: Vec<_> =
-                Page::read(page).sections().into_iter().filter(|section| is_in(title, section)).collect();
-            run(&sections);
-        }));
+        trials.push(trial(&name, programs, move || run(&sections(page, title))));
     }
     trials
+}
+
+fn sections(page: &str, title: &str) -> Vec<Section> {
+    Page::read(page).sections().into_iter().filter(|section| is_in(title, section)).collect()
+}
+
+fn tutorial_sections() -> Vec<Section> {
+    let rows = RUNNERS.iter().filter(|(_, _, runner)| matches!(runner, Tutorial));
+    rows.flat_map(|(page, title, _)| sections(page, title)).collect()
 }
 
 fn is_in(title: &str, section: &Section) -> bool {
@@ -140,7 +158,7 @@ fn every_command_is_run_by_something() {
             };
             used.insert(index);
             match runner {
-                Here(..) | Board(_) => {}
+                Here(..) | Board(_) | Tutorial => {}
                 Scripts(scripts) => {
                     let text: String = scripts.iter().map(|script| plain(&read(script))).collect();
                     for command in &section.commands {

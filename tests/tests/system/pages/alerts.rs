@@ -6,12 +6,12 @@ use serde_json::Value;
 use symphony_tests::{
     contract::block_on,
     servers::{postgres::Postgres, smtp::SmtpServer, wait_until},
-    symphony::{PATIENCE, Visitor},
+    symphony::{PATIENCE, Symphony, Visitor},
 };
 
 use super::{
     markdown::{Page, Section},
-    reader::Place,
+    reader::{Place, served_address},
 };
 
 /// Prints subject, text and HTML of the file `mail`, as Python reads them.
@@ -30,10 +30,7 @@ pub(super) fn on_sqlite(sections: &[Section]) {
     configure(&place, &server, &format!("[[scraper.sites]]\nname = 'shop'\nstart = ['{shop}']\n"));
     let serve = place.serve();
 
-    let printed = serve.output();
-    let address = printed.split("http://").nth(1).and_then(|url| url.split(['/', '\n']).next()).expect(&printed);
-    let token = fs::read_to_string(place.path("symphony-data/api.token")).unwrap();
-    check_mail(&place, &server, address, &Visitor::bearing(&token));
+    check_mail(&place, &server, &serve);
 
     assert!(place.run(test).contains('→'));
     assert!(place.run(sample).contains("sent to you@example.org"));
@@ -42,14 +39,21 @@ pub(super) fn on_sqlite(sections: &[Section]) {
 }
 
 pub(super) fn on_postgresql(sections: &[Section]) {
+    let [move_data, serve] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
+    assert_eq!(serve, "symphony serve");
     let postgres = Postgres::start();
     let place = Place::new();
     let server = SmtpServer::start();
-    configure(&place, &server, &format!("[database]\nurl = {:?}\n", postgres.create_database()));
-    let dev = place.dev_as(&sections[0].commands[0]);
+    // The reader has run `serve` on SQLite before.
+    place.serve().stop(PATIENCE);
 
-    check_mail(&place, &server, &dev.manager, &Visitor::new());
-    assert!(!place.path("demo-data/symphony.db").exists());
+    let (_shop, shop) = place.shop("--products 40 --set shop.price_change_every=500ms");
+    let site = format!("[[scraper.sites]]\nname = 'shop'\nstart = ['{shop}']\n");
+    configure(&place, &server, &format!("{site}[database]\nurl = {:?}\n", postgres.create_database()));
+    place.run(move_data);
+
+    check_mail(&place, &server, &place.serve());
+    assert!(!place.path("symphony-data/symphony.db").exists());
 }
 
 /// Writes the page's settings and `more`.
@@ -60,8 +64,11 @@ fn configure(place: &Place, server: &SmtpServer, more: &str) {
     fs::write(place.path("symphony.toml"), [&settings, haste, more].concat()).unwrap();
 }
 
-/// Waits for an alert, and compares it with the history that the server at `address` has.
-fn check_mail(place: &Place, server: &SmtpServer, address: &str, visitor: &Visitor) {
+/// Waits for an alert, and compares it with the history that `serve` has.
+fn check_mail(place: &Place, server: &SmtpServer, serve: &Symphony) {
+    let address = served_address(serve);
+    let visitor = Visitor::bearing(&fs::read_to_string(place.path("symphony-data/api.token")).unwrap());
+
     let alert = || server.received().into_iter().find(|mail| mail.contains("/app/items/"));
     assert!(wait_until(2 * PATIENCE, || alert().is_some()), "{:?}", server.received());
     let mail = alert().unwrap();

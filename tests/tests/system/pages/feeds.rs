@@ -21,7 +21,7 @@ pub(super) fn uploads_workbooks(sections: &[Section]) {
     let take =
         |name| fs::copy(repository().join("node-linux/feed/tests/files").join(name), place.path("acme.xlsx")).unwrap();
     take("acme.xlsx");
-    let settings = Page::read("docs/feeds.md").block("toml").to_owned();
+    let settings = settings_with("path");
     let (feed, _rule) = settings.split_once("\n\n").unwrap();
     assert!(place.run(preview).contains(feed));
 
@@ -41,24 +41,30 @@ pub(super) fn uploads_workbooks(sections: &[Section]) {
 }
 
 pub(super) fn fetches_a_link(sections: &[Section]) {
-    let [preview, with_account, dev] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
+    let [preview, with_account, serve] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
     let list = |price| format!("SKU;Name;Price\nP1;Pump;{price},00 €\nP2;Pipe;40,00 €\n");
-    let page = fs::read_to_string(repository().join("docs/feeds.md")).unwrap();
-    let settings = page.split("```toml\n").find(|block| block.starts_with("[[feeds]]") && block.contains("\nurl = "));
-    let settings = settings.unwrap().split("```").next().unwrap().replace("\"1h\"", "\"1s\"");
+    let settings = settings_with("url").replace("\"1h\"", "\"1s\"");
+    assert_eq!(serve, "symphony serve");
     block_on(async {
         let (place, supplier) = (Place::new(), Supplier::start(&list(200)).await);
-        let fill = |text: &str| text.replace("https://acme.example", &supplier.url);
-        assert!(place.run(&fill(preview)).contains(&fill("url = \"https://acme.example/prices.csv\"\n")));
+        let fill = |text: &str| text.replace("https://bolt.example", &supplier.url);
+        assert!(place.run(&fill(preview)).contains(&fill("url = \"https://bolt.example/prices.csv\"\n")));
 
         supplier.lock().needs_account = true;
-        fs::write(place.path("symphony.toml"), fill(&settings) + "[shop]\nproducts = 4\n").unwrap();
-        fs::write(place.path("acme.password"), "hush\n").unwrap();
+        fs::write(place.path("symphony.toml"), fill(&settings)).unwrap();
+        fs::write(place.path("bolt.password"), "hush\n").unwrap();
         assert!(place.run(with_account).contains("€200.00"));
-        let running = place.dev_as(dev);
+        let serve = place.serve();
         until("a conditional request", async || (supplier.answers(304) > 0).then_some(())).await;
         supplier.lock().list = Some(list(180));
-        let has_alert = || running.process.output().contains("Pump: €200 → €180, −10");
-        assert!(wait_until(PATIENCE, has_alert), "{}{}", running.process.output(), running.process.log());
+        let has_alert = || place.run("symphony alerts test").contains("Pump: €200 → €180, −10");
+        assert!(wait_until(PATIENCE, has_alert), "{}", serve.log());
     });
+}
+
+/// Returns the page's block of TOML that sets this key.
+fn settings_with(key: &str) -> String {
+    let page = Page::read("docs/feeds.md");
+    let mut blocks = page.text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+    blocks.find(|block| block.contains(&format!("\n{key} = "))).unwrap().to_owned()
 }

@@ -23,11 +23,13 @@ const FOLDERS: [&str; 11] = [
 /// A page, by its path in the repository.
 pub(crate) struct Page {
     pub(crate) name: String,
-    text: String,
+    pub(crate) text: String,
 }
 
 /// A heading with the shell commands below it.
 pub(crate) struct Section {
+    /// The path of its page in the repository.
+    pub(crate) page: String,
     pub(crate) title: String,
     /// The blocks marked `sh`, verbatim.
     pub(crate) blocks: Vec<String>,
@@ -76,7 +78,12 @@ impl Page {
                     let section = match sections.last_mut() {
                         Some(section) if section.title == title => section,
                         _ => {
-                            sections.push(Section { title: title.clone(), blocks: vec![], commands: vec![] });
+                            sections.push(Section {
+                                page: self.name.clone(),
+                                title: title.clone(),
+                                blocks: vec![],
+                                commands: vec![],
+                            });
                             sections.last_mut().unwrap()
                         }
                     };
@@ -105,6 +112,13 @@ impl Page {
     pub(crate) fn block(&self, language: &str) -> &str {
         let block = self.text.split_once(&format!("```{language}\n")).and_then(|(_, rest)| rest.split_once("```"));
         block.unwrap_or_else(|| panic!("{}: no block of {language}", self.name)).0
+    }
+
+    /// Returns the output that the page shows for these commands: the block that directly follows theirs.
+    pub(crate) fn output(&self, commands: &str) -> Option<&str> {
+        let (_, rest) = self.text.split_once(&format!("```sh\n{commands}```\n\n```"))?;
+        let (_language, rest) = rest.split_once('\n')?;
+        rest.split("```").next()
     }
 
     /// Returns the cells of the page's tables, without the head that they share.

@@ -22,7 +22,7 @@ pub(crate) const BACKUP_PROGRAMS: &[&str] =
     &["initdb", "postgres", "pg_isready", "createdb", "dropdb", "pg_dump", "pg_restore"];
 
 /// Makes curl fail on an HTTP error. It retries for a minute, because an election may be in progress.
-const CURL: &str =
+pub(super) const CURL: &str =
     "curl() { command curl --silent --show-error --fail --retry 60 --retry-delay 1 --retry-all-errors \"$@\"; }\n";
 
 /// An empty working directory, with the program on the `PATH`.
@@ -41,7 +41,7 @@ impl Place {
     }
 
     /// Starts commands in the background.
-    fn start(&self, name: &str, script: &str, variables: &[(&str, String)]) -> Symphony {
+    pub(super) fn start(&self, name: &str, script: &str, variables: &[(&str, String)]) -> Symphony {
         let program = PathBuf::from(self.stand.program());
         let path = env::var("PATH").unwrap();
         let path = format!("{}:{path}", program.parent().unwrap().display());
@@ -92,6 +92,12 @@ impl Place {
         let authority = |name: &str| table[name].split('/').nth(2).unwrap().to_owned();
         RunningPipeline { ftp: authority("ftp"), manager: authority("start"), control: authority("control"), process }
     }
+}
+
+/// Returns the host and port that `symphony serve` has printed.
+pub(super) fn served_address(serve: &Symphony) -> String {
+    let printed = serve.output();
+    printed.split("http://").nth(1).and_then(|url| url.split('/').next()).expect(&printed).to_owned()
 }
 
 /// A running pipeline.
@@ -270,19 +276,6 @@ pub(crate) fn operates(sections: &[Section]) {
     block_on(dev.leader(None));
     for command in &sections[0].commands {
         assert_ne!(place.run(&format!("until {command}\ndo sleep 1; done")), "", "{command} prints nothing");
-    }
-}
-
-/// Runs the commands beside `dev`, with the demonstration shop in the place of `shop.example`.
-pub(crate) fn steers(sections: &[Section]) {
-    let (place, port) = (Place::new(), free_port());
-    let _shop = place.start("shop", &format!("exec symphony shop --products 8 --listen 127.0.0.1:{port}"), &[]);
-    let dev = place.dev_as("symphony dev --set api.private_network=true");
-    block_on(dev.leader(None));
-    for command in sections.iter().flat_map(|section| &section.commands) {
-        // Another host name than that of the shop of `dev`.
-        let command = command.replace("https://shop.example", &format!("http://localhost:{port}"));
-        assert_ne!(place.run(&command.replace("shop.example", "localhost")), "", "{command} prints nothing");
     }
 }
 
