@@ -95,7 +95,7 @@ impl AlertsCommand {
             let rule = AlertSettings::deserialize(stored.settings).ok()?.rule(0);
             Some(Rule { channel: Channel { rule: stored.name, ..rule.channel }, ..rule })
         }));
-        let rules = match chosen(rules, options.rule.as_deref()) {
+        let rules = match select_rules(rules, options.rule.as_deref()) {
             Ok(rules) => rules,
             Err(error) => return output::fail(error),
         };
@@ -115,7 +115,7 @@ impl AlertsCommand {
 }
 
 /// Returns the rule with this name, or else all.
-fn chosen(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, String> {
+fn select_rules(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, String> {
     if rules.is_empty() {
         return Err(
             "the configuration has no [[alerts]]: add a rule with `symphony rule add`, or name the file of the web nodes with --config".into()
@@ -150,7 +150,7 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
 }
 
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
-    let changes = latest(client, url, last).await?;
+    let changes = latest_changes(client, url, last).await?;
     let mut items = HashMap::new();
     for id in rules.iter().flat_map(|rule| dry_run::needed_items(rule, &changes)) {
         if let Entry::Vacant(place) = items.entry(id) {
@@ -168,7 +168,7 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
 }
 
 /// Returns the `last` changes, the oldest first.
-async fn latest(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>, ClientError> {
+async fn latest_changes(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>, ClientError> {
     let mut changes = Vec::new();
     let mut cursor = format!("-{last}");
     loop {

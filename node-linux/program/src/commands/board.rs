@@ -23,7 +23,7 @@ use self::{
     settings::{Network, SettingsError},
 };
 use super::{
-    manager::{RequestError, explain, print_answer},
+    manager::{RequestError, explain, print_response},
     member,
     node_target::{NodeTarget, at_leader},
 };
@@ -91,7 +91,7 @@ impl BoardCommand {
             Self::Setup(setup) => match sources.load() {
                 Ok(loaded) => setup.node.session(sources, async |client, url| {
                     match setup.run(&loaded.config, client, url).await {
-                        Ok(members) => print_answer(setup.node.json, &members, member::text),
+                        Ok(members) => print_response(setup.node.json, &members, member::text),
                         Err(error) => Ok(output::fail(error)),
                     }
                 }),

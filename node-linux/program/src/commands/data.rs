@@ -121,7 +121,7 @@ async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataEr
         ));
     }
     let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(PUBLIC_URL_FILE)).ok());
-    let url = url.unwrap_or_else(|| config.local_url(address_of_pages(config)));
+    let url = url.unwrap_or_else(|| config.local_url(pages_address(config)));
     Ok(format!(
         "The password is deleted, and its logins have ended. Choose a new one with this link, which works once:\n\n  {}{}\n\n",
         url.trim_end_matches('/'),
@@ -130,7 +130,7 @@ async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataEr
 }
 
 /// Returns the address at which users reach the pages on this machine: that of the manager, or else that of the web node.
-fn address_of_pages(config: &Config) -> SocketAddr {
+fn pages_address(config: &Config) -> SocketAddr {
     let is_manager = !config.manager.web.is_empty() && config.web.url.is_none();
     if is_manager || config.manager.route == RouteMode::Proxy { config.manager.listen } else { config.web.listen }
 }

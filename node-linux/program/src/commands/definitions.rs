@@ -12,10 +12,10 @@ use symphony_client::DefinitionAction;
 use symphony_config::{Setting, Sources, definition::is_of_section};
 use symphony_model::steering::definition::{DefinitionView, Kind};
 
-use self::remote::Remote;
+use self::remote::DefinitionClient;
 pub(super) use self::remote::stored;
 use super::{
-    manager::{RequestError, print_answer, with_config},
+    manager::{RequestError, print_response, with_config},
     node_target::NodeTarget,
 };
 use crate::options::Options;
@@ -209,8 +209,8 @@ impl CommonCommand {
         let (named, action, text): (_, _, fn(&DefinitionView) -> String) = match self {
             Self::Ls { toml, node } => {
                 return with_config(sources, async |config| {
-                    let all = Remote::connect(kind, node, config).await?.all().await?;
-                    print_answer(node.json, &all, |all| if *toml { text::tables(all) } else { text::list(kind, all) })
+                    let all = DefinitionClient::connect(kind, node, config).await?.all().await?;
+                    print_response(node.json, &all, |all| if *toml { text::tables(all) } else { text::list(kind, all) })
                 });
             }
             Self::Show(named) => (named, DefinitionAction::Get, text::table),
@@ -231,8 +231,8 @@ impl Named {
         text: fn(&DefinitionView) -> String,
     ) -> ExitCode {
         with_config(sources, async |config| {
-            let remote = Remote::connect(kind, &self.node, config).await?;
-            print_answer(self.node.json, &remote.send(&self.name, action).await?, text)
+            let remote = DefinitionClient::connect(kind, &self.node, config).await?;
+            print_response(self.node.json, &remote.send(&self.name, action).await?, text)
         })
     }
 }
@@ -252,16 +252,16 @@ impl KeySource {
         kind: Kind,
         sources: &Sources,
         flags: &[(&str, &Option<String>)],
-        command: impl AsyncFnOnce(&change::Changes, keys::Given) -> Result<(), RequestError>,
+        command: impl AsyncFnOnce(&change::Changes, keys::GivenKeys) -> Result<(), RequestError>,
     ) -> ExitCode {
         let (settings, own): (_, Vec<_>) = sources.settings.iter().cloned().partition(|it| is_of_section(&it.key));
         let flags = flags.iter().filter_map(|(key, value)| Some(((*key).to_owned(), (*value).clone()?)));
         let set = own.into_iter().map(|Setting { key, value, .. }| (key, value)).chain(flags).collect();
         with_config(&Sources { settings, ..sources.clone() }, async |config| {
             let tables = self.file.as_deref().map(|file| keys::read(kind, file)).transpose()?;
-            let remote = Remote::connect(kind, &self.node, config).await?;
+            let remote = DefinitionClient::connect(kind, &self.node, config).await?;
             let changes = change::Changes { remote, json: self.node.json };
-            command(&changes, keys::Given { kind, tables, set }).await.map(|()| ExitCode::SUCCESS)
+            command(&changes, keys::GivenKeys { kind, tables, set }).await.map(|()| ExitCode::SUCCESS)
         })
     }
 }

@@ -66,7 +66,7 @@ pub(super) fn run<T: Serialize>(
 ) -> ExitCode {
     with_config(sources, async |config| {
         let (client, url) = client(options.url.as_ref(), config)?;
-        print_answer(options.json, &request(&client, &url).await.map_err(RequestError::at(&url))?, text)
+        print_response(options.json, &request(&client, &url).await.map_err(RequestError::at(&url))?, text)
     })
 }
 
@@ -101,7 +101,7 @@ fn block_on(command: LocalBoxFuture<'_, Result<ExitCode, RequestError>>) -> Exit
 }
 
 /// Prints a response as JSON, or as `text` formats it.
-pub(super) fn print_answer<T: Serialize>(
+pub(super) fn print_response<T: Serialize>(
     json: bool,
     response: &T,
     text: impl FnOnce(&T) -> String,

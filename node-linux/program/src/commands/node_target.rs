@@ -13,7 +13,7 @@ use symphony_protocols::{http::ClientError, state_file::Store};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    manager::{RequestError, print_answer, with_config},
+    manager::{RequestError, print_response, with_config},
     server_url::{ServerUrl, usual_scheme},
 };
 use crate::{
@@ -54,7 +54,7 @@ impl NodeTarget {
         text: impl FnOnce(&T) -> String,
     ) -> ExitCode {
         self.session(sources, async |client, url| {
-            print_answer(self.json, &request(client, url).await.map_err(RequestError::at(url))?, text)
+            print_response(self.json, &request(client, url).await.map_err(RequestError::at(url))?, text)
         })
     }
 
@@ -89,7 +89,7 @@ impl NodeTarget {
 }
 
 /// Returns the URL at which a node answers first, or why none does.
-pub(super) async fn first_that_answers(client: &WebClient, urls: &[String]) -> Result<String, Vec<String>> {
+pub(super) async fn first_reachable(client: &WebClient, urls: &[String]) -> Result<String, Vec<String>> {
     let probes = urls.iter().map(|url| async move { (url, client.get_json(url, "/v1/node", PROBE_TIMEOUT).await) });
     let mut probes = probes.collect::<FuturesUnordered<_>>();
     let mut errors = Vec::new();
@@ -106,7 +106,7 @@ pub(super) async fn first_that_answers(client: &WebClient, urls: &[String]) -> R
 /// Returns the base URL of `--url`. Without a port, it is that of the role which answers.
 async fn complete(client: &WebClient, config: &Config, url: &ServerUrl) -> Result<String, RequestError> {
     let [node, web] = http_ports(config).map(|port| url.base(usual_scheme(config), port));
-    if node == web { Ok(node) } else { first_that_answers(client, &[node, web]).await.map_err(RequestError::NoNode) }
+    if node == web { Ok(node) } else { first_reachable(client, &[node, web]).await.map_err(RequestError::NoNode) }
 }
 
 async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> Result<String, RequestError> {
@@ -114,12 +114,12 @@ async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> 
     let [web, node] = [config.web.listen, config.node.operations].map(|address| [config.local_url(address)]);
     let mut tried = Vec::new();
     for urls in [members.as_slice(), dev_urls, &web, &node] {
-        match first_that_answers(client, urls).await {
+        match first_reachable(client, urls).await {
             Ok(url) => return Ok(url),
             Err(errors) => tried.extend(errors),
         }
     }
-    // The token will go there, so the node must be of this cluster.
+    // Later requests carry the API token, so accept only a node of this cluster.
     let others = other_members(config);
     let probes = others.iter().filter(|url| !members.contains(url));
     let mut probes: FuturesUnordered<_> = probes.map(|url| async move { (url, client.members(url).await) }).collect();

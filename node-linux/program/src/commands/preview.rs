@@ -29,8 +29,8 @@ Examples:
 
 The exit code is 1 if there is no item, or if a price list has rows that cannot be read.";
 
-/// The address of a saved page without `--url`. The domain is reserved, and says nothing about a currency.
-const NOWHERE: &str = "https://shop.invalid/";
+/// The URL of a saved page without `--url`. The domain is reserved, and says nothing about a currency.
+const PLACEHOLDER_URL: &str = "https://shop.invalid/";
 
 /// Most links that are shown.
 const LINKS_MAX: usize = 10;
@@ -79,29 +79,31 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
     if let Some(code) = link::by_name(options, &config) {
         return code;
     }
+
     let (site, preview) = match preview_site(options, &config) {
         Ok(result) => result,
         Err(error) => return output::fail(one_line(&error)),
     };
-    let is_unknown_address =
-        options.source.as_deref().is_some_and(is_url) && options.site.is_none() && !options.browser;
+    let is_unknown_url = options.source.as_deref().is_some_and(is_url) && options.site.is_none() && !options.browser;
     if preview.may_be_list
-        && is_unknown_address
+        && is_unknown_url
         && let Some(code) = link::by_content(options, &config)
     {
         return code;
     }
+
     let is_configured = config.scraper.sites.iter().any(|other| other.name == site.name) && options.site.is_some();
     let text = if options.json { lines(&preview.items) } else { describe(&site, &preview, is_configured) };
     let printed = output::print(&text);
     for warning in preview.idle.iter().cloned().chain(preview.findings.iter().map(ToString::to_string)) {
         output::complain(format_args!("warning: {}", one_line(&warning)));
     }
+
     let Some(failure) = &preview.failure else { return printed };
-    let goes_on = preview.sitemap.is_some() || !preview.links.is_empty();
+    let has_more_pages = preview.sitemap.is_some() || !preview.links.is_empty();
     let is_online = options.source.as_deref().is_none_or(is_url);
     let advice = format!("\nTo look further, add --pages {}", options.pages.get().saturating_mul(20));
-    output::fail(format_args!("{}{}", one_line(failure), if goes_on && is_online { &advice } else { "" }))
+    output::fail(format_args!("{}{}", one_line(failure), if has_more_pages && is_online { &advice } else { "" }))
 }
 
 /// Adds the site of `--site` from the cluster, if the configuration lacks it. A saved page causes no request.
@@ -125,6 +127,23 @@ fn preview_site(options: &PreviewOptions, config: &Config) -> Result<(Site, Prev
         (Some(path), url) => (url.clone(), Some(read(Path::new(path))?)),
         (None, _) => (None, None),
     };
+
+    let mut site = site_settings(options, config, start)?;
+    if options.browser && saved.is_some() {
+        return Err("--browser needs an address: the scripts of a saved page do not run".to_owned());
+    }
+    site.browser |= options.browser;
+
+    let tls = config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| error.to_string())?;
+    let preview =
+        runtime.block_on(preview::run(&site, &tls, config.scraper.browser.as_deref(), options.pages.get(), saved));
+    Ok((site, preview.map_err(|error| error.to_string())?))
+}
+
+/// Returns the site that `--site` names, or else a new one. `start` replaces its start URLs.
+fn site_settings(options: &PreviewOptions, config: &Config, start: Option<Url>) -> Result<Site, String> {
     let named = config.scraper.sites.iter().find(|site| Some(&site.name) == options.site.as_ref());
     let mut site = match (named, &options.site) {
         (Some(site), _) => site.clone(),
@@ -134,10 +153,11 @@ fn preview_site(options: &PreviewOptions, config: &Config) -> Result<(Site, Prev
             return Err(format!("the configuration has no site {name:?}; it has {names}"));
         }
         (None, name) => {
-            let url = start.clone().map_or_else(|| config::page_url(NOWHERE), Ok)?;
+            let url = start.clone().map_or_else(|| config::page_url(PLACEHOLDER_URL), Ok)?;
             Site::new(name.clone().unwrap_or_else(|| Site::name_for(&url)), vec![url.into()])
         }
     };
+
     if let Some(start) = start {
         // The headers of a site are for its own hosts alone.
         if !site.start.iter().any(|own| Url::parse(own).is_ok_and(|own| preview::may_get_secrets(&own, &start))) {
@@ -145,16 +165,7 @@ fn preview_site(options: &PreviewOptions, config: &Config) -> Result<(Site, Prev
         }
         site.start = vec![start.into()];
     }
-    if options.browser && saved.is_some() {
-        return Err("--browser needs an address: the scripts of a saved page do not run".to_owned());
-    }
-    site.browser |= options.browser;
-    let tls = config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| error.to_string())?;
-    let preview =
-        runtime.block_on(preview::run(&site, &tls, config.scraper.browser.as_deref(), options.pages.get(), saved));
-    Ok((site, preview.map_err(|error| error.to_string())?))
+    Ok(site)
 }
 
 fn is_url(source: &str) -> bool {
@@ -200,7 +211,7 @@ fn describe(site: &Site, preview: &Preview, is_configured: bool) -> String {
     if !is_configured && (!preview.items.is_empty() || count > 0) {
         let name = toml::Value::from(site.name.as_str());
         let start = toml::Value::from(site.start.clone());
-        let note = if site.start == [NOWHERE] { "  # the address of the page" } else { "" };
+        let note = if site.start == [PLACEHOLDER_URL] { "  # the address of the page" } else { "" };
         let browser = if site.browser { "\nbrowser = true" } else { "" };
         let _ = writeln!(
             text,

@@ -9,7 +9,7 @@ use symphony_cluster::operate::{ACTION_TIMEOUT, ClusterReport, NodeRecording};
 use symphony_config::Sources;
 
 use super::{
-    manager::{RequestError, explain, print_answer},
+    manager::{RequestError, explain, print_response},
     node_target::NodeTarget,
     status,
 };
@@ -49,7 +49,7 @@ pub(super) fn run(node: &NodeTarget, out: &Path, sources: &Sources) -> ExitCode 
         }
         let ids: Vec<_> = file.nodes.iter().map(|recording| recording.node).collect();
         let summary = json!({ "file": name, "bytes": content.len(), "nodes": ids, "missing": file.missing });
-        print_answer(node.json, &summary, |_| {
+        print_response(node.json, &summary, |_| {
             let recorded = ids.len();
             let all = report.members.len();
             let size = content.len().div_ceil(1000);

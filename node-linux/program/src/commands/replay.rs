@@ -25,7 +25,7 @@ use symphony_service::format::{self, LaterFormat};
 use thiserror::Error;
 
 use super::{
-    manager::{format_time, print_answer},
+    manager::{format_time, print_response},
     record::{FORMAT, RecordFile, missing_text},
     table::{self, BAD, BOLD, Cell},
 };
@@ -129,7 +129,7 @@ pub(super) fn run(options: &ReplayOptions) -> ExitCode {
     steps.sort_by_key(|line| line.at_us);
     let inputs = tracks.iter().map(|track| track.steps.len()).sum();
     let transcript = Transcript { inputs, errors, missing: file.missing, steps };
-    let printed = print_answer(options.json, &transcript, text).unwrap_or_else(output::fail);
+    let printed = print_response(options.json, &transcript, text).unwrap_or_else(output::fail);
     if transcript.errors.is_empty() { printed } else { ExitCode::from(EXIT_DIFFERENT) }
 }
 

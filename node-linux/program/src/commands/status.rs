@@ -19,8 +19,8 @@ use symphony_model::pipeline::{PipelineReport, StageName, StageState};
 use symphony_protocols::{http::ClientError, unix_time::now_ms};
 
 use super::{
-    manager::{RequestError, explain, format_time, print_answer},
-    node_target::{NodeTarget, first_that_answers},
+    manager::{RequestError, explain, format_time, print_response},
+    node_target::{NodeTarget, first_reachable},
     table::{self, BAD, Cell, GOOD, IS_TERMINAL, WARNING},
 };
 
@@ -67,9 +67,9 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
         if is_watching {
             return watch(client, url, report, node.json).await;
         }
-        let printed = print_answer(node.json, &report, text)?;
-        let is_led = report.cluster.leader.as_ref().is_some_and(|leader| leader.accepts_writes != Some(false));
-        Ok(match (is_led, report.cluster.has_job_problem()) {
+        let printed = print_response(node.json, &report, text)?;
+        let has_leader = report.cluster.leader.as_ref().is_some_and(|leader| leader.accepts_writes != Some(false));
+        Ok(match (has_leader, report.cluster.has_job_problem()) {
             (false, _) => ExitCode::from(EXIT_NO_LEADER),
             (true, true) => ExitCode::from(EXIT_NO_JOB),
             (true, false) => printed,
@@ -118,13 +118,14 @@ async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool)
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(ExitCode::SUCCESS),
             result => result?,
         }
+
         if let Ok(report) = latest {
             urls = report.cluster.members.into_iter().filter_map(|member| member.url).chain([start.into()]).collect();
         }
         tokio::time::sleep(WATCH_INTERVAL).await;
         let mut response = fetch(&client, &url).await;
         if response.is_err()
-            && let Ok(other) = first_that_answers(&client, &urls).await
+            && let Ok(other) = first_reachable(&client, &urls).await
         {
             url = other;
             response = fetch(&client, &url).await;
@@ -147,6 +148,7 @@ fn text(report: &StatusReport) -> String {
         let _ = writeln!(text, "Address  {}", Cell::styled(place, if is_active { GOOD } else { BAD }));
     }
     let _ = write!(text, "\n{}", table::format(head, members.iter().map(row)));
+
     let notes = members.iter().flat_map(|member| {
         let alarms = member.alarms.iter().map(|alarm| Cell::styled(alarm, BAD));
         let problems = member.job_problems().into_iter().map(|problem| Cell::styled(problem, WARNING));
@@ -159,6 +161,7 @@ fn text(report: &StatusReport) -> String {
     if !notes.is_empty() {
         let _ = write!(text, "\n{notes}");
     }
+
     if let Some(pipeline) = &report.pipeline {
         let _ = write!(text, "\n{}", pipeline_text(pipeline));
     }

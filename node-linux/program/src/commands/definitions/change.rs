@@ -17,18 +17,18 @@ use symphony_protocols::unix_time::now_ms;
 use url::Url;
 
 use super::{
-    keys::{self, Given, Keys},
-    remote::Remote,
+    keys::{self, GivenKeys, Keys},
+    remote::DefinitionClient,
     text,
 };
 use crate::{
-    commands::manager::{RequestError, print_answer},
+    commands::manager::{RequestError, print_response},
     output::{complain, one_line},
 };
 
 /// Makes changes, and prints each when it is made.
 pub(super) struct Changes {
-    pub(super) remote: Remote,
+    pub(super) remote: DefinitionClient,
     pub(super) json: bool,
 }
 
@@ -38,7 +38,7 @@ impl Changes {
     }
 
     fn report(&self, verb: &str, definition: &DefinitionView) -> Result<(), RequestError> {
-        print_answer(self.json, definition, |definition| text::done(verb, definition)).map(drop)
+        print_response(self.json, definition, |definition| text::done(verb, definition)).map(drop)
     }
 
     async fn add_one(&self, keys: Keys) -> Result<(), RequestError> {
@@ -48,62 +48,82 @@ impl Changes {
 }
 
 /// Adds each table of the file, or else one with the keys of the command line.
-pub(super) async fn add(changes: &Changes, given: Given) -> Result<(), RequestError> {
+pub(super) async fn add(changes: &Changes, given: GivenKeys) -> Result<(), RequestError> {
     let tables = given.tables.clone().unwrap_or_else(|| vec![Keys::new()]);
     let is_one = tables.len() == 1;
-    if !is_one && name_key(&given.over(Keys::new())).is_some() {
+    if !is_one && name_key(&given.apply_to(Keys::new())).is_some() {
         return Err(refuse("the file has several tables, which cannot share a name"));
     }
-    for keys in tables.into_iter().map(|table| given.over(table)) {
+    for keys in tables.into_iter().map(|table| given.apply_to(table)) {
         let name = one_line(name_key(&keys).unwrap_or_default());
         changes.add_one(keys).await.map_err(|error| if is_one { error } else { refuse(format!("{name}: {error}")) })?;
     }
     Ok(())
 }
 
-/// Adds a site for each shop among the addresses, or adds them to the site that it has.
-pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: Given) -> Result<(), RequestError> {
+/// Adds a site for each shop among the URLs. If a shop has a site already, its URLs are added to that site.
+pub(super) async fn add_sites(changes: &Changes, addresses: &[String], given: GivenKeys) -> Result<(), RequestError> {
     let keys = match given.tables.as_deref() {
         _ if addresses.is_empty() => return add(changes, given).await,
-        None => given.over(Keys::new()),
-        Some([table]) => given.over(table.clone()),
+        None => given.apply_to(Keys::new()),
+        Some([table]) => given.apply_to(table.clone()),
         Some(_) => return Err(refuse("with addresses, the file must have one site")),
     };
-    let mut shops: Vec<(String, Vec<Url>)> = Vec::new();
-    for address in addresses {
-        let url = page_url(address).map_err(refuse)?;
+
+    for shop in group_by_shop(addresses, keys.contains_key("name"))? {
+        add_shop(changes, &shop, name_key(&keys), &given).await?;
+    }
+    Ok(())
+}
+
+/// The URLs that go into one site.
+struct Shop {
+    host: String,
+    urls: Vec<Url>,
+}
+
+/// Groups URLs by their host, or puts all into one group. Drops duplicates.
+fn group_by_shop(urls: &[String], is_one_site: bool) -> Result<Vec<Shop>, RequestError> {
+    let mut shops: Vec<Shop> = Vec::new();
+    for url in urls {
+        let url = page_url(url).map_err(refuse)?;
         let host = Site::new(String::new(), vec![url.to_string()]).hosts().concat();
-        match shops.iter_mut().find(|(other, _)| *other == host || keys.contains_key("name")) {
-            Some((_, urls)) if urls.contains(&url) => {}
-            Some((_, urls)) => urls.push(url),
-            None => shops.push((host, vec![url])),
+        match shops.iter_mut().find(|shop| shop.host == host || is_one_site) {
+            Some(shop) if shop.urls.contains(&url) => {}
+            Some(shop) => shop.urls.push(url),
+            None => shops.push(Shop { host, urls: vec![url] }),
         }
     }
-    for (host, urls) in shops {
-        let (name, site) = find_site(&changes.remote, name_key(&keys), &host, &urls).await?;
-        let mut merged = site.as_ref().map(stored_keys).unwrap_or_default();
-        merged.extend(given.tables.iter().flatten().flatten().map(|(key, value)| (key.clone(), value.clone())));
-        let mut merged = given.over(merged);
-        let mut start = merged.remove("start").and_then(|start| start.as_array().cloned()).unwrap_or_default();
-        let known: Vec<_> = start.iter().filter_map(|address| Url::parse(address.as_str()?).ok()).collect();
-        let new: Vec<_> = urls.iter().filter(|url| !known.contains(url)).map(Url::as_str).collect();
-        start.extend(new.iter().copied().map(Value::from));
-        merged.extend([("start".to_owned(), start.into()), ("name".to_owned(), name.clone().into())]);
-        match site {
-            None => changes.add_one(merged).await?,
-            Some(site) if merged == stored_keys(&site) => changes.report("Nothing to add to", &site)?,
-            Some(site) => {
-                let verb = if new.is_empty() { "Changed".to_owned() } else { format!("Added {} to", new.join(", ")) };
-                changes.report(&verb, &changes.put(&name, merged, Expected::Version(site.version)).await?)?;
-            }
+    Ok(shops)
+}
+
+/// Adds the URLs of a shop to the `start` of its site, which is created if there is none.
+async fn add_shop(changes: &Changes, shop: &Shop, name: Option<&str>, given: &GivenKeys) -> Result<(), RequestError> {
+    let (name, site) = find_site(&changes.remote, name, &shop.host, &shop.urls).await?;
+    let mut merged = site.as_ref().map(stored_keys).unwrap_or_default();
+    merged.extend(given.tables.iter().flatten().flatten().map(|(key, value)| (key.clone(), value.clone())));
+    let mut merged = given.apply_to(merged);
+
+    let mut start = merged.remove("start").and_then(|start| start.as_array().cloned()).unwrap_or_default();
+    let known: Vec<_> = start.iter().filter_map(|address| Url::parse(address.as_str()?).ok()).collect();
+    let new: Vec<_> = shop.urls.iter().filter(|url| !known.contains(url)).map(Url::as_str).collect();
+    start.extend(new.iter().copied().map(Value::from));
+    merged.extend([("start".to_owned(), start.into()), ("name".to_owned(), name.clone().into())]);
+
+    match site {
+        None => changes.add_one(merged).await?,
+        Some(site) if merged == stored_keys(&site) => changes.report("Nothing to add to", &site)?,
+        Some(site) => {
+            let verb = if new.is_empty() { "Changed".to_owned() } else { format!("Added {} to", new.join(", ")) };
+            changes.report(&verb, &changes.put(&name, merged, Expected::Version(site.version)).await?)?;
         }
     }
     Ok(())
 }
 
-/// Returns the name for the addresses of a shop, and its site if it has one.
+/// Returns the site name for a shop, and its site if it has one.
 async fn find_site(
-    remote: &Remote,
+    remote: &DefinitionClient,
     name: Option<&str>,
     host: &str,
     urls: &[Url],
@@ -140,7 +160,12 @@ async fn find_site(
 }
 
 /// Changes a definition by the keys that are given, or else in an editor.
-pub(super) async fn edit(changes: &Changes, name: &str, given: Given, unset: &[String]) -> Result<(), RequestError> {
+pub(super) async fn edit(
+    changes: &Changes,
+    name: &str,
+    given: GivenKeys,
+    unset: &[String],
+) -> Result<(), RequestError> {
     let before = changes.remote.send(name, DefinitionAction::Get).await?;
     if before.state == State::Undefined {
         return Err(refuse(format!("only the items of {name:?} are known: use `symphony site add URL --name {name}`")));
@@ -153,7 +178,8 @@ pub(super) async fn edit(changes: &Changes, name: &str, given: Given, unset: &[S
             false => changes.report("Changed", &after),
         }
     };
-    // The leader says whose file it is, before anybody has typed in vain.
+
+    // An entry of a configuration file opens no editor: the leader refuses the change at once, and names the file.
     if given.tables.is_some() || !given.set.is_empty() || !unset.is_empty() || !before.declared_by.is_empty() {
         let mut keys = given.tables.clone().map_or_else(|| Ok(stored_keys(&before)), only)?;
         for key in unset {
@@ -164,8 +190,9 @@ pub(super) async fn edit(changes: &Changes, name: &str, given: Given, unset: &[S
                 )));
             }
         }
-        return save(given.over(keys)).await;
+        return save(given.apply_to(keys)).await;
     }
+
     let path = env::temp_dir().join(format!("symphony-{}-{}.toml", process::id(), now_ms()));
     let editor = editor(given.kind)?;
     File::options().write(true).create_new(true).mode(0o600).open(&path)?.write_all(text::table(&before).as_bytes())?;

@@ -19,7 +19,7 @@ const FILE_SIZE_MAX: u64 = 64 << 20;
 pub(super) type Keys = Map<String, Value>;
 
 /// The keys that the user has given.
-pub(super) struct Given {
+pub(super) struct GivenKeys {
     pub(super) kind: Kind,
     /// The tables of `--file`.
     pub(super) tables: Option<Vec<Keys>>,
@@ -27,11 +27,15 @@ pub(super) struct Given {
     pub(super) set: Vec<(String, String)>,
 }
 
-impl Given {
-    /// Lays the keys of the command line over others. An empty value restores the default.
-    pub(super) fn over(&self, mut keys: Keys) -> Keys {
+impl GivenKeys {
+    /// Overrides `keys` with the keys of the command line. An empty value restores the default.
+    pub(super) fn apply_to(&self, mut keys: Keys) -> Keys {
         for (key, text) in &self.set {
-            set(&mut keys, key, Some(text).filter(|text| !text.is_empty()).map(|text| typed(self.kind, key, text)));
+            set(
+                &mut keys,
+                key,
+                Some(text).filter(|text| !text.is_empty()).map(|text| parse_value(self.kind, key, text)),
+            );
         }
         keys
     }
@@ -88,7 +92,7 @@ pub(super) fn list_name(kind: Kind) -> &'static str {
 }
 
 /// Reads a value as its key takes it: as text, as TOML, or as the only element of a list.
-fn typed(kind: Kind, key: &str, text: &str) -> Value {
+fn parse_value(kind: Kind, key: &str, text: &str) -> Value {
     let fits = |value: &Value| {
         let mut keys = Keys::new();
         let required: &[_] = match kind {
@@ -107,7 +111,7 @@ fn typed(kind: Kind, key: &str, text: &str) -> Value {
     };
     let parsed = toml::from_str::<Keys>(&format!("value = {text}")).ok().and_then(|mut keys| keys.remove("value"));
     let fitting = [Some(json!(text)), parsed.clone(), Some(json!([text]))].into_iter().flatten().find(fits);
-    // The leader says what is wrong.
+    // A value that fits no type is sent anyway, so that the leader's error explains it.
     fitting.or(parsed.filter(|it| it.is_array() || it.is_object())).unwrap_or_else(|| json!(text))
 }
 
@@ -128,7 +132,7 @@ mod tests {
             (Kind::Rule, "value", "true", json!("true")),
             (Kind::Rule, "gone", "true", json!(true)),
         ] {
-            assert_eq!(typed(kind, key, text), expected, "{key}");
+            assert_eq!(parse_value(kind, key, text), expected, "{key}");
         }
     }
 }

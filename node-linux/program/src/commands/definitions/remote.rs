@@ -26,8 +26,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// The definitions of one kind in a cluster.
-pub(super) struct Remote {
+/// Reads and changes the definitions of one kind: sites, feeds or rules.
+pub(super) struct DefinitionClient {
     pub(super) kind: Kind,
     client: WebClient,
     /// The server that was found, and the leader that it has named.
@@ -35,7 +35,7 @@ pub(super) struct Remote {
     leader: RefCell<Option<String>>,
 }
 
-impl Remote {
+impl DefinitionClient {
     /// Finds a node, or else a manager on this machine.
     pub(super) async fn connect(kind: Kind, node: &NodeTarget, config: &Config) -> Result<Self, RequestError> {
         let (found, no_node) = match node.connect(config).await {
@@ -84,7 +84,7 @@ impl Remote {
     }
 
     pub(super) async fn send(&self, name: &str, action: DefinitionAction<'_>) -> Result<DefinitionView, RequestError> {
-        // These would be other paths.
+        // In a URL, these names would lead to another route.
         if matches!(name, "" | "." | "..") {
             return Err(RequestError::Refused(format!("{name:?} is not a name")));
         }
@@ -134,7 +134,7 @@ impl Remote {
 pub(in crate::commands) fn stored(kind: Kind, url: Option<&ServerUrl>, config: &Config) -> Vec<DefinitionView> {
     let read = async {
         let (client, url) = manager::client(url, config).ok()?;
-        let remote = Remote::new(kind, client, url);
+        let remote = DefinitionClient::new(kind, client, url);
         remote.client.definitions(&remote.url, kind, ("cursor", "")).await.ok()?;
         remote.all().await.ok()
     };
