@@ -4,7 +4,7 @@
 //! - `roles`: starts the role that the command line names.
 //! - `commands`: commands that do one thing and end, such as `status`, `member`, `preview` and `dlq`.
 //! - `serve`, `dev`: all roles in one process, for daily use and as a demonstration.
-//! - `data_folder`, `loopback`: the files and the inner sockets of those two.
+//! - `launcher`, `data_folder`, `loopback`: the tasks, the files and the inner sockets of those two.
 //! - `logging`, `output`: the log of roles, through a bounded queue; the output of commands.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -14,6 +14,7 @@ mod commands;
 mod data_folder;
 mod dev;
 mod dual_stack;
+mod launcher;
 pub mod logging;
 mod loopback;
 mod options;
@@ -47,7 +48,7 @@ pub fn main(version: &'static str) -> ExitCode {
         return code;
     }
     symphony_protocols::tls::install_provider();
-    let definition = || Cli::command().version(version);
+    let definition = || cli::groups::with_grouped_help(Cli::command().version(version));
     let parse = |matches| Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut definition()));
     let cli = match definition().try_get_matches().and_then(parse) {
         Ok(cli) => cli,
@@ -60,7 +61,7 @@ pub fn main(version: &'static str) -> ExitCode {
     let sources = cli.sources();
     match cli.command {
         Command::Role(command) => match sources.load() {
-            Ok(loaded) => play(&command, loaded),
+            Ok(loaded) => run_role(&command, loaded),
             Err(error) => output::refuse(&error),
         },
         Command::Config { command } => commands::config::run(&command, &sources),
@@ -88,7 +89,8 @@ pub fn main(version: &'static str) -> ExitCode {
     }
 }
 
-fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
+/// Starts the log, the metrics and the runtime, and runs a role until a signal stops it.
+fn run_role(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     if matches!(command, RoleCommand::Scraper(_) | RoleCommand::Dev(_) | RoleCommand::Serve(_)) {
         symphony_service::memory::share_freed_memory();
     }

@@ -16,12 +16,13 @@ use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::{
-    DevError, feeds,
+    feeds,
     options::{DevOptions, OwnServer},
     sites,
 };
 use crate::{
     data_folder::{self, DATABASE_FILE, MANAGER_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE, URLS_FILE, sqlite},
+    launcher::LaunchError,
     loopback::{address, loopback, take},
 };
 
@@ -54,8 +55,8 @@ pub(super) struct PlannedNode {
 /// nothing answers there and the node can bind them again. Instead, every `dev` process binds the same port number in
 /// the other protocol (UDP for TCP, TCP for UDP).
 pub(super) struct HeldPorts {
-    _of_web: UdpSocket,
-    _of_election: TcpSocket,
+    _web: UdpSocket,
+    _election: TcpSocket,
 }
 
 /// The reserved sockets and the configuration.
@@ -74,7 +75,7 @@ pub(super) struct Plan {
     pub(super) addresses: Addresses,
 }
 
-/// For people to read.
+/// The addresses that `dev` prints at its start.
 pub(super) struct Addresses {
     pub(super) shop: SocketAddr,
     pub(super) ftp: SocketAddr,
@@ -84,13 +85,13 @@ pub(super) struct Addresses {
 
 impl Plan {
     /// Takes shop and manager from the configuration, and puts everything else on this machine.
-    pub(super) async fn make(options: &DevOptions, mut config: Config) -> Result<Self, DevError> {
+    pub(super) async fn make(options: &DevOptions, mut config: Config) -> Result<Self, LaunchError> {
         let DevOptions { data, once, servers, .. } = options;
         if servers.contains(&OwnServer::Mail) && config.mail.url.is_none() {
-            return Err(DevError::NoMailServer);
+            return Err(LaunchError::NoMailServer);
         }
         if data.join(SERVE_STATE_FILE).exists() {
-            return Err(DevError::FolderOfServe(data.clone()));
+            return Err(LaunchError::FolderOfServe(data.clone()));
         }
         data_folder::prepare(data)?;
         let shop = take(8093).await?;
@@ -98,26 +99,9 @@ impl Plan {
         let control = take(8099).await?;
         let web = [hold_web(8081).await?, hold_web(8082).await?, hold_web(8083).await?];
 
-        config.broker.url = sqlite(data, QUEUE_FILE);
-        if !servers.contains(&OwnServer::Database) {
-            config.database.url = sqlite(data, DATABASE_FILE);
-        }
-        if !servers.contains(&OwnServer::Mail) {
-            config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
-        }
-        if config.mail.to.is_empty() {
-            config.mail.to = vec!["you@localhost".into()];
-        }
-
+        choose_servers(&mut config, data, servers);
         config.api.token = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
-        config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
-        config.ftp_server.root = data.join("ftp");
-        (config.ftp_server.passive_port_min, config.ftp_server.passive_port_max) = (0, 0);
-        let ftp = bind_ftp(&mut config).await?;
-        config.ftp.address = ftp.local_address().to_string();
-        config.ftp.tls = config::FtpTls::None;
-        config.ftp.user.clone_from(&config.ftp_server.user);
-        config.ftp.password = config.ftp_server.password.clone();
+        let ftp = plan_ftp(&mut config, data).await?;
 
         let addresses = Addresses {
             shop: address(&shop)?,
@@ -154,7 +138,7 @@ impl Plan {
     }
 
     /// Writes the secrets and the URLs of this run. Call it when it is certain that no other process uses the data.
-    pub(super) fn write_token(&self) -> Result<(), DevError> {
+    pub(super) fn write_token(&self) -> Result<(), LaunchError> {
         data_folder::write(&self.data, URLS_FILE, &self.config.manager.web.join("\n"))?;
         data_folder::write(&self.data, MANAGER_FILE, &format!("http://{}", self.addresses.manager))?;
         data_folder::write(&self.data, "ftp.password", self.config.ftp.password.expose())?;
@@ -162,11 +146,42 @@ impl Plan {
     }
 }
 
+/// Puts queue, database and mails into the data folder, except for the servers that `--use` names.
+fn choose_servers(config: &mut Config, data: &Path, servers: &[OwnServer]) {
+    config.broker.url = sqlite(data, QUEUE_FILE);
+    if !servers.contains(&OwnServer::Database) {
+        config.database.url = sqlite(data, DATABASE_FILE);
+    }
+    if !servers.contains(&OwnServer::Mail) {
+        config.mail.url = Some(Secret::from(format!("file:{}", data.join("mail").display())));
+    }
+    if config.mail.to.is_empty() {
+        config.mail.to = vec!["you@localhost".into()];
+    }
+}
+
+/// Binds the FTP server, and gives its account to the scraper and the manager.
+async fn plan_ftp(config: &mut Config, data: &Path) -> Result<FtpServer, LaunchError> {
+    config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+    config.ftp_server.root = data.join("ftp");
+    config.ftp_server.passive_port_min = 0;
+    config.ftp_server.passive_port_max = 0;
+    let ftp = bind_ftp(config).await?;
+
+    config.ftp.address = ftp.local_address().to_string();
+    config.ftp.tls = config::FtpTls::None;
+    config.ftp.user.clone_from(&config.ftp_server.user);
+    config.ftp.password = config.ftp_server.password.clone();
+
+    Ok(ftp)
+}
+
+/// Reserves a UDP port for each web node, and returns the configuration of each.
 fn plan_nodes(
     data: &Path,
     config: &mut Config,
     web: [(TcpListener, UdpSocket); NODES.len()],
-) -> Result<BTreeMap<u16, PlannedNode>, DevError> {
+) -> Result<BTreeMap<u16, PlannedNode>, LaunchError> {
     config.node.cluster = "dev".into();
     config.node.keys = data.join("cluster.keys");
     if !config.node.keys.exists() {
@@ -188,14 +203,16 @@ fn plan_nodes(
         elections.push((address, held));
     }
     let mut nodes = BTreeMap::new();
-    for ((id, (listener, of_web)), (election, of_election)) in NODES.into_iter().zip(web).zip(elections) {
+    for ((id, (listener, web_reservation)), (election, election_reservation)) in
+        NODES.into_iter().zip(web).zip(elections)
+    {
         let address = address(&listener)?;
         let mut config = config.clone();
         config.node.id = id;
         config.node.listen = election;
         config.node.state = data.join(format!("node-{id}.state"));
         config.web.listen = address;
-        let held = HeldPorts { _of_web: of_web, _of_election: of_election };
+        let held = HeldPorts { _web: web_reservation, _election: election_reservation };
         nodes.insert(id, PlannedNode { config, address, listener, held });
     }
     Ok(nodes)
@@ -211,12 +228,12 @@ async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
 }
 
 /// Binds the default port of a web node, or the next free one. Also returns its reservation.
-async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), DevError> {
+async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), LaunchError> {
     let hold = async |port| {
         let listener = listen::bind(loopback(port)).await?;
         let address = loopback(port);
-        let of_web = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
-        Ok((listener, of_web))
+        let web_reservation = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
+        Ok((listener, web_reservation))
     };
     let mut held = hold(usual).await;
     for number in 1..PORTS_TRIED_MAX {
