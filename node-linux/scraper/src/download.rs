@@ -9,7 +9,8 @@ use symphony_model::feed::link::{LinkFailure, LinkFile, LinkValidators, ListLink
 use symphony_protocols::tls::Tls;
 
 use crate::{
-    fetch::client::{FetchOutcome, FetchedPage, Fetcher, LIST_SIZE_MAX, Validators, Wanted},
+    fetch::client::{FetchOutcome, Fetcher, LIST_SIZE_MAX, Wanted},
+    page::{FetchedPage, Validators},
     plan::SitePlan,
 };
 

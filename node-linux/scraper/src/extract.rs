@@ -1,14 +1,15 @@
 //! Extracts items and links from the body of a page.
 
 mod automatic;
-mod compat;
 pub(crate) mod content;
 mod document;
+mod draft;
 mod fields;
 mod items;
-pub(crate) mod json_path;
 mod links;
 pub(crate) mod obstacle;
+mod released_encoding;
+mod released_keys;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tracking;
@@ -19,10 +20,14 @@ use symphony_extract::html::{Deadline, Unreadable};
 use thiserror::Error;
 use url::Url;
 
-use crate::{extract::content::PageContent, fetch::client::FetchedPage, plan::SitePlan};
-use document::Document;
-pub use fields::as_text;
-pub(crate) use links::looks_like_a_product;
+use self::document::Document;
+pub use self::fields::as_text;
+pub(crate) use self::links::looks_like_a_product;
+use crate::{
+    extract::content::PageContent,
+    page::FetchedPage,
+    plan::{SitePlan, json_path},
+};
 
 /// Longest time to read a page. Some pages take time proportional to the square of their length.
 const READ_TIME_MAX: Duration = Duration::from_secs(20);

@@ -1,15 +1,14 @@
 //! Gets pages: `crawl` chooses them, `robots` and `pace` decide whether and when, and `client` sends the requests.
 //! `browser` runs the scripts of a page.
 
-pub(crate) mod address;
 pub(crate) mod browser;
 pub(crate) mod client;
+mod compression;
 pub(crate) mod crawl;
 pub(crate) mod destinations;
-pub(crate) mod falls;
 pub(crate) mod frontier;
 pub(crate) mod pace;
+pub(crate) mod price_drops;
 pub(crate) mod robots;
-pub(crate) mod room;
 pub(crate) mod sitemap;
 pub(crate) mod visit;

@@ -19,27 +19,35 @@
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod compat;
-mod deliver;
 mod download;
 mod error;
 mod extract;
 mod fetch;
 mod hash;
 mod leader;
+mod memory;
 pub mod metric_help;
+mod page;
 mod plan;
 pub mod preview;
 pub mod progress;
-mod remember;
+mod publish;
 pub mod role;
 mod run;
 mod schedule;
+mod state;
+mod urls;
 
-pub use compat::{Wiring, run_wired};
-pub use deliver::upload::{Upload, UploadError};
-pub use download::download;
-pub use error::ScrapeError;
-pub use leader::Leader;
-pub use progress::{Progress, SiteProgress, Totals, findings::Severity};
-pub use remember::trace;
-pub use schedule::{Connections, LatestFindings, run};
+pub use self::{
+    compat::{Wiring, run_wired},
+    download::download,
+    error::ScrapeError,
+    leader::Leader,
+    progress::{
+        Progress, SiteProgress, Totals,
+        findings::{LatestFindings, Severity},
+    },
+    publish::upload::{Upload, UploadError},
+    schedule::{Connections, run},
+    state::trace,
+};

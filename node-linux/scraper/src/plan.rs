@@ -1,13 +1,15 @@
 //! The compiled configuration of a site.
 
+pub(crate) mod json_path;
+
 use regex::Regex;
 use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
-use symphony_model::change::reading::PAGE_READER;
-use symphony_model::steering::definition::file_name;
+use symphony_model::{change::reading::PAGE_READER, steering::definition::file_name};
 use url::Url;
 
-use crate::{ScrapeError, extract::json_path::Outline, fetch::address::normalize, hash::Hash128};
+use self::json_path::Outline;
+use crate::{ScrapeError, hash::Hash128, urls::normalize};
 
 /// How to find pages, items and fields of a site.
 pub(crate) struct SitePlan {

@@ -31,24 +31,26 @@ use crate::{
     },
     fetch::{
         browser::Browser,
-        client::{FetchedPage, Fetcher, PAGE_SIZE_MAX},
-        crawl::{Crawl, CrawlLimits, Harvest},
-        room::Room,
+        client::Fetcher,
+        crawl::{Crawl, CrawlLimits},
         visit::{Tools, Visit, VisitOutcome},
     },
     hash::{Place, Values},
+    memory::{PAGE_SIZE_MAX, Room},
+    page::FetchedPage,
     plan::SitePlan,
     progress::{
         Meter,
         findings::{Finding, Severity},
     },
-    remember::{
-        agreement::Agreement,
+    state::{
+        cache_check::Agreement,
         identity::{Identities, Whereabouts},
+        page_items::Harvest,
         routes::Past,
     },
 };
-pub use crate::{extract::as_text, fetch::address::may_get_secrets};
+pub use crate::{extract::as_text, urls::may_get_secrets};
 
 /// Largest saved page, in bytes.
 pub const SAVED_SIZE_MAX: usize = PAGE_SIZE_MAX;

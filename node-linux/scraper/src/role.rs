@@ -18,11 +18,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     Connections, Leader, Progress, ScrapeError, Upload, UploadError,
-    deliver::published_api,
     preview::api::PreviewApi,
     progress::{stages, terminal},
-    remember::trace,
+    publish::published_api,
     schedule::run_with_previews,
+    state::trace,
 };
 
 /// Time between checks of the broker.

@@ -1,8 +1,8 @@
 //! One run over one site.
 
 mod baseline;
-mod look;
-mod settle;
+mod finish;
+mod scrape;
 
 use std::{
     collections::HashSet,
@@ -19,27 +19,29 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::baseline::Comparison;
-use self::{baseline::Baseline, settle::Finished};
+use self::{baseline::Baseline, finish::Finished};
 use crate::{
     LatestFindings, ScrapeError,
-    deliver::{
-        publish::{Publisher, QUEUE_MAX},
-        runs::{self, RunEnd, RunReporter},
-        upload::WaitingFolders,
-    },
-    fetch::{client::Fetcher, crawl::CrawlLimits, pace::Pace, room::Room},
+    fetch::{client::Fetcher, crawl::CrawlLimits, pace::Pace},
+    memory::Room,
     plan::SitePlan,
     preview::api::PreviewPolicy,
     progress::{
         Meter, Progress,
         findings::{Finding, Findings, Severity},
     },
-    remember::{
+    publish::{
+        items::{Publisher, QUEUE_MAX},
+        run_messages::{self, RunEnd, RunReporter},
+        upload::WaitingFolders,
+    },
+    state::{
         journal::{self, Journal},
         ledger::Ledger,
-        rereading::Rereading,
+        pending_removals,
+        reader_upgrade::Rereading,
         routes::Past,
-        run_start, untold,
+        run_start,
     },
 };
 
@@ -136,7 +138,7 @@ pub(crate) async fn run(
         return Ok(());
     };
     let mut findings = findings.into_list();
-    end.result.findings = runs::findings(&findings, failure.as_ref());
+    end.result.findings = run_messages::findings(&findings, failure.as_ref());
     for finding in &findings {
         tracing::warn!(site = name, "{finding}");
     }
@@ -159,7 +161,7 @@ pub(crate) async fn run(
     {
         let folder = folder.clone();
         // If the file stays, its messages are repeated, which changes nothing.
-        let _ = task::blocking(move || untold::write(&folder, &Vec::new())).await;
+        let _ = task::blocking(move || pending_removals::write(&folder, &Vec::new())).await;
     }
     failure.map_or(Ok(()), Err)
 }
@@ -228,7 +230,7 @@ impl SiteRunner {
     }
 
     /// Reads the state of the site, and notes the start of a run.
-    async fn open(&self) -> io::Result<(Opened, untold::Untold)> {
+    async fn open(&self) -> io::Result<(Opened, pending_removals::Untold)> {
         let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
         task::blocking(move || {
             std::fs::create_dir_all(&folder)?;
@@ -237,7 +239,7 @@ impl SiteRunner {
             ledger.run_start_ms = run_start::advance(&folder, &ledger, now_ms())?;
             let rereading = Rereading::open(folder.join("pages"), fingerprint, &ledger)?;
             let past = Past::read(&folder)?;
-            Ok((Opened { journal, ledger, rereading, past }, untold::read(&folder)?))
+            Ok((Opened { journal, ledger, rereading, past }, pending_removals::read(&folder)?))
         })
         .await?
     }

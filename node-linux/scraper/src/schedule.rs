@@ -3,36 +3,32 @@
 //! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone. `dispatch` decides which
 //! runs start, by the orders that `contact` gets from the leader, or else by the file. `slots` runs them.
 
-mod contact;
 mod dispatch;
+mod poller;
+mod queue_watch;
 mod slots;
 
-use std::{
-    collections::{BTreeMap, HashSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use symphony_config::{self as config, Site};
 use symphony_protocols::{broker::Broker, tls::Tls};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use self::dispatch::Dispatcher;
+use self::{dispatch::Dispatcher, queue_watch::QueueWatch};
 use crate::{
-    deliver::{
-        again::SiteFolder,
-        queue_watch::QueueWatch,
-        upload::{Delivery, Upload},
-    },
     error::ScrapeError,
     fetch::client::Fetcher,
     leader::Leader,
     plan::SitePlan,
     preview::api::PreviewPolicy,
-    progress::{Progress, findings::Finding},
-    remember::folder::{self, Ids},
+    progress::{Progress, findings::LatestFindings},
+    publish::{
+        republish::SiteFolder,
+        upload::{Delivery, Upload},
+    },
     run::Surroundings,
+    state::folder::{self, Ids},
 };
 
 /// Sites whose HTTP client is tried at the start, which takes time. An error of a later one makes it broken.
@@ -43,9 +39,6 @@ const UPLOAD_ATTEMPTS: u32 = 6;
 
 /// Time for uploads in progress after a shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
-
-/// The findings of the latest run of each site of the file.
-pub type LatestFindings = BTreeMap<String, Vec<Finding>>;
 
 /// What a scraper works with.
 pub struct Connections {

@@ -11,18 +11,19 @@ const SHARED: [&str; 5] =
 
 #[test]
 fn the_version_of_the_page_reader_follows_its_code() {
-    assert_version("PAGE_READER", PAGE_READER, "node-linux/scraper/src/extract");
+    let modules = ["node-linux/scraper/src/extract", "node-linux/scraper/src/plan/json_path"];
+    assert_version("PAGE_READER", PAGE_READER, &modules);
 }
 
 #[test]
 fn the_version_of_the_list_reader_follows_its_code() {
-    assert_version("LIST_READER", LIST_READER, "node-linux/feed/src");
+    assert_version("LIST_READER", LIST_READER, &["node-linux/feed/src"]);
 }
 
-fn assert_version(name: &str, version: u32, own: &str) {
+fn assert_version(name: &str, version: u32, own: &[&str]) {
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut hash = Sha256::new();
-    for module in SHARED.into_iter().chain([own]).map(|module| repository.join(module)) {
+    for module in SHARED.iter().chain(own).map(|module| repository.join(module)) {
         let code = code(&module) + &code(&module.with_extension("rs"));
         assert!(!code.is_empty(), "{} has moved", module.display());
         hash.update(code);

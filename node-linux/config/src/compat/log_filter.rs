@@ -81,6 +81,14 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_cluster::election::rivals", "symphony_cluster::election::split_brain"),
     ("symphony_cluster::election::survey", "symphony_cluster::election::discovery"),
     ("symphony_cluster::operate::outlast", "symphony_cluster::operate::follower_shutdown"),
+    ("symphony_scraper::deliver", "symphony_scraper::publish"),
+    ("symphony_scraper::deliver::publish", "symphony_scraper::publish::items"),
+    ("symphony_scraper::deliver::queue_watch", "symphony_scraper::schedule::queue_watch"),
+    ("symphony_scraper::deliver::runs", "symphony_scraper::publish::run_messages"),
+    ("symphony_scraper::fetch::falls", "symphony_scraper::fetch::price_drops"),
+    ("symphony_scraper::remember", "symphony_scraper::state"),
+    ("symphony_scraper::remember::foreign", "symphony_scraper::state::unknown_lines"),
+    ("symphony_scraper::schedule::contact", "symphony_scraper::schedule::poller"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -156,8 +164,8 @@ mod tests {
             ("symphony::scraper::fetch", "symphony_scraper::fetch::client", "symphony_scraper::fetch::crawl"),
             (
                 "symphony::roles::scraper::deliver",
-                "symphony_scraper::deliver::upload",
-                "symphony_scraper::deliver::publish",
+                "symphony_scraper::publish::upload",
+                "symphony_scraper::publish::items",
             ),
         ] {
             assert!(is_selected(old, module), "{old} misses {module}");

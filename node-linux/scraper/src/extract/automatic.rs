@@ -10,12 +10,12 @@ use symphony_extract::{
 use symphony_model::item::{Item, Reason, Source};
 use url::Url;
 
-use super::{Request, fields::url_value, items::Draft};
+use super::{Request, draft::Draft, fields::url_value};
 use crate::{
     extract::tracking::without_tracking,
-    fetch::address::{is_same_site, moved_to, normalize},
     hash::Place,
     plan::{Mode, SitePlan},
+    urls::{is_same_site, moved_to, normalize},
 };
 
 /// The other languages of a page.

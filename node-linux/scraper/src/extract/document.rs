@@ -14,12 +14,8 @@ use symphony_extract::{
 };
 use url::Url;
 
-use super::{ExtractError, Request, compat};
-use crate::{
-    extract::content::PageContent,
-    fetch::{address::normalize_in, client::FetchedPage},
-    plan::Query,
-};
+use super::{ExtractError, Request, released_encoding::released_encoding};
+use crate::{extract::content::PageContent, page::FetchedPage, plan::Query, urls::normalize_in};
 
 /// Most values of a JSON text, estimated by its commas and brackets. They take about 50 MB.
 pub(super) const JSON_VALUES_MAX: usize = 500_000;
@@ -78,7 +74,7 @@ impl Document {
             deadline,
             excessive_path: OnceCell::new(),
             encoding: if is_json { UTF_8 } else { decoded.encoding },
-            released_encoding: compat::released_encoding(page),
+            released_encoding: released_encoding(page),
         };
         if is_json {
             check_size(&decoded.text)?;

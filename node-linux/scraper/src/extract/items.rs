@@ -1,8 +1,5 @@
 //! Finds the items of a page, and gives them ids and titles.
 
-use std::collections::BTreeMap;
-
-use serde_json::Value;
 use symphony_extract::{
     html::Unreadable,
     product::{self, Products},
@@ -14,18 +11,19 @@ use url::Url;
 use super::{
     Request,
     automatic::{self, Languages},
-    compat,
     document::{Document, Part},
+    draft::Draft,
     fields::{FieldReader, as_text},
+    released_keys::released_keys,
 };
 use crate::{
     extract::{
         content::{Found, PageContent, Standing},
         tracking::without_tracking,
     },
-    fetch::address::{is_same_site, moved_to},
     hash::Hash128,
     plan::Mode,
+    urls::{is_same_site, moved_to},
 };
 
 /// Longest title, in bytes. It is short because every item of a page may have the title of the page.
@@ -33,26 +31,6 @@ const TITLE_MAX: usize = 1024;
 
 /// Most bytes of items from one page. Nested items can have far more text than their page.
 pub(super) const ITEMS_SIZE_MAX: usize = 4 * 1024 * 1024;
-
-/// The values of an item, before it has an id.
-#[derive(Default)]
-pub(super) struct Draft {
-    pub(super) fields: BTreeMap<String, Value>,
-    /// What tells it from the other items of its page. It is appended to the address, if there is no key.
-    pub(super) suffix: String,
-    /// Other suffixes under which it may be stored. That of a product in a list is empty.
-    pub(super) former_suffixes: Vec<String>,
-    /// Its suffix while other variants share its identifier.
-    pub(super) refined_suffix: Option<String>,
-    /// Whether it is one of several variants.
-    pub(super) is_variant: bool,
-    /// What release 0.1 may have read as its key.
-    pub(super) released_keys: Vec<String>,
-    /// Its own page, if that is another.
-    pub(super) page: Option<Url>,
-    pub(super) lacks_required: bool,
-    pub(super) doubts: Vec<String>,
-}
 
 /// Adds the items of a page to its content.
 pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut PageContent) -> Result<(), Unreadable> {
@@ -100,7 +78,7 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
                 None => draft.lacks_required |= field.required,
             }
             if plan.key.as_ref() == Some(&field.name) {
-                draft.released_keys = compat::released_keys(&reader, field, part);
+                draft.released_keys = released_keys(&reader, field, part);
             }
         }
         if plan.mode == Mode::Both {

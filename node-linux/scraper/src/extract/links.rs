@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{
     extract::content::{PageContent, Standing},
-    fetch::address::{is_same_site, moved_to, too_long},
     hash::Place,
+    urls::{is_same_site, moved_to, too_long},
 };
 
 /// Most bytes of links from one page. With a long `base`, links are far longer than in the page.

@@ -8,7 +8,7 @@ use symphony_extract::{
 use url::Url;
 
 use super::READ_TIME_MAX;
-use crate::{extract::content::Obstacle, fetch::client::FetchedPage};
+use crate::{extract::content::Obstacle, page::FetchedPage};
 
 /// Most bytes of text on a page that only asks whether the visitor is a person.
 const BLOCK_TEXT_MAX: usize = 1500;

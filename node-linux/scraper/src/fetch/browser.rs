@@ -18,10 +18,9 @@ use tokio::{
 };
 use url::Url;
 
-use super::client::{FetchedPage, Fetcher};
-use devtools::DevTools;
-use process::Process;
-use relay::Relay;
+use self::{devtools::DevTools, process::Process, relay::Relay};
+use super::client::Fetcher;
+use crate::page::FetchedPage;
 
 /// Pages that are rendered at once, over all sites. A site has one of them, so that it cannot hold up the others.
 const TABS_MAX: usize = 4;

@@ -1,10 +1,9 @@
 //! Fetches a URL, with validators, a limited body, backoff, and respect for Retry-After.
 
 mod body;
-pub(crate) mod compression;
 mod cookies;
-pub(crate) mod exchange;
 mod proxy;
+pub(crate) mod script_request;
 
 use std::{
     error::Error,
@@ -20,7 +19,6 @@ use reqwest::{
     },
     redirect,
 };
-use serde::{Deserialize, Serialize};
 use symphony_config::{self as config, Site};
 use symphony_protocols::{
     backoff::Backoff,
@@ -29,24 +27,27 @@ use symphony_protocols::{
 };
 use url::Url;
 
+use self::{cookies::Cookies, proxy::Proxies};
 use super::{
-    address::{may_get_secrets, normalize},
+    compression,
     destinations::{Destinations, NotPublic},
     pace::{Pace, Paused},
-    robots,
-    room::MEDIUM_BODY_SIZE_MAX,
     sitemap,
 };
-use crate::{ScrapeError, extract::content::Obstacle, plan::SitePlan};
-pub(crate) use body::FetchedPage;
-use cookies::Cookies;
-use proxy::Proxies;
+use crate::{
+    ScrapeError,
+    extract::content::Obstacle,
+    memory::{MEDIUM_BODY_SIZE_MAX, PAGE_SIZE_MAX},
+    page::{FetchedPage, Validators},
+    plan::SitePlan,
+    urls::{may_get_secrets, normalize},
+};
 
 /// Name of this crawler in robots.txt.
 pub(crate) const AGENT: &str = "symphony";
 
-/// Largest page, in bytes.
-pub(crate) const PAGE_SIZE_MAX: usize = 8 * 1024 * 1024;
+/// Largest robots.txt, in bytes. At least 500 KiB must be read (RFC 9309, 2.5).
+pub(crate) const ROBOTS_SIZE_MAX: usize = 512 * 1024;
 
 /// Largest price list, in bytes. The leader accepts no larger file.
 pub(crate) const LIST_SIZE_MAX: usize = 64 * 1024 * 1024;
@@ -67,19 +68,6 @@ const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_ANY: &str = "*/*";
 const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
 
-/// Validators of a page (RFC 9110, 8.8).
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Validators {
-    pub(crate) etag: Option<String>,
-    pub(crate) last_modified: Option<String>,
-}
-
-impl Validators {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.etag.is_none() && self.last_modified.is_none()
-    }
-}
-
 /// What a request is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Wanted {
@@ -97,7 +85,7 @@ impl Wanted {
     fn size_max(self) -> usize {
         match self {
             Self::Page => PAGE_SIZE_MAX,
-            Self::Robots => robots::SIZE_MAX,
+            Self::Robots => ROBOTS_SIZE_MAX,
             Self::Sitemap => sitemap::SIZE_MAX,
             Self::List => LIST_SIZE_MAX,
             Self::Picture => PICTURE_SIZE_MAX,
@@ -409,28 +397,4 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     // The clocks of the server and of this machine may differ.
     let sent_at = header(headers, DATE).and_then(|sent| httpdate::parse_http_date(&sent).ok());
     Some(date.duration_since(sent_at.unwrap_or_else(SystemTime::now)).unwrap_or_default())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn page(content_type: Option<&str>, body: &[u8]) -> FetchedPage {
-        let content_type = content_type.map(str::to_owned);
-        FetchedPage::new(body.to_vec(), content_type)
-    }
-
-    #[test]
-    fn only_html_is_read() {
-        for (content_type, expected) in [
-            (None, true),
-            (Some("text/html"), true),
-            (Some("TEXT/HTML;charset=utf-8"), true),
-            (Some("application/xhtml+xml"), true),
-            (Some("application/pdf"), false),
-            (Some("text/plain"), false),
-        ] {
-            assert_eq!(page(content_type, b"").is_html(), expected, "{content_type:?}");
-        }
-    }
 }

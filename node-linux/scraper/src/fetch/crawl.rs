@@ -10,24 +10,25 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use url::Url;
 
+use self::explore::Exploration;
 use super::{
     frontier::{Frontier, Stop, Way},
     robots::gate::Gate,
-    room::SMALL_ITEMS_MAX,
     visit::{Errand, Tools, Visit, visit},
 };
 use crate::{
-    extract::content::Found,
-    hash::{Hash128, Place},
+    memory::SMALL_ITEMS_MAX,
     plan::{Mode, SitePlan, UrlPattern},
     progress::{
         Meter,
         findings::{Findings, Severity},
         statistics::Statistics,
     },
-    remember::routes::{Past, Routes},
+    state::{
+        page_items::Harvest,
+        routes::{Past, Routes},
+    },
 };
-use explore::Exploration;
 
 /// Most concurrent requests, regardless of the configuration.
 const CONCURRENCY_MAX: usize = 64;
@@ -44,18 +45,6 @@ impl CrawlLimits {
     pub(crate) fn of(site: &Site) -> Self {
         Self { pages_max: site.pages_max, items_max: site.items_max, concurrency: site.concurrency }
     }
-}
-
-/// The items of a page.
-pub(crate) struct Harvest {
-    pub(crate) place: Place,
-    /// Whether the page is a part of a longer list.
-    pub(crate) is_paged: bool,
-    pub(crate) items: Vec<Found>,
-    /// Ids of the items that lack a required field, or are withheld.
-    pub(crate) incomplete: Vec<Hash128>,
-    /// The pages of the variants of its product.
-    pub(crate) variant_pages: Vec<Place>,
 }
 
 /// A running crawl. Dropping it cancels its requests.

@@ -4,12 +4,12 @@ use std::{borrow::Cow, collections::VecDeque};
 
 use url::Url;
 
-use super::address::{is_same_site, moved_to};
 use crate::{
     extract::{looks_like_a_product, tracking::without_tracking},
     hash::Place,
     plan::SitePlan,
-    remember::routes::{Reading, Route, Routes},
+    state::routes::{Reading, Route, Routes},
+    urls::{is_same_site, moved_to},
 };
 
 /// Known URLs for each page that may be visited. This limits memory on endless sites.

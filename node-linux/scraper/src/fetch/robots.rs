@@ -6,14 +6,14 @@ pub(crate) mod rules;
 use url::Url;
 
 use super::{
-    address::normalize,
-    client::{AGENT, FetchOutcome, FetchedPage, Fetcher, Validators, Wanted},
+    client::{AGENT, FetchOutcome, Fetcher, ROBOTS_SIZE_MAX, Wanted},
     robots::rules::Rules,
 };
-use crate::progress::statistics::Statistics;
-
-/// At least 500 KiB must be read (RFC 9309, 2.5).
-pub(super) const SIZE_MAX: usize = 512 * 1024;
+use crate::{
+    page::{FetchedPage, Validators},
+    progress::statistics::Statistics,
+    urls::normalize,
+};
 
 /// Redirects that are followed. The RFC asks for at least five (2.3.1.2).
 const REDIRECTS_MAX: usize = 5;
@@ -42,7 +42,7 @@ fn read(url: &Url, page: &FetchedPage) -> Rules {
     if !page.cut {
         return Rules::parse(&page.body, AGENT);
     }
-    tracing::warn!(%url, SIZE_MAX, "robots.txt is too long: only its beginning is read");
+    tracing::warn!(%url, SIZE_MAX = ROBOTS_SIZE_MAX, "robots.txt is too long: only its beginning is read");
     // Drop the last, incomplete line: half of an Allow line could allow more than the whole.
     let end = page.body.iter().rposition(|byte| matches!(byte, b'\n' | b'\r')).unwrap_or_default();
     Rules::parse(page.body.get(..end).unwrap_or_default(), AGENT)

@@ -11,9 +11,10 @@ use time::{
 };
 use url::Url;
 
-use super::{
-    address::{LENGTH_MAX, normalize, too_long},
-    client::{FetchedPage, compression},
+use super::compression;
+use crate::{
+    page::FetchedPage,
+    urls::{LENGTH_MAX, normalize, too_long},
 };
 
 /// Largest sitemap that the protocol allows, in bytes.

@@ -14,11 +14,10 @@ use url::Url;
 
 use super::{
     browser::{Browser, RenderError, Rendered, Turn},
-    client::{FetchOutcome, FetchedPage, Fetcher, PAGE_SIZE_MAX, Redirect, Validators, Wanted},
-    falls::Falls,
+    client::{FetchOutcome, Fetcher, Redirect, Wanted},
     frontier::{Stop, Way},
     pace::Paused,
-    room::{self, Room},
+    price_drops::Falls,
 };
 use crate::{
     extract::{
@@ -27,11 +26,12 @@ use crate::{
         extract,
     },
     hash::Values,
+    memory::{self, PAGE_SIZE_MAX, Room},
+    page::{FetchedPage, Validators},
     plan::SitePlan,
-    remember::{
-        agreement::Agreement,
-        pages::{Pages, Remembered},
-        rereading::Evidence,
+    state::{
+        cache_check::Agreement,
+        page_cache::{Evidence, Pages, Remembered},
     },
 };
 
@@ -160,7 +160,7 @@ async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost)
                 None => Rendered { page, warnings: BTreeSet::new(), bytes: 0 },
             };
             cost.bytes += rendered.bytes;
-            let (tools, turn) = (Arc::clone(tools), room::for_reading_page(&rendered.page.body).await);
+            let (tools, turn) = (Arc::clone(tools), memory::for_reading_page(&rendered.page.body).await);
             return in_background(move || (read(&tools, &errand, rendered, known, asked_at_ms), turn).0).await;
         }
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),

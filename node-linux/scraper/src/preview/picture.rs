@@ -3,7 +3,10 @@
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use url::Url;
 
-use crate::fetch::client::{FetchOutcome, FetchedPage, Fetcher, Validators, Wanted};
+use crate::{
+    fetch::client::{FetchOutcome, Fetcher, Wanted},
+    page::{FetchedPage, Validators},
+};
 
 /// Redirects that are followed.
 const REDIRECTS_MAX: usize = 3;

@@ -7,6 +7,9 @@ use symphony_model::item::Item;
 /// Most different sentences of a run. Some contain text from the site.
 const SENTENCES_MAX: usize = 50;
 
+/// The findings of the latest run of each site of the file.
+pub type LatestFindings = BTreeMap<String, Vec<Finding>>;
+
 /// What a finding means for the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {

@@ -16,13 +16,13 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{Opened, SiteRunner};
 use crate::{
-    deliver::runs::RunReporter,
-    fetch::room::SMALL_ITEMS_MAX,
     hash::Hash128,
     leader::Leader,
-    remember::{
+    memory::SMALL_ITEMS_MAX,
+    publish::run_messages::RunReporter,
+    state::{
+        handover::{Hint, Notes},
         ledger::Published,
-        notes::{Hint, Notes},
         seen,
     },
 };

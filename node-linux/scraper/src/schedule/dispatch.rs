@@ -14,15 +14,15 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    contact::{Contact, News},
+    poller::{Contact, News},
     slots::{Slot, Slots, Start},
 };
 use crate::{
     ScrapeError,
     leader::Leader,
     preview::api::PreviewPolicy,
-    remember::folder::Ids,
     run::{Comparison, Surroundings},
+    state::folder::Ids,
 };
 
 /// Default time between the runs of a site from the API. It is also the least for a public one without `fields`.

@@ -17,9 +17,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     ScrapeError, SiteProgress,
-    fetch::{pace::Pace, room::Room},
-    remember::folder,
+    fetch::pace::Pace,
+    memory::Room,
     run::{self, Comparison, Job, Surroundings},
+    state::folder,
 };
 
 /// One of this many runs may be large.

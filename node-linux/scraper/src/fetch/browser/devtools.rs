@@ -23,7 +23,7 @@ use tokio_tungstenite::{
 use url::Url;
 
 use super::{BROWSER_TIME_MAX, RenderError};
-use crate::fetch::client::{PAGE_SIZE_MAX, cause};
+use crate::{fetch::client::cause, memory::PAGE_SIZE_MAX};
 
 /// Largest message from the browser, in bytes. Escapes may double the size of a page.
 const MESSAGE_SIZE_MAX: usize = 2 * PAGE_SIZE_MAX;

@@ -11,14 +11,14 @@ use url::Url;
 
 use crate::{
     fetch::{
-        address::{is_same_site, is_within, origin},
         client::{
             Fetcher,
-            exchange::{Answer, Question},
+            script_request::{Answer, Question},
         },
         robots::gate::Gate,
     },
     progress::statistics::Statistics,
+    urls::{is_same_site, is_within, origin},
 };
 
 /// Most other origins that the pages of a run may ask.

@@ -21,12 +21,11 @@ use super::{
     devtools::{DevTools, Incoming},
     relay::{Relay, Unanswered},
 };
-use crate::fetch::{
-    address::normalize,
-    client::{
-        FetchedPage, PAGE_SIZE_MAX,
-        exchange::{Answer, Question},
-    },
+use crate::{
+    fetch::client::script_request::{Answer, Question},
+    memory::PAGE_SIZE_MAX,
+    page::FetchedPage,
+    urls::normalize,
 };
 
 /// Most requests of a page that are answered.

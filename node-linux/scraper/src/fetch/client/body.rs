@@ -8,42 +8,18 @@ use reqwest::{
 use symphony_protocols::task;
 use url::Url;
 
-use super::{Failure, Validators, compression::decompress, header};
+use super::{Failure, header};
 use crate::{
     extract::obstacle,
-    fetch::room::{self, BodyRoom, MEDIUM_BODY_SIZE_MAX},
+    fetch::compression::decompress,
+    memory::{self, MEDIUM_BODY_SIZE_MAX},
+    page::{FetchedPage, Validators},
 };
 
-/// A response with a body.
-#[derive(Debug, Default)]
-pub(crate) struct FetchedPage {
-    pub(crate) body: Vec<u8>,
-    /// The codings of the body that are not undone yet.
-    pub(crate) codings: Option<String>,
-    /// Whether the body was cut at the limit.
-    pub(crate) cut: bool,
-    /// Media type with its parameters.
-    pub(crate) content_type: Option<String>,
-    pub(crate) validators: Validators,
-    pub(crate) room: BodyRoom,
-}
-
 impl FetchedPage {
-    /// Returns a page that was not fetched.
-    pub(crate) fn new(body: Vec<u8>, content_type: Option<String>) -> Self {
-        Self { body, content_type, ..Self::default() }
-    }
-
-    /// Returns whether this is HTML, or has no media type.
-    pub(crate) fn is_html(&self) -> bool {
-        let Some(content_type) = &self.content_type else { return true };
-        let essence = content_type.split(';').next().unwrap_or_default().trim();
-        ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
-    }
-
     /// Returns the page, unless it asks whether the visitor is a person.
     pub(crate) async fn unless_challenge(self, url: &Url) -> Option<Self> {
-        let (turn, url) = (room::for_reading(self.body.len()).await, url.clone());
+        let (turn, url) = (memory::for_reading(self.body.len()).await, url.clone());
         task::blocking(move || ((!obstacle::is_challenge(&self, &url)).then_some(self), turn).0).await.ok()?
     }
 
@@ -74,7 +50,7 @@ impl FetchedPage {
         // Most pages fit into the smaller room, of which there is more.
         for size in [size_max.min(MEDIUM_BODY_SIZE_MAX), size_max] {
             self.room.grow(size).await;
-            let (turn, codings, packed) = (room::for_reading(packed.len()).await, codings.clone(), packed.clone());
+            let (turn, codings, packed) = (memory::for_reading(packed.len()).await, codings.clone(), packed.clone());
             let plain = task::blocking(move || (decompress(&codings, &packed, size), turn).0).await.flatten();
             let (body, is_longer) = match plain {
                 Ok(plain) => plain,

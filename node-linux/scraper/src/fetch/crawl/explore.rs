@@ -11,14 +11,15 @@ use super::Crawl;
 use crate::{
     extract::content::{Obstacle, PageContent},
     fetch::{
-        address::normalize,
-        client::{FetchOutcome, Validators, Wanted},
+        client::{FetchOutcome, Wanted},
         frontier::{Stop, Way},
-        room::{self, SMALL_ITEMS_MAX},
         sitemap::{self, Sitemap},
     },
     hash::Place,
-    remember::routes::{HOPS_MAX, Reading},
+    memory::{self, SMALL_ITEMS_MAX},
+    page::Validators,
+    state::routes::{HOPS_MAX, Reading},
+    urls::normalize,
 };
 
 /// Most sitemaps of a run.
@@ -213,7 +214,7 @@ impl Crawl<'_> {
             self.statistics.retries += u64::from(reply.retries);
             match reply.answer {
                 FetchOutcome::Page(page) => {
-                    let turn = room::for_reading(sitemap::SIZE_MAX).await;
+                    let turn = memory::for_reading(sitemap::SIZE_MAX).await;
                     let read = task::blocking(move || (Sitemap::parse(&url, &page), turn)).await;
                     let (sitemap, turn) = read.map_err(|error| error.to_string())?;
                     self.statistics.bytes += sitemap.file_size;

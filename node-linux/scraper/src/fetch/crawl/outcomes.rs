@@ -2,21 +2,24 @@
 
 use url::Url;
 
-use super::{Crawl, Harvest};
+use super::Crawl;
 use crate::{
     extract::{
         content::{Found, Obstacle, PageContent, Standing},
         looks_like_a_product,
     },
     fetch::{
-        address::LENGTH_MAX,
         client::Redirect,
         frontier::{Admission, Stop, Way},
         visit::{Visit, VisitOutcome},
     },
     hash::Place,
     progress::Visited,
-    remember::routes::{HOPS_MAX, Reading},
+    state::{
+        page_items::Harvest,
+        routes::{HOPS_MAX, Reading},
+    },
+    urls::LENGTH_MAX,
 };
 
 /// Largest mean size of the items of a run, in bytes.

@@ -6,8 +6,9 @@ use url::Url;
 
 use super::rules::Rules;
 use crate::{
-    fetch::{address::origin, client::Fetcher, robots},
+    fetch::{client::Fetcher, robots},
     progress::statistics::Statistics,
+    urls::origin,
 };
 
 /// Most bytes of rules. Above that, all are forgotten, and fetched again when needed.

@@ -1,0 +1,26 @@
+//! An item that is read from a page, and has no id yet.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use url::Url;
+
+/// The values of an item, before it has an id.
+#[derive(Default)]
+pub(super) struct Draft {
+    pub(super) fields: BTreeMap<String, Value>,
+    /// What tells it from the other items of its page. It is appended to the address, if there is no key.
+    pub(super) suffix: String,
+    /// Other suffixes under which it may be stored. That of a product in a list is empty.
+    pub(super) former_suffixes: Vec<String>,
+    /// Its suffix while other variants share its identifier.
+    pub(super) refined_suffix: Option<String>,
+    /// Whether it is one of several variants.
+    pub(super) is_variant: bool,
+    /// What release 0.1 may have read as its key.
+    pub(super) released_keys: Vec<String>,
+    /// Its own page, if that is another.
+    pub(super) page: Option<Url>,
+    pub(super) lacks_required: bool,
+    pub(super) doubts: Vec<String>,
+}

@@ -1,0 +1,105 @@
+//! Sends a request that a script has made, and returns the answer with any status that is final.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use reqwest::{
+    Method, StatusCode,
+    header::{HeaderMap, HeaderValue, LOCATION},
+};
+use url::Url;
+
+use super::{Failure, Fetcher, GaveUp, location};
+use crate::{fetch::pace::Pace, memory::PAGE_SIZE_MAX, page::FetchedPage, urls::is_same_site};
+
+/// Beginnings of the names of headers that are not passed on: the client sets them, or they concern its connection.
+const OWN_HEADERS: &[&str] = &[
+    "accept-encoding",
+    "alt-svc",
+    "connection",
+    "content-encoding",
+    "content-length",
+    "cookie",
+    "host",
+    "keep-alive",
+    "location",
+    "proxy-",
+    "sec-ch-",
+    "set-cookie",
+    "transfer-encoding",
+    "upgrade",
+    "user-agent",
+];
+
+/// Retries of a request to another site. A page may name many hosts that no longer exist.
+const OTHER_RETRIES_MAX: u32 = 1;
+
+/// A request of a script.
+pub(crate) struct Question {
+    pub(crate) method: Method,
+    pub(crate) url: Url,
+    pub(crate) headers: HeaderMap,
+    pub(crate) body: Bytes,
+}
+
+/// An answer for a script.
+pub(crate) struct Answer {
+    pub(crate) status: StatusCode,
+    pub(crate) headers: HeaderMap,
+    /// Decompressed.
+    pub(crate) body: Vec<u8>,
+}
+
+impl Answer {
+    /// Returns the bytes of headers and body.
+    pub(crate) fn size(&self) -> usize {
+        self.body.len() + self.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum::<usize>()
+    }
+}
+
+impl Fetcher {
+    /// Sends a request like [`Fetcher::get`]. A POST is not repeated. The browser follows redirects with new requests.
+    pub(crate) async fn exchange(&self, question: &Question) -> Result<Answer, String> {
+        let retries = if question.method == Method::POST { 0 } else { self.retries };
+        self.persist(&question.url, retries, || self.ask(question)).await.result.map_err(|gave_up| match gave_up {
+            GaveUp::Failed(reason) => reason,
+            GaveUp::Paused(paused) => paused.to_string(),
+        })
+    }
+
+    /// Returns whether a URL is on the site of a start page.
+    pub(crate) fn starts_at(&self, url: &Url) -> bool {
+        self.start.iter().any(|start| is_same_site(start, url))
+    }
+
+    /// Returns a fetcher for another site, with the same rules and the same time between requests.
+    pub(crate) fn with_own_pace(&self) -> Self {
+        let pace = Arc::new(Pace::default());
+        pace.widen(self.delay);
+        Self { pace, retries: self.retries.min(OTHER_RETRIES_MAX), ..self.clone() }
+    }
+
+    async fn ask(&self, Question { method, url, headers, body }: &Question) -> Result<Answer, Failure> {
+        let mut request = self.client_for(url).await?.request(method.clone(), url.clone()).headers(passed_on(headers));
+        if method == Method::POST {
+            request = request.body(body.clone());
+        }
+        let response = self.with_own_headers(request, url).send().await.map_err(Failure::of)?;
+        self.cookies.store(url, response.headers());
+        Failure::unless_final(&response)?;
+        let (status, mut headers) = (response.status(), passed_on(response.headers()));
+        let to = location(response.headers()).and_then(|location| url.join(&location).ok());
+        let to = to.filter(|to| matches!(to.scheme(), "http" | "https"));
+        headers.extend(to.and_then(|to| Some((LOCATION, HeaderValue::try_from(to.as_str()).ok()?))));
+        let page = FetchedPage::receive(response, PAGE_SIZE_MAX).await?.unpack(PAGE_SIZE_MAX).await?;
+        if page.cut {
+            return Err(Failure::lasting(format!("longer than {PAGE_SIZE_MAX} bytes")));
+        }
+        Ok(Answer { status, headers, body: page.body })
+    }
+}
+
+fn passed_on(headers: &HeaderMap) -> HeaderMap {
+    let others = headers.iter().filter(|(name, _)| !OWN_HEADERS.iter().any(|own| name.as_str().starts_with(own)));
+    others.map(|(name, value)| (name.clone(), value.clone())).collect()
+}

@@ -1,0 +1,184 @@
+//! Publishes items, and retries until the broker confirms them. Items that no queue accepts are dead letters.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use serde::Serialize;
+use symphony_model::{change::reading::ItemReading, item::Item};
+use symphony_protocols::{
+    backoff::Backoff,
+    broker::{Broker, BrokerError, Message},
+    unix_time::now_ms,
+};
+use tokio::{io, sync::mpsc, time::timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::run_messages::RunReporter;
+use crate::{
+    progress::Meter,
+    state::{
+        journal::Journal,
+        ledger::{Publication, Settled},
+    },
+};
+
+/// Items between crawl and broker. If they pile up, the crawl waits.
+pub(crate) const QUEUE_MAX: usize = 256;
+
+/// Longest time for which items are collected. Each batch costs a sync of the journal and one of the queue.
+const LINGER: Duration = Duration::from_millis(100);
+
+/// Longest wait for a confirm before the item is published again.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
+const BACKOFF_FIRST: Duration = Duration::from_millis(100);
+const BACKOFF_LONGEST: Duration = Duration::from_secs(15);
+/// Longest wait for confirms after a shutdown. Unconfirmed items are published at the next start.
+const GRACE: Duration = Duration::from_secs(3);
+
+/// Publishes items.
+pub(crate) struct Publisher<'a> {
+    pub(crate) broker: &'a Arc<dyn Broker>,
+    /// Its start precedes the items.
+    pub(crate) reporter: Option<&'a RunReporter<'a>>,
+    pub(crate) meter: &'a Meter,
+    pub(crate) shutdown: &'a CancellationToken,
+    /// Whether the last attempt failed. Only changes are logged.
+    pub(crate) away: AtomicBool,
+}
+
+impl Publisher<'_> {
+    /// Publishes items in batches. Each batch is in the journal before it is published. Returns the confirmed items and
+    /// the dead letters when the queue is closed and empty, or the grace period is over.
+    pub(crate) async fn drain(
+        &self,
+        journal: &mut Journal,
+        mut queue: mpsc::Receiver<Publication>,
+    ) -> io::Result<Vec<Settled>> {
+        let mut settled = Vec::new();
+        let mut batch = Vec::new();
+        while queue.recv_many(&mut batch, QUEUE_MAX).await > 0 {
+            let fill = async {
+                while batch.len() < QUEUE_MAX {
+                    let room = QUEUE_MAX - batch.len();
+                    if queue.recv_many(&mut batch, room).await == 0 {
+                        break;
+                    }
+                }
+            };
+            // What has arrived by then is the batch.
+            let _ = timeout(LINGER, fill).await;
+            journal.sending(&batch).await?;
+            let whole = self.publish(journal, &batch, &mut settled).await?;
+            batch.clear();
+            if !whole {
+                break;
+            }
+        }
+        Ok(settled)
+    }
+
+    /// Publishes a batch that is in the journal. Returns false if the shutdown came first.
+    pub(crate) async fn publish(
+        &self,
+        journal: &mut Journal,
+        batch: &[Publication],
+        settled: &mut Vec<Settled>,
+    ) -> io::Result<bool> {
+        let sending: FuturesUnordered<_> = batch
+            .iter()
+            .map(|publication| async move { (publication, self.until_settled(publication).await) })
+            .collect();
+        let mut sending = sending.ready_chunks(QUEUE_MAX);
+        let grace = async {
+            self.shutdown.cancelled().await;
+            tokio::time::sleep(GRACE).await;
+        };
+        tokio::pin!(grace);
+        loop {
+            let sent = tokio::select! {
+                sent = sending.next() => sent,
+                () = &mut grace => {
+                    let waiting = sending.get_ref().len();
+                    tracing::info!(waiting, "unconfirmed items are sent at the next start");
+                    return Ok(false);
+                }
+            };
+            let Some(sent) = sent else { return Ok(true) };
+            journal.sent(&sent).await?;
+            for (_, one) in sent {
+                self.meter.settled();
+                match one.queued_at_ms {
+                    Ok(_) => self.meter.published(),
+                    Err(_) => self.meter.refused(),
+                }
+                settled.push(one);
+            }
+        }
+    }
+
+    async fn until_settled(&self, publication: &Publication) -> Settled {
+        let id = publication.id();
+        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let message = Message {
+            id: publication.message_id.to_string(),
+            content_type: Item::CONTENT_TYPE.to_owned(),
+            body: Bytes::from(body(&publication.item, publication.reading).unwrap_or_default()),
+        };
+        loop {
+            let reason = match timeout(CONFIRM_TIMEOUT, self.publish_or_bury(&message)).await {
+                Ok(Ok(fault)) => {
+                    if self.away.swap(false, Ordering::Relaxed) {
+                        tracing::info!("the broker takes messages again");
+                    }
+                    let Some(fault) = fault else { return Settled { id, queued_at_ms: Ok(now_ms()) } };
+                    let Item { id: item, url, .. } = &publication.item;
+                    tracing::error!(item, url, fault, "this item is a dead letter: no queue takes it");
+                    return Settled { id, queued_at_ms: Err(fault.into()) };
+                }
+                Ok(Err(error)) => error.to_string(),
+                Err(_) => "no confirmation in time".to_owned(),
+            };
+            let delay = backoff.next_wait();
+            self.meter.publish_failed(&reason);
+            if !self.away.swap(true, Ordering::Relaxed) {
+                tracing::warn!(reason, "the broker takes no messages: trying until it does");
+            }
+            tracing::debug!(message_id = message.id, reason, ?delay, "not published yet");
+            tokio::time::sleep(delay).await;
+        }
+    }
+
+    /// Returns why no queue accepts the message, if that is so.
+    async fn publish_or_bury(&self, message: &Message) -> Result<Option<String>, BrokerError> {
+        if let Some(reporter) = self.reporter {
+            reporter.before_item().await?;
+        }
+        match self.broker.publish(message).await {
+            Ok(()) => Ok(None),
+            Err(BrokerError::Unfit(fault)) => {
+                self.broker.bury(message, &fault).await?;
+                Ok(Some(fault))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// Returns the body of an item's message.
+pub(super) fn body(item: &Item, reading: ItemReading) -> serde_json::Result<Vec<u8>> {
+    #[derive(Serialize)]
+    struct Body<'a> {
+        #[serde(flatten)]
+        item: &'a Item,
+        #[serde(skip_serializing_if = "ItemReading::is_plain")]
+        reading: ItemReading,
+    }
+    serde_json::to_vec(&Body { item, reading })
+}

@@ -1,0 +1,148 @@
+//! Decides which of the items that a run has not seen are gone.
+
+use std::collections::{BTreeSet, HashSet};
+
+use symphony_model::run::{RunMessage, UnreadItem};
+
+use super::{
+    diff::Sorted,
+    routes::{Absence, Past, Reading, Route, Routes, has_blank_page},
+};
+use crate::{
+    extract::tracking::without_tracking,
+    hash::{Hash128, Place},
+    plan::{FieldPlan, SitePlan},
+    progress::findings::Severity,
+};
+
+/// Time for which an unreadable page of a list may hide the items that have moved there, in milliseconds. After that,
+/// the list has probably become shorter.
+const LIST_DOUBT_MS: i64 = 24 * 3600 * 1000;
+
+/// The known items that a complete crawl has not seen, although it should have.
+#[derive(Default)]
+pub(crate) struct Absent {
+    /// Those that the site no longer has.
+    pub(crate) gone: HashSet<Hash128>,
+    /// Those that the start pages no longer lead to. They may well be on sale.
+    pub(crate) dropped: BTreeSet<Hash128>,
+}
+
+/// The known items that a run has not seen.
+pub(crate) struct Unseen {
+    /// Number of those that may still exist.
+    pub(crate) unconfirmed: u64,
+    /// All that are gone, also since earlier runs. It is empty after a crawl that was not complete.
+    pub(crate) gone: Vec<Hash128>,
+}
+
+/// Returns what a complete crawl has missed. Dropped items count as gone unless the run `may_retire` them.
+pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: bool) -> Absent {
+    let Sorted { ledger, seen, unreadable, .. } = sorted;
+    let unseen = ledger.present().filter(|(id, _)| seen.values(**id).is_none()).map(|(id, published)| {
+        let trail = published.trail.as_ref();
+        let absence = trail.map_or(Absence::Unknown, |trail| past.absence(routes, trail));
+        (*id, published, trail.is_some_and(|trail| trail.listed), absence)
+    });
+    let unseen: Vec<_> = unseen.collect();
+    let list_is_in_doubt = unseen.iter().any(|(_, published, is_listed, absence)| {
+        let is_recent = past.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
+        *is_listed && is_recent && *absence == Absence::Doubtful
+    });
+    let (all_pages_are_read, mut absent) = (!has_blank_page(routes), Absent::default());
+    for (id, _, is_listed, absence) in unseen {
+        match absence {
+            _ if unreadable.contains(&id) || (list_is_in_doubt && is_listed) => false,
+            Absence::Dropped if may_retire => absent.dropped.insert(id),
+            Absence::Confirmed | Absence::Dropped => absent.gone.insert(id),
+            Absence::Unknown => all_pages_are_read && absent.gone.insert(id),
+            Absence::Doubtful => false,
+        };
+    }
+    absent
+}
+
+/// Returns the known items that a run has tried to read in vain, those of start pages first. Call it before [`mark`].
+/// If a limit `has_cut` the run, a page that is not read may not have been tried.
+pub(crate) fn unread(
+    Sorted { ledger, seen, .. }: &Sorted,
+    (plan, past, routes): (&SitePlan, &Past, &Routes),
+    absent: &Absent,
+    has_cut: bool,
+) -> Vec<UnreadItem> {
+    let trail = |id: &Hash128| ledger.published.get(id)?.trail.as_ref();
+    let with_items: HashSet<_> = seen.ids().filter_map(|id| Some(trail(&id)?.place)).collect();
+    let starts: HashSet<_> = plan.start.iter().map(|url| Place::of(&without_tracking(url))).collect();
+    // A start page that redirects or fails stands for the product that it has led to.
+    let has_no_links = |place: &Place| !matches!(routes.get(place), Some(Route { reading: Reading::Read { .. }, .. }));
+    let of_item = |id: &Hash128| {
+        let trail = trail(id).filter(|_| seen.values(*id).is_none())?;
+        let is_unread = match past.absence(routes, trail) {
+            _ if absent.gone.contains(id) => true,
+            Absence::Doubtful => !has_cut,
+            Absence::Confirmed => !trail.listed && routes.contains_key(&trail.place),
+            Absence::Dropped | Absence::Unknown => false,
+        };
+        let parent = past.way(trail.place).nth(1).filter(has_no_links);
+        let is_start = !trail.listed
+            && !with_items.contains(&trail.place)
+            && [trail.place].iter().chain(&parent).any(|place| starts.contains(place));
+        is_unread.then_some((!is_start, absent.gone.contains(id), *id))
+    };
+    let unread: BTreeSet<_> = ledger.present().filter_map(|(id, _)| of_item(id)).collect();
+    let item = |(is_linked, _, id): (bool, bool, Hash128)| UnreadItem { id: id.to_string(), is_start: !is_linked };
+    unread.into_iter().take(RunMessage::GONE_MAX).map(item).collect()
+}
+
+/// Returns the pages that a second look for the `missing` items need not visit: all but the lists, the places of those
+/// items, and the ways there.
+pub(crate) fn settled_pages(sorted: &Sorted, past: &Past, routes: &Routes, missing: &HashSet<Hash128>) -> Routes {
+    let trail = |id: Hash128| sorted.ledger.published.get(&id)?.trail.as_ref();
+    let item_pages: HashSet<_> =
+        sorted.seen.ids().filter_map(trail).filter(|it| !it.listed).map(|it| it.place).collect();
+    let is_list = |place, route: &Route| matches!(route.reading, Reading::Read { .. }) && !item_pages.contains(place);
+    let lists = routes.iter().filter(|(place, route)| route.parent.is_none() || is_list(*place, route));
+    let ways = missing.iter().copied().filter_map(trail).flat_map(|trail| past.way(trail.place));
+    let mut again: Vec<_> = lists.map(|(place, _)| *place).chain(ways).collect();
+    let mut settled = routes.clone();
+    while let Some(place) = again.pop() {
+        let Some(route) = settled.remove(&place) else { continue };
+        again.extend(route.parent);
+        if let Reading::Moved { to, .. } = route.reading {
+            again.push(to);
+        }
+    }
+    settled
+}
+
+/// Records what a run at `now_ms` has seen, and what is gone. Dropped items stay until the database has retired them.
+pub(crate) fn mark(sorted: &mut Sorted, plan: &SitePlan, absent: &Absent, complete: bool, now_ms: i64) -> Unseen {
+    let Sorted { ledger, seen, findings, .. } = sorted;
+    let mut unconfirmed = 0;
+    for (id, published) in &mut ledger.published {
+        // A time from a clock that was ahead would pass for that of the latest run.
+        published.seen_at_ms = published.seen_at_ms.min(now_ms - 1);
+        if seen.values(*id).is_some() {
+            (published.seen_at_ms, published.gone) = (now_ms, false);
+        } else if !published.gone {
+            published.gone = absent.gone.contains(id);
+            unconfirmed += u64::from(!published.gone && !absent.dropped.contains(id));
+        }
+    }
+    let all_gone = ledger.published.iter().filter(|(_, published)| complete && published.gone).map(|(id, _)| *id);
+    let unseen = Unseen { unconfirmed, gone: all_gone.collect() };
+    ledger.forget(complete, now_ms);
+    if unconfirmed > 0 && complete {
+        let is_most = unconfirmed > seen.ids().count() as u64;
+        let suspects = plan.item.iter().map(|query| format!("item ({:?})", query.text));
+        let needed = plan.fields.iter().filter(|field| field.required || plan.key.as_ref() == Some(&field.name));
+        let suspects: Vec<_> = suspects.chain(needed.map(FieldPlan::setting)).collect();
+        let advice = if suspects.is_empty() { String::new() } else { format!("; check {}", suspects.join(", ")) };
+        let sentence = format!(
+            "{unconfirmed} known items cannot be read on their pages, which show an error or have another layout; they \
+             stay as they are stored{advice}"
+        );
+        findings.add(if is_most { Severity::Broken } else { Severity::Warning }, sentence);
+    }
+    unseen
+}

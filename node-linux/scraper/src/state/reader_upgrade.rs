@@ -1,0 +1,234 @@
+//! Tells which news of a run come from another version of the reader, and not from the site. All functions block.
+//!
+//! The version is recorded among the cached pages. Releases up to 0.2.1 delete what they do not know there, so the record
+//! is missing whenever one of them has had the last run. The site's notes in the database have a copy.
+
+use std::{
+    collections::{BTreeSet, HashMap, HashSet},
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use serde::{Deserialize, Serialize};
+use symphony_model::{
+    change::reading::{Cause, PAGE_READER},
+    item::Item,
+};
+
+use super::{
+    files,
+    ledger::Ledger,
+    page_cache::{Evidence, FORMER_FILE, Pages, RECORD_FILE},
+    routes::{Reading, Routes},
+    seen::Seen,
+    spool,
+};
+use crate::{
+    extract::content::{Found, Standing},
+    hash::{Hash128, Place, Values},
+    page::Validators,
+};
+
+/// Which version has read a site.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct ReaderRecord {
+    version: u32,
+    /// The present items that only another version has read.
+    outdated: BTreeSet<Hash128>,
+}
+
+/// The first reading of a site's items by this version.
+pub(crate) struct Rereading {
+    folder: PathBuf,
+    record: ReaderRecord,
+    /// Whether the folder has more than a record without outdated items.
+    is_unfinished: bool,
+    pages: Arc<Pages>,
+    former: Option<Pages>,
+    /// The number of outdated items on each page. The pages of their variants have 0.
+    outdated_pages: HashMap<Place, usize>,
+    /// The pages on which this run has recognised variants.
+    split_pages: HashSet<Place>,
+    /// The page that was compared last, because the items of a page come together.
+    compared: Option<Place>,
+    /// What the other version has read there, if the page is unchanged.
+    unchanged: Option<FormerItems>,
+}
+
+/// A line in the cache of any version since release 0.2.
+#[derive(Deserialize)]
+struct AnyPage {
+    #[serde(default)]
+    validators: Validators,
+    evidence: Option<Evidence>,
+}
+
+/// The items in a line of the releases 0.2 and 0.2.1, which has no evidence.
+#[derive(Deserialize)]
+struct ReleasedPage {
+    content: ReleasedContent,
+}
+
+#[derive(Deserialize)]
+struct ReleasedContent {
+    items: Vec<ReleasedItem>,
+}
+
+#[derive(Deserialize)]
+struct ReleasedItem {
+    id: Hash128,
+    item: Item,
+}
+
+struct FormerItems {
+    ids: HashSet<Hash128>,
+    values: HashSet<Values>,
+}
+
+impl Rereading {
+    /// Opens the folder of a site's pages. If another version has filled it, all present items are outdated.
+    pub(crate) fn open(folder: PathBuf, fingerprint: Hash128, ledger: &Ledger) -> io::Result<Self> {
+        fs::create_dir_all(&folder)?;
+        let content = files::read(&folder.join(RECORD_FILE))?.unwrap_or_default();
+        let mut record: ReaderRecord = serde_json::from_slice(&content).unwrap_or_default();
+        if record.version != PAGE_READER {
+            set_cache_aside(&folder)?;
+            record = ReaderRecord { version: PAGE_READER, outdated: ledger.present().map(|(id, _)| *id).collect() };
+            record.write(&folder)?;
+        }
+
+        let former = Some(folder.join(FORMER_FILE)).filter(|path| path.exists()).map(Pages::open_file).transpose()?;
+        Ok(Self {
+            pages: Arc::new(Pages::open(&folder, fingerprint)?),
+            is_unfinished: former.is_some() || !record.outdated.is_empty(),
+            folder,
+            record,
+            former,
+            outdated_pages: HashMap::new(),
+            split_pages: HashSet::new(),
+            compared: None,
+            unchanged: None,
+        })
+    }
+
+    /// Returns the cache of this version.
+    pub(crate) fn pages(&self) -> Arc<Pages> {
+        Arc::clone(&self.pages)
+    }
+
+    pub(crate) fn has_outdated_items(&self) -> bool {
+        !self.record.outdated.is_empty()
+    }
+
+    /// Takes over the record of the database, which decides about the items with these `ids`.
+    pub(crate) fn adopt(&mut self, stored: &ReaderRecord, ids: impl Iterator<Item = Hash128>) {
+        let is_outdated = |id: &Hash128| stored.version != PAGE_READER || stored.outdated.contains(id);
+        self.record.outdated.retain(is_outdated);
+        self.record.outdated.extend(ids.filter(is_outdated));
+    }
+
+    /// Finds the pages of the outdated items, when the ledger agrees with the database.
+    pub(crate) fn begin(&mut self, ledger: &Ledger) {
+        let outdated = self.record.outdated.iter().filter_map(|id| ledger.published.get(id));
+        for trail in outdated.filter(|published| !published.gone).filter_map(|published| published.trail.as_ref()) {
+            *self.outdated_pages.entry(trail.place).or_default() += 1;
+        }
+    }
+
+    /// Notes the pages that a page names as those of its `variants`.
+    pub(crate) fn note_variants(&mut self, place: Place, variants: &[Place]) {
+        if self.outdated_pages.contains_key(&place) {
+            for variant in variants {
+                self.outdated_pages.entry(*variant).or_default();
+            }
+        }
+    }
+
+    /// Returns why an item may differ from what is published under `id`; none if no other version has a part in that.
+    pub(crate) fn cause(&mut self, id: Hash128, found: &Found, place: Place, ledger: &Ledger) -> Option<Cause> {
+        let before = ledger.published.get(&id);
+        if let Some(before) = before.filter(|before| !before.gone) {
+            if !self.record.outdated.contains(&id) {
+                return None;
+            }
+            let is_same = before.trail.as_ref().is_some_and(|trail| self.has_given(place, trail.values));
+            return Some(if is_same { Cause::Reader } else { Cause::Unknown });
+        }
+
+        let is_outdated_page = self.outdated_pages.contains_key(&place);
+        if is_outdated_page && before.is_none() && found.standing == Standing::Page {
+            self.split_pages.insert(place);
+            return Some(Cause::Reader);
+        }
+        let was_overlooked = self.unchanged(place).is_some_and(|former| !former.ids.contains(&found.id));
+        if was_overlooked { Some(Cause::Reader) } else { is_outdated_page.then_some(Cause::Unknown) }
+    }
+
+    /// Returns whether an item is missing only because of this version: its page is the same, or variants replace it.
+    pub(crate) fn has_dropped(&mut self, id: Hash128, ledger: &Ledger, routes: &Routes) -> bool {
+        let trail = ledger.published.get(&id).and_then(|published| published.trail.as_ref());
+        let Some(trail) = trail.filter(|_| self.record.outdated.contains(&id)) else { return false };
+        let is_split = self.split_pages.contains(&trail.place) && self.outdated_pages.get(&trail.place) == Some(&1);
+        let is_read = routes.get(&trail.place).is_some_and(|route| matches!(route.reading, Reading::Read { .. }));
+        is_split || (is_read && self.has_given(trail.place, trail.values))
+    }
+
+    /// Records what a run has read. Returns the record for the database.
+    pub(crate) fn finish(mut self, ledger: &Ledger, seen: &Seen) -> io::Result<ReaderRecord> {
+        let is_present = |id: &Hash128| ledger.published.get(id).is_some_and(|published| !published.gone);
+        self.record.outdated.retain(|id| is_present(id) && seen.values(*id).is_none());
+        if self.is_unfinished || self.has_outdated_items() {
+            self.record.write(&self.folder)?;
+        }
+        if self.former.is_some() && !self.has_outdated_items() {
+            spool::remove(&self.folder.join(FORMER_FILE))?;
+        }
+        Ok(self.record)
+    }
+
+    /// Returns whether the other version has read these values from the page as it is now.
+    fn has_given(&mut self, place: Place, values: Values) -> bool {
+        self.unchanged(place).is_some_and(|former| former.values.contains(&values))
+    }
+
+    fn unchanged(&mut self, place: Place) -> Option<&FormerItems> {
+        if self.compared.replace(place) != Some(place) {
+            self.unchanged = self.compare(place);
+        }
+        self.unchanged.as_ref()
+    }
+
+    /// Returns what the other version has read on a page, if that is known to be unchanged.
+    fn compare(&self, place: Place) -> Option<FormerItems> {
+        let former = self.former.as_ref()?;
+        let line = former.find(place)?;
+        let before: AnyPage = former.recall(place, line)?;
+        let now: AnyPage = self.pages.recall(place, self.pages.find(place)?)?;
+        let items = match before.evidence {
+            Some(evidence) => (evidence.body == now.evidence?.body).then_some(evidence.items)?,
+            // Many shops send the date of their template as `Last-Modified`, so that alone proves nothing.
+            None if now.validators.etag.is_some() && now.validators == before.validators => {
+                let page: ReleasedPage = former.recall(place, line)?;
+                page.content.items.iter().map(|found| (found.id, Values::of(&found.item))).collect()
+            }
+            None => return None,
+        };
+        Some(FormerItems { ids: items.keys().copied().collect(), values: items.into_values().collect() })
+    }
+}
+
+impl ReaderRecord {
+    fn write(&self, folder: &Path) -> io::Result<()> {
+        files::replace(&folder.join(RECORD_FILE), |file| Ok(serde_json::to_writer(file, self)?))
+    }
+}
+
+/// Makes the cache in a folder the former one.
+fn set_cache_aside(folder: &Path) -> io::Result<()> {
+    let is_cache = |file: &files::FinishedFile| Path::new(&file.name).extension().is_some_and(|it| it == "jsonl");
+    match files::list(folder)?.into_iter().find(|file| is_cache(file) && file.size > 0) {
+        Some(cache) => fs::rename(folder.join(cache.name), folder.join(FORMER_FILE)),
+        None => Ok(()),
+    }
+}

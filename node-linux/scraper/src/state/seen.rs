@@ -1,0 +1,136 @@
+//! The items that a run has seen. They are in a file, which later runs read if a field vanishes.
+
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    fs::{self, File},
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+use symphony_model::item::Item;
+
+use super::{
+    ledger::Ledger,
+    spool::{self, Span, Spool},
+    summary::Summary,
+};
+use crate::hash::{Hash128, Values};
+
+/// The last seen state of each known item, one on each line.
+const FILE: &str = "items.jsonl";
+
+/// The items of the current run. All functions block.
+pub(crate) struct Seen {
+    path: PathBuf,
+    spool: Spool,
+    items: BTreeMap<Hash128, (Span, Values)>,
+    pub(crate) summary: Summary,
+}
+
+impl Seen {
+    pub(crate) fn create(folder: &Path) -> io::Result<Self> {
+        let path = folder.join(FILE);
+        let spool = Spool::create(&path.with_added_extension("part"))?;
+        Ok(Self { path, spool, items: BTreeMap::new(), summary: Summary::default() })
+    }
+
+    /// Returns the values of an item that was seen.
+    pub(crate) fn values(&self, id: Hash128) -> Option<Values> {
+        self.items.get(&id).map(|(_, values)| *values)
+    }
+
+    pub(crate) fn add(&mut self, id: Hash128, item: &Item, values: Values) -> io::Result<()> {
+        let span = self.spool.push(&item.to_message()?)?;
+        self.items.insert(id, (span, values));
+        self.summary.add(item);
+        Ok(())
+    }
+
+    /// Returns the ids in their order.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = Hash128> {
+        self.items.keys().copied()
+    }
+
+    /// Finds items as earlier runs have seen them.
+    pub(crate) fn earlier(&self, wanted: &HashSet<Hash128>) -> io::Result<Earlier> {
+        Earlier::scan(&self.path, wanted)
+    }
+
+    /// Replaces the file of earlier runs, and keeps its items that are still known. Returns the new file, with the lines
+    /// of this run's items sorted by id, and their summary.
+    pub(crate) fn finish(mut self, ledger: &Ledger) -> io::Result<(File, Vec<Span>, Summary)> {
+        let mut unreadable = 0_u64;
+        spool::scan(&self.path, |_, line| {
+            match id_of(line) {
+                Some(id) if !self.items.contains_key(&id) && ledger.published.contains_key(&id) => {
+                    self.spool.push(line)?;
+                }
+                Some(_) => {}
+                None => unreadable += 1,
+            }
+            Ok(())
+        })?;
+        if unreadable > 0 {
+            tracing::warn!(path = %self.path.display(), unreadable, "unreadable lines of this cache are left out");
+        }
+        let file = self.spool.flush()?.try_clone()?;
+        fs::rename(self.path.with_added_extension("part"), &self.path)?;
+        Ok((file, self.items.into_values().map(|(span, _)| span).collect(), self.summary))
+    }
+}
+
+/// Items as earlier runs have seen them.
+pub(crate) struct Earlier {
+    file: Option<File>,
+    lines: HashMap<Hash128, Span>,
+}
+
+impl Earlier {
+    /// Finds items in a site's folder. Blocks.
+    pub(crate) fn find(folder: &Path, wanted: &HashSet<Hash128>) -> io::Result<Self> {
+        Self::scan(&folder.join(FILE), wanted)
+    }
+
+    fn scan(path: &Path, wanted: &HashSet<Hash128>) -> io::Result<Self> {
+        let mut lines = HashMap::new();
+        // A run may replace the file meanwhile, so the positions and the lines come from the same open file.
+        let file = if wanted.is_empty() { None } else { spool::open(path)? };
+        if let Some(file) = &file {
+            spool::scan_file(file, |span, line| {
+                lines.extend(id_of(line).filter(|id| wanted.contains(id)).map(|id| (id, span)));
+                Ok(())
+            })?;
+        }
+        Ok(Self { file, lines })
+    }
+
+    /// Returns an item if it has the published `content`. After a crash, the file may be older than the journal.
+    pub(crate) fn get(&self, id: Hash128, content: Hash128) -> Option<Item> {
+        let line = self.lines.get(&id)?.read(self.file.as_ref()?).ok()?;
+        serde_json::from_slice(&line).ok().filter(|item| Hash128::of_content(item) == content)
+    }
+}
+
+/// Calls `visit` for the items that earlier runs have seen. Of two with one id, the later is the newer. Blocks.
+pub(crate) fn each_earlier(folder: &Path, mut visit: impl FnMut(Item)) -> io::Result<()> {
+    spool::scan(&folder.join(FILE), |_, line| {
+        serde_json::from_slice(line).into_iter().for_each(&mut visit);
+        Ok(())
+    })
+}
+
+/// Adds items to those that earlier runs have seen. Blocks.
+pub(crate) fn add_earlier(folder: &Path, items: &[Item]) -> io::Result<()> {
+    let mut lines = Vec::new();
+    for item in items {
+        // The newline comes first, so that a torn line spoils no other.
+        lines.push(b'\n');
+        serde_json::to_writer(&mut lines, item)?;
+    }
+    File::options().append(true).create(true).open(folder.join(FILE))?.write_all(&lines)
+}
+
+/// Returns the id with which a JSON object starts.
+pub(super) fn id_of(line: &[u8]) -> Option<Hash128> {
+    str::from_utf8(line.strip_prefix(b"{\"id\":\"")?.get(..32)?).ok()?.parse().ok()
+}
