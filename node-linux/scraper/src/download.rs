@@ -61,7 +61,8 @@ fn site(link: &ListLink) -> Site {
     let account =
         link.account.as_ref().map(|account| ("Authorization".to_owned(), format!("Basic {}", basic(account))));
     site.headers = link.headers.clone().into_iter().chain(account).map(|(name, value)| (name, value.into())).collect();
-    (site.private_network, site.is_public_only) = (link.private_network, link.is_public_only);
+    site.private_network = link.private_network;
+    site.is_public_only = link.is_public_only;
     site.private_hosts.clone_from(&link.private_hosts);
     site.retries = RETRIES;
     site

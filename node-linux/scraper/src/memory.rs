@@ -1,10 +1,14 @@
 //! Bounds the memory of many runs at once. Most runs are small, and only a few may be large.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    io,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
+use symphony_protocols::task;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 /// Largest page, in bytes.
@@ -94,4 +98,16 @@ pub(crate) async fn for_reading(size: usize) -> Option<SemaphorePermit<'static>>
 /// Waits for the turn to read a page. Its tree can take more memory than its size suggests.
 pub(crate) async fn for_reading_page(body: &[u8]) -> Option<SemaphorePermit<'static>> {
     for_reading(body.len().max(memchr::memchr_iter(b'<', body).count() * SIZE_OF_TAG)).await
+}
+
+/// Runs `work` on a thread for blocking work. The permit is held until the work ends, even if the caller is cancelled.
+pub(crate) async fn run_with_permit<T: Send + 'static>(
+    permit: Option<SemaphorePermit<'static>>,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<T> {
+    task::blocking(move || {
+        let _permit = permit;
+        work()
+    })
+    .await
 }

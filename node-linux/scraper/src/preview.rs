@@ -98,7 +98,7 @@ pub async fn run(
     pages_max: usize,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
-    look(site, SitePlan::compile(site)?, tls, browser, (pages_max, None), saved).await
+    look(site, SitePlan::compile(site)?, tls, browser, PreviewLimits { pages_max, deadline: None }, saved).await
 }
 
 /// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture.
@@ -108,7 +108,8 @@ pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<
     site.retries = 0;
     let plan = SitePlan { lists_amounts: site.products_only, ..SitePlan::compile(&site)? };
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default())?;
-    let limits = (if site.products_only { 1 } else { SHOP_PAGES }, Some(Instant::now() + PAGES_TIME_MAX));
+    let pages_max = if site.products_only { 1 } else { SHOP_PAGES };
+    let limits = PreviewLimits { pages_max, deadline: Some(Instant::now() + PAGES_TIME_MAX) };
     let Preview { mut items, findings, failure, is_file, is_unreachable, obstacle, amounts, .. } =
         look(&site, plan, tls, browser, limits, None).await?;
     items.truncate(ITEMS_SHOWN_MAX);
@@ -125,32 +126,27 @@ pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<
     })
 }
 
+/// When a preview ends.
+struct PreviewLimits {
+    pages_max: usize,
+    deadline: Option<Instant>,
+}
+
 async fn look(
     site: &Site,
     plan: SitePlan,
     tls: &Tls,
     browser: Option<&str>,
-    (pages_max, deadline): (usize, Option<Instant>),
+    limits: PreviewLimits,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(plan);
-    let fetcher = Arc::new(Fetcher::new(site, &plan, tls, Arc::default())?);
-    let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
-    let (sitemap_is_stale, room) = (AtomicBool::new(false), Arc::new(Room::new(Arc::new(Semaphore::new(1)))));
-    let tools = Tools {
-        plan: Arc::clone(&plan),
-        fetcher,
-        pages: None,
-        agreement: Agreement::default(),
-        falls: None,
-        browser,
-        sitemap_is_stale,
-        room,
-    };
-    let (past, shutdown) = (Past::default(), CancellationToken::new());
+    let tools = stateless_context(site, &plan, tls, browser)?;
+    let past = Past::default();
+    let shutdown = CancellationToken::new();
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
     let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);
-    crawl.stop_after(pages_max);
+    crawl.stop_after(limits.pages_max);
     let mut harvests = Vec::new();
     let visit = async {
         match saved {
@@ -162,38 +158,55 @@ async fn look(
             }
         }
     };
-    let is_late = match deadline {
+    let is_late = match limits.deadline {
         Some(deadline) => timeout_at(deadline, visit).await.is_err(),
         None => {
             visit.await;
             false
         }
     };
+    Ok(summarize(crawl, harvests, is_late))
+}
+
+/// Returns what visits need, without a cache and without stored items.
+fn stateless_context(
+    site: &Site,
+    plan: &Arc<SitePlan>,
+    tls: &Tls,
+    browser: Option<&str>,
+) -> Result<Tools, ScrapeError> {
+    let fetcher = Arc::new(Fetcher::new(site, plan, tls, Arc::default())?);
+    let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
+    Ok(Tools {
+        plan: Arc::clone(plan),
+        fetcher,
+        pages: None,
+        agreement: Agreement::default(),
+        falls: None,
+        browser,
+        sitemap_is_stale: AtomicBool::new(false),
+        room: Arc::new(Room::new(Arc::new(Semaphore::new(1)))),
+    })
+}
+
+/// Describes a crawl that has ended, or that `is_late` and was cancelled.
+fn summarize(mut crawl: Crawl<'_>, harvests: Vec<Harvest>, is_late: bool) -> Preview {
     let items = distinct(harvests, &mut crawl);
     let unreachable = if is_late { Some("the shop does not answer in time".to_owned()) } else { crawl.failure() };
     let is_unreachable = unreachable.is_some();
     let failure = items.is_empty().then(|| unreachable.unwrap_or_else(|| crawl.no_items()));
-    let ((obstacle, amounts), is_file) = (crawl.clues(), crawl.starts_at_file);
-    let (sitemap, reserve) = crawl.unexplored();
-    let links: Vec<_> = crawl.frontier.waiting().map(|stop| &stop.url).chain(reserve).cloned().collect();
-    let (sitemap, idle) = (sitemap.cloned(), if items.is_empty() { Vec::new() } else { crawl.idle_settings() });
+
+    let obstacle = crawl.obstacle();
+    let amounts = crawl.take_amounts();
+    let is_file = crawl.starts_at_file;
+    let links: Vec<_> = crawl.frontier.waiting().map(|stop| &stop.url).chain(crawl.fallback_links()).cloned().collect();
+    let sitemap = crawl.next_sitemap().cloned();
+    let idle = if items.is_empty() { Vec::new() } else { crawl.idle_settings() };
     let may_be_list = is_file || (items.is_empty() && links.is_empty() && !is_unreachable);
     let mut findings = crawl.findings.into_list();
     // The failure repeats these.
     findings.retain(|finding| !is_unreachable || finding.severity != Severity::Warning);
-    Ok(Preview {
-        items,
-        sitemap,
-        links,
-        idle,
-        findings,
-        failure,
-        may_be_list,
-        is_file,
-        is_unreachable,
-        obstacle,
-        amounts,
-    })
+    Preview { items, sitemap, links, idle, findings, failure, may_be_list, is_file, is_unreachable, obstacle, amounts }
 }
 
 fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<Harvest> {
@@ -218,7 +231,8 @@ fn distinct(harvests: Vec<Harvest>, crawl: &mut Crawl<'_>) -> Vec<Item> {
     let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.standing == Standing::Mentioned);
     let pages: HashSet<_> = own.iter().map(|found| found.item.url.clone()).collect();
     mentioned.retain(|found| !pages.contains(&found.item.url));
-    let (mut identities, pages) = (Identities::default(), Whereabouts::default());
+    let mut identities = Identities::default();
+    let pages = Whereabouts::default();
     own.sort_by_key(|found| found.is_translation);
     own.retain(|found| {
         let is_translated = identities.is_translated(found, &pages, &HashSet::new());
@@ -226,7 +240,8 @@ fn distinct(harvests: Vec<Harvest>, crawl: &mut Crawl<'_>) -> Vec<Item> {
         !is_translated
     });
     own.append(&mut mentioned);
-    let (mut ids, mut contents) = (HashSet::new(), HashSet::new());
+    let mut ids = HashSet::new();
+    let mut contents = HashSet::new();
     own.retain(|found| {
         let is_repeated = !contents.insert((found.canonical.unwrap_or(found.id), Values::of(&found.item)));
         let has_other_values = !is_repeated && !ids.insert(found.id);

@@ -61,7 +61,8 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
         .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
-    let (upload, findings) = (Arc::new(FtpUpload::new(&config.ftp, &tls)), watch::Sender::default());
+    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
+    let findings = watch::Sender::default();
     let leader = Some(Leader::Queue(broker.clone()));
     let connections = Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown };
     let result = run_with_previews(&config.scraper, connections, preview_policy).await;

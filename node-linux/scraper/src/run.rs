@@ -9,17 +9,19 @@ use std::{
     io,
     path::PathBuf,
     sync::{Arc, atomic::AtomicBool},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use symphony_config::{Scraper, Site};
 use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
-use time::OffsetDateTime;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::baseline::Comparison;
-use self::{baseline::Baseline, finish::Finished};
+use self::{
+    baseline::Baseline,
+    finish::{Finished, StartTime},
+};
 use crate::{
     LatestFindings, ScrapeError,
     fetch::{client::Fetcher, crawl::CrawlLimits, pace::Pace},
@@ -117,7 +119,8 @@ pub(crate) async fn run(
     job: Arc<Job>,
     around: Arc<Surroundings>,
 ) -> Result<(), ScrapeError> {
-    let (name, folder) = (&job.name, &job.folder);
+    let name = &job.name;
+    let folder = &job.folder;
     let meter = Meter::new(name, &job.label, Arc::clone(&around.progress));
     meter.started();
     around.resting.send_if_modified(|resting| resting.sites.remove(name));
@@ -145,10 +148,7 @@ pub(crate) async fn run(
     let broken = findings.first().filter(|finding| finding.severity == Severity::Broken).map(Finding::to_string);
     if job.is_from_file {
         if !end.result.complete && findings.iter().all(|finding| finding.severity == Severity::Warning) {
-            let mut summary = Findings::default();
-            let reason = failure.as_ref().map_or("not every page could be read".to_owned(), ToString::to_string);
-            summary.add(Severity::Cut, format!("the run is incomplete: {reason}"));
-            findings.splice(..0, summary.into_list());
+            findings.splice(..0, incomplete_run(failure.as_ref()));
         }
         around.findings.send_modify(|latest| drop(latest.insert(name.clone(), findings)));
         around.resting.send_modify(|resting| _ = resting.sites.insert(name.clone()));
@@ -166,6 +166,14 @@ pub(crate) async fn run(
     failure.map_or(Ok(()), Err)
 }
 
+/// Returns the finding for an incomplete run whose other findings are only warnings.
+fn incomplete_run(failure: Option<&ScrapeError>) -> Vec<Finding> {
+    let mut summary = Findings::default();
+    let reason = failure.map_or("not every page could be read".to_owned(), ToString::to_string);
+    summary.add(Severity::Cut, format!("the run is incomplete: {reason}"));
+    summary.into_list()
+}
+
 impl SiteRunner {
     async fn new(
         site: Result<Site, String>,
@@ -175,11 +183,15 @@ impl SiteRunner {
     ) -> Result<Self, ScrapeError> {
         let name = job.name.clone();
         let wrong = |reason| ScrapeError::Configuration { site: name.clone(), reason };
-        let (site, meter, job, around) = (site.map_err(wrong)?, meter.clone(), Arc::clone(job), Arc::clone(around));
+        let site = site.map_err(wrong)?;
+        let meter = meter.clone();
+        let job = Arc::clone(job);
+        let around = Arc::clone(around);
         let new = move || {
             let plan = SitePlan::compile(&site)?;
             let fetcher = Arc::new(Fetcher::new(&site, &plan, &around.tls, Arc::clone(&job.pace))?);
-            let (limits, folder) = (CrawlLimits::of(&site), job.folder.clone());
+            let limits = CrawlLimits::of(&site);
+            let folder = job.folder.clone();
             Ok(Self { plan: Arc::new(plan), fetcher, limits, folder, meter, job, around })
         };
         task::blocking(new).await.map_err(|error| wrong(error.to_string()))?
@@ -187,7 +199,8 @@ impl SiteRunner {
 
     /// Returns none if the run was stopped.
     async fn run(self: Arc<Self>, mut reporter: Option<&mut RunReporter<'_>>) -> io::Result<Option<Finished>> {
-        let (started, stop) = ((OffsetDateTime::now_utc(), Instant::now()), &self.job.stop);
+        let started = StartTime::now();
+        let stop = &self.job.stop;
         let is_large = journal::size(&self.folder).await > SMALL_JOURNAL_SIZE_MAX;
         if is_large && stop.run_until_cancelled(self.job.room.enlarge()).await.is_none() {
             return Ok(None);
@@ -216,11 +229,13 @@ impl SiteRunner {
             };
             compared = adopted?;
         }
-        let (reporter, started_at_ms) = (reporter.as_deref(), opened.ledger.run_start_ms);
+        let reporter = reporter.as_deref();
+        let started_at_ms = opened.ledger.run_start_ms;
         let Some(crawled) = self.crawl(opened, &self.publisher(reporter), compared.is_some()).await? else {
             return Ok(None);
         };
-        let (runner, dropped) = (Arc::clone(&self), crawled.absent.dropped.clone());
+        let runner = Arc::clone(&self);
+        let dropped = crawled.absent.dropped.clone();
         let untold = reporter.map(RunReporter::still_untold);
         let (finished, notes) = task::blocking(move || runner.settle(crawled, started, untold)).await??;
         if let Some((baseline, compared)) = baseline.zip(compared) {
@@ -231,7 +246,8 @@ impl SiteRunner {
 
     /// Reads the state of the site, and notes the start of a run.
     async fn open(&self) -> io::Result<(Opened, pending_removals::Untold)> {
-        let (folder, fingerprint) = (self.folder.clone(), self.plan.fingerprint);
+        let folder = self.folder.clone();
+        let fingerprint = self.plan.fingerprint;
         task::blocking(move || {
             std::fs::create_dir_all(&folder)?;
             // The journal comes first, because it refuses a folder of a later format.
@@ -278,7 +294,9 @@ impl SiteRunner {
     }
 
     fn publisher<'a>(&'a self, reporter: Option<&'a RunReporter<'a>>) -> Publisher<'a> {
-        let (broker, meter, shutdown) = (&self.around.broker, &self.meter, &self.job.stop);
+        let broker = &self.around.broker;
+        let meter = &self.meter;
+        let shutdown = &self.job.stop;
         Publisher { broker, reporter, meter, shutdown, away: AtomicBool::new(false) }
     }
 

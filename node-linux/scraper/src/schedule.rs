@@ -76,7 +76,8 @@ pub(crate) async fn run_with_previews(
     preview_policy: watch::Sender<Option<PreviewPolicy>>,
 ) -> Result<(), ScrapeError> {
     let Connections { tls, broker, leader, upload, progress, findings, shutdown } = connections;
-    let (mut settings, progress) = (settings.clone(), Arc::new(progress));
+    let mut settings = settings.clone();
+    let progress = Arc::new(progress);
     let sites = std::mem::take(&mut settings.sites);
     check(&sites, &tls)?;
     let _lock = folder::lock(&settings.state)?;
@@ -87,7 +88,9 @@ pub(crate) async fn run_with_previews(
     with_reports.into_iter().for_each(|folder| delivery.waiting.add(folder));
     // The leader knows that the database has caught up when a message about the run arrives.
     let leader = leader.filter(|_| settings.run_messages);
-    let (waiting, resting, run_all) = (Arc::clone(&delivery.waiting), watch::Sender::default(), Notify::new());
+    let waiting = Arc::clone(&delivery.waiting);
+    let resting = watch::Sender::default();
+    let run_all = Notify::new();
     let queue_time = watch::Sender::default();
     let around = Arc::new(Surroundings {
         settings,

@@ -143,7 +143,8 @@ impl Document {
     }
 
     fn read_head(&mut self, html: &Html) {
-        let (mut title, mut base) = (None, None);
+        let mut title = None;
+        let mut base = None;
         for element in html.root_element().descendent_elements() {
             let says = |name, word: &str| {
                 element.attr(name).is_some_and(|words| words.split_whitespace().any(|it| it.eq_ignore_ascii_case(word)))

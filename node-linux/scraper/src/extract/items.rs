@@ -2,6 +2,7 @@
 
 use symphony_extract::{
     html::Unreadable,
+    locale::Locale,
     product::{self, Products},
     text::TEXT_MAX,
 };
@@ -45,7 +46,8 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
     }
     content.doubts.extend(products.omissions.iter().cloned());
     content.variants = automatic::variant_pages(request, &products);
-    let (canonical, languages) = (canonical(request, document), Languages::of(request, &products));
+    let canonical = canonical(request, document);
+    let languages = Languages::of(request, &products);
     let mut page = PageItems { request, document, content, canonical, languages, size: 0 };
     if plan.mode == Mode::Automatic {
         for draft in automatic::drafts(request, products) {
@@ -57,6 +59,13 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
         return Ok(());
     }
 
+    add_selected(&mut page, &locale, &products)
+}
+
+/// Adds the items that the site's selectors find.
+fn add_selected(page: &mut PageItems<'_>, locale: &Locale<'_>, products: &Products) -> Result<(), Unreadable> {
+    let plan = page.request.plan;
+    let document = page.document;
     let parts: Vec<Part<'_>> = match &plan.item {
         Some(query) => document.select(query, None).collect(),
         None => document.root().into_iter().collect(),
@@ -66,7 +75,7 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
         (None, true) => Standing::Positional,
         (_, false) => Standing::Page,
     };
-    let mut reader = FieldReader { document, locale: &locale, doubts: std::mem::take(&mut page.content.doubts) };
+    let mut reader = FieldReader { document, locale, doubts: std::mem::take(&mut page.content.doubts) };
     for (index, &part) in parts.iter().enumerate() {
         page.content.matched.insert("item".to_owned());
         // Without a key, the order tells several items on one page apart.
@@ -82,7 +91,7 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
             }
         }
         if plan.mode == Mode::Both {
-            automatic::complete(plan, &mut draft, &products, parts.len() == 1);
+            automatic::complete(plan, &mut draft, products, parts.len() == 1);
         }
         if !page.add(draft, standing) {
             break;

@@ -127,7 +127,8 @@ pub(crate) fn looks_like_a_product(url: &Url) -> bool {
 
 /// Returns whether a link would be followed if it were shorter.
 fn has_long_link(request: &Request<'_>, document: &Document) -> bool {
-    let (plan, long) = (request.plan, |link| too_long(&document.base, link));
+    let plan = request.plan;
+    let long = |link| too_long(&document.base, link);
     let is_wanted = |url: Url| match &plan.follow {
         Some(follow) => (is_same_site(&url, request.url) && follow.matches(&url)) || follow.leads_abroad(&url),
         None => plan.explores() && is_same_site(&url, request.url) && looks_like_a_product(&url),
@@ -155,7 +156,8 @@ fn is_anchor(element: &ElementRef<'_>) -> bool {
 
 /// Returns the texts in a JSON value that are URLs or absolute paths.
 fn urls_in(root: &Value) -> Vec<&str> {
-    let (mut urls, mut rest) = (Vec::new(), vec![root]);
+    let mut urls = Vec::new();
+    let mut rest = vec![root];
     while let Some(value) = rest.pop() {
         match value {
             Value::String(text) if ["/", "http://", "https://"].iter().any(|start| text.starts_with(start)) => {

@@ -46,7 +46,9 @@ pub(crate) fn is_challenge(page: &FetchedPage, url: &Url) -> bool {
 
 /// Returns the obstacle of a page that has little text, or an empty place for its content.
 pub(super) fn find(html: &Html) -> Option<Obstacle> {
-    let (mut text, mut has_script, mut is_unfilled) = (String::new(), false, false);
+    let mut text = String::new();
+    let mut has_script = false;
+    let mut is_unfilled = false;
     for node in html.tree.root().descendants() {
         if let Some(element) = node.value().as_element() {
             has_script |=

@@ -19,7 +19,8 @@ const PAGE: &str = r#"<!doctype html><title> The  page </title><base href="/shop
 
 fn content(toml: &str, url: &str, body: &str) -> PageContent {
     let site: Site = toml::from_str(&format!("name='s'\nstart=['{url}']\n{toml}")).unwrap();
-    let (plan, url) = (SitePlan::compile(&site).unwrap(), Url::parse(url).unwrap());
+    let plan = SitePlan::compile(&site).unwrap();
+    let url = Url::parse(url).unwrap();
     let page = FetchedPage::new(body.into(), None);
     extract(&Request { plan: &plan, url: &url, address: &url, explore: true, scraped_at_ms: 7 }, &page).unwrap()
 }

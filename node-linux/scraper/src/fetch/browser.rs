@@ -97,7 +97,8 @@ impl Browser {
 
     /// Waits for a tab. That comes before the request for the page, so that no body waits in memory.
     pub(crate) async fn turn(&self) -> Turn<'_> {
-        let (of_site, pace) = (self.turn.lock().await, &self.relay.fetcher.pace);
+        let of_site = self.turn.lock().await;
+        let pace = &self.relay.fetcher.pace;
         if pace.check().is_ok() {
             sleep(pace.rest_left()).await;
         }

@@ -209,7 +209,8 @@ impl Fetcher {
         F: Future<Output = Result<T, Failure>>,
     {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
-        let (mut retries, mut asked_at_ms) = (0, 0);
+        let mut retries = 0;
+        let mut asked_at_ms = 0;
         let result = loop {
             if let Err(paused) = self.pace.turn().await {
                 break Err(GaveUp::Paused(paused));

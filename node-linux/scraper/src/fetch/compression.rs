@@ -35,7 +35,8 @@ pub(crate) fn open<'a>(codings: &str, body: &'a [u8]) -> io::Result<Box<dyn Read
     if codings.split(',').count() > LAYERS_MAX {
         return Err(io::Error::other(format!("more than {LAYERS_MAX} codings")));
     }
-    let (mut reader, mut is_decoded): (Box<dyn Read>, _) = (Box::new(body), false);
+    let mut reader: Box<dyn Read> = Box::new(body);
+    let mut is_decoded = false;
     for coding in codings.rsplit(',').map(|coding| coding.trim().to_ascii_lowercase()) {
         if !matches!(coding.as_str(), "gzip" | "x-gzip" | "deflate" | "br" | "zstd") {
             continue;
@@ -109,7 +110,8 @@ mod tests {
     #[test]
     fn every_coding_is_undone_up_to_the_limit() {
         let text = "a".repeat(1000).into_bytes();
-        let (plain, level) = (text.as_slice(), Compression::fast());
+        let plain = text.as_slice();
+        let level = Compression::fast();
         let gzip = all(read::GzEncoder::new(plain, level));
         let half = compress_to_vec(&plain[..500], CompressionLevel::Fastest);
         for (codings, body) in [

@@ -226,7 +226,8 @@ impl<'a> Crawl<'a> {
             } else {
                 self.frontier.pop();
                 self.pages_started += usize::from(stop.hops == 0);
-                let (address, explore) = (self.frontier.address(&self.tools.plan, &stop.url), self.explores(&stop));
+                let address = self.frontier.address(&self.tools.plan, &stop.url);
+                let explore = self.explores(&stop);
                 let errand = Errand { stop, address, explore, uses_cache: self.uses_cache };
                 self.visiting.spawn(visit(Arc::clone(&self.tools), errand));
             }

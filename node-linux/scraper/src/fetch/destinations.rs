@@ -90,7 +90,8 @@ impl Destinations {
 impl Resolve for Destinations {
     fn resolve(&self, name: Name) -> Resolving {
         let host = name.as_str().to_owned();
-        let (may_be_private, remedy) = (self.may_be_private(&host), self.remedy);
+        let may_be_private = self.may_be_private(&host);
+        let remedy = self.remedy;
         Box::pin(async move {
             let found: Vec<_> = tokio::net::lookup_host((host.as_str(), 0)).await?.collect();
             let allowed: Vec<_> = found.iter().copied().filter(|at| may_be_private || is_public(at.ip())).collect();

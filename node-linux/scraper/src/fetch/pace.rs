@@ -61,7 +61,8 @@ impl Pace {
         loop {
             self.check()?;
             let wait = {
-                let (mut state, now) = (self.lock(), Instant::now());
+                let mut state = self.lock();
+                let now = Instant::now();
                 let has_lease = state.lease_end.is_none_or(|end| now < end);
                 let wait = if has_lease { state.rest_left(now) } else { LEASE_CHECK_EVERY };
                 if wait.is_zero() {

@@ -65,11 +65,12 @@ impl Falls {
 
     /// Returns the id under which an item is stored, if its price is less than half of the stored one.
     fn fallen(&self, found: &Found) -> Option<Hash128> {
-        let (now, Prices { by_id, marks }) = (Price::of(&found.item)?, self.prices.get_or_init(|| self.read()));
+        let now = Price::of(&found.item)?;
+        let Prices { by_id, marks } = self.prices.get_or_init(|| self.read());
         let own = found.refined.iter().chain([&found.id]).flat_map(|id| [id].into_iter().chain(self.aliases.get(id)));
         let stored = |id| by_id.get_key_value(id);
         let known = own.chain(&found.aliases).chain(&found.canonical).find_map(stored);
-        let (id, stored) = known.or_else(|| stored(marks.get(&mark(&found.item).0)?))?;
+        let (id, stored) = known.or_else(|| stored(marks.get(&mark(&found.item).hash)?))?;
         (now.currency == stored.currency && now.amount * 2.0 < stored.amount).then_some(*id)
     }
 
@@ -78,7 +79,7 @@ impl Falls {
         let scanned = seen::each_earlier(&self.folder, |item| {
             if let Some((id, price)) = item.id.parse().ok().zip(Price::of(&item)) {
                 prices.by_id.insert(id, price);
-                prices.marks.insert(mark(&item).0, id);
+                prices.marks.insert(mark(&item).hash, id);
             }
         });
         if let Err(error) = scanned {

@@ -101,8 +101,12 @@ impl Sitemap {
     fn read_xml(&mut self, base: &Url, xml: impl BufRead) -> io::Result<()> {
         let mut reader = Reader::from_reader(xml);
         reader.config_mut().allow_dangling_amp = true;
-        let (mut depth, mut is_sitemap, mut buffer) = (0_usize, false, Vec::new());
-        let (mut text, mut location, mut modified) = (String::new(), None, None);
+        let mut depth = 0_usize;
+        let mut is_sitemap = false;
+        let mut buffer = Vec::new();
+        let mut text = String::new();
+        let mut location = None;
+        let mut modified = None;
         loop {
             buffer.clear();
             let event = match reader.read_event_into(&mut buffer) {
@@ -172,7 +176,8 @@ fn first_byte(text: &mut impl BufRead) -> io::Result<Option<u8>> {
     loop {
         let buffer = text.fill_buf()?;
         let rest = buffer.trim_ascii_start();
-        let (blanks, first) = (buffer.len() - rest.len(), rest.first().copied());
+        let blanks = buffer.len() - rest.len();
+        let first = rest.first().copied();
         text.consume(blanks);
         if first.is_some() || blanks == 0 {
             return Ok(first);

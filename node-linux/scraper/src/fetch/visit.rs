@@ -37,7 +37,8 @@ use crate::{
 
 /// Shortest and longest time for which an unchanged `lastmod` replaces a request, in minutes. Each page has a time of
 /// its own in between, so that some pages soon show whether the sitemap can be trusted.
-const TRUST_MINUTES: (u32, u32) = (10, 24 * 60);
+const TRUST_MINUTES_MIN: u32 = 10;
+const TRUST_MINUTES_MAX: u32 = 24 * 60;
 
 /// Shared by all visits of a run.
 pub(crate) struct Tools {
@@ -88,6 +89,7 @@ pub(crate) enum VisitOutcome {
     Paused(Paused),
 }
 
+/// The outcome of a visit, or content whose price drop a second request must confirm.
 type Look = ControlFlow<VisitOutcome, PageContent>;
 
 /// What is known of a page before it is requested.
@@ -138,7 +140,8 @@ async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost)
         None => None,
     };
     let reply = tools.fetcher.get(&stop.url, &validators, Wanted::Page).await;
-    (cost.retries, cost.bytes) = (cost.retries + reply.retries, cost.bytes + reply.bytes);
+    cost.retries += reply.retries;
+    cost.bytes += reply.bytes;
     let asked_at_ms = reply.asked_at_ms;
     Break(match (reply.answer, known) {
         (FetchOutcome::NotModified, Known::Cached(page)) if modified_at_ms(&stop).is_none() => {
@@ -160,8 +163,13 @@ async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost)
                 None => Rendered { page, warnings: BTreeSet::new(), bytes: 0 },
             };
             cost.bytes += rendered.bytes;
-            let (tools, turn) = (Arc::clone(tools), memory::for_reading_page(&rendered.page.body).await);
-            return in_background(move || (read(&tools, &errand, rendered, known, asked_at_ms), turn).0).await;
+            let tools = Arc::clone(tools);
+            let turn = memory::for_reading_page(&rendered.page.body).await;
+            return in_background(move || {
+                let _permit = turn;
+                read(&tools, &errand, rendered, known, asked_at_ms)
+            })
+            .await;
         }
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),
         (FetchOutcome::Refused(status), _) => match status.as_u16() {
@@ -266,8 +274,8 @@ fn is_vouched_for(stop: &Stop, page: &Remembered) -> bool {
 }
 
 fn is_trusted(tools: &Tools, stop: &Stop, page: &Remembered) -> bool {
-    let (shortest, longest) = TRUST_MINUTES;
-    let age_max_ms = i64::from(shortest + stop.place.lot(longest - shortest)) * 60_000;
+    let minutes = TRUST_MINUTES_MIN + stop.place.lot(TRUST_MINUTES_MAX - TRUST_MINUTES_MIN);
+    let age_max_ms = i64::from(minutes) * 60_000;
     let age_ms = now_ms().saturating_sub(page.fetched_at_ms);
     (0..age_max_ms).contains(&age_ms) && !tools.sitemap_is_stale.load(Ordering::Relaxed)
 }

@@ -46,7 +46,8 @@ impl Outline {
 
     /// Consumes the query with which the text starts.
     fn parse(text: &mut &str) -> Self {
-        let (is_absolute, mut segments) = (next(text) == Some('$'), Vec::new());
+        let is_absolute = next(text) == Some('$');
+        let mut segments = Vec::new();
         while text.trim_start().starts_with(['.', '[']) {
             let descends = text.trim_start().starts_with("..");
             *text = text.trim_start().trim_start_matches('.').trim_start();
@@ -86,7 +87,10 @@ impl Selector {
 /// Consumes the selectors in brackets.
 fn bracket(text: &mut &str) -> Vec<Selector> {
     next(text);
-    let (mut selectors, mut queries, mut start, mut depth) = (Vec::new(), Vec::new(), *text, 0_usize);
+    let mut selectors = Vec::new();
+    let mut queries = Vec::new();
+    let mut start = *text;
+    let mut depth = 0_usize;
     loop {
         if text.starts_with(['$', '@']) {
             queries.push(Outline::parse(text));

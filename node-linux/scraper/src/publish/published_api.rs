@@ -67,7 +67,8 @@ impl Sites {
     }
 
     async fn read(&self, site: &str, wanted: impl Fn(Hash128) -> bool + Send + 'static) -> Result<Confirmed, Problem> {
-        let (folder, turn) = (self.folder(site)?.path.clone(), Arc::clone(&self.reading).lock_owned().await);
+        let folder = self.folder(site)?.path.clone();
+        let turn = Arc::clone(&self.reading).lock_owned().await;
         let read = move || {
             let _turn = turn;
             journal::read_confirmed(&folder, &wanted, PAGE_LEN_MAX)
@@ -82,11 +83,13 @@ struct PageQuery {
 }
 
 async fn list(State(sites): State<Arc<Sites>>) -> Result<Json<PublishedSites>, Problem> {
-    let site = |(site, folder): (&String, &SiteFolder)| PublishedSite {
-        site: site.clone(),
-        version: journal::version(&folder.path),
+    let read_versions = move || {
+        let folders = sites.folders.iter();
+        folders
+            .map(|(site, folder)| PublishedSite { site: site.clone(), version: journal::version(&folder.path) })
+            .collect()
     };
-    let sites = task::blocking(move || sites.folders.iter().map(site).collect()).await.map_err(unavailable)?;
+    let sites = task::blocking(read_versions).await.map_err(unavailable)?;
     Ok(Json(PublishedSites { sites }))
 }
 

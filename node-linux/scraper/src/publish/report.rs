@@ -60,7 +60,8 @@ impl Report<'_> {
     pub(crate) fn parts(&self) -> Vec<Part<'_>> {
         let size = |span: &Span| span.length + ",\n".len();
         let is_small = self.items.iter().map(size).sum::<usize>() <= WHOLE_SIZE_MAX;
-        let (mut parts, mut rest) = (Vec::new(), self.items);
+        let mut parts = Vec::new();
+        let mut rest = self.items;
         while parts.is_empty() || !rest.is_empty() {
             let mut filled = 0;
             let too_many = rest.iter().position(|span| {
@@ -153,10 +154,12 @@ mod tests {
     /// Returns the JSON and the CSV of each part.
     fn files(items: &[Item], statistics: &Statistics) -> Vec<(Value, String)> {
         let folder = tempfile::tempdir().unwrap();
-        let (mut spool, mut summary) = (Spool::create(&folder.path().join("items")).unwrap(), Summary::default());
+        let mut spool = Spool::create(&folder.path().join("items")).unwrap();
+        let mut summary = Summary::default();
         let spans: Vec<_> = items.iter().map(|item| spool.push(&item.to_message().unwrap()).unwrap()).collect();
         items.iter().for_each(|item| summary.add(item));
-        let (at, file) = (OffsetDateTime::UNIX_EPOCH, spool.flush().unwrap());
+        let at = OffsetDateTime::UNIX_EPOCH;
+        let file = spool.flush().unwrap();
         let report = Report {
             site: "s",
             started_at: at,
@@ -168,7 +171,8 @@ mod tests {
             has_byte_order_mark: true,
         };
         let write = |part: &Part<'_>| {
-            let (mut json, mut csv) = (Vec::new(), Vec::new());
+            let mut json = Vec::new();
+            let mut csv = Vec::new();
             report.write_json(part, &mut json).unwrap();
             report.write_csv(part, &mut csv).unwrap();
             (serde_json::from_slice(&json).unwrap(), String::from_utf8(csv).unwrap())
@@ -210,11 +214,15 @@ mod tests {
 
     #[test]
     fn a_report_that_is_too_large_for_one_file_is_cut_into_parts() {
-        let (statistics, summary, at) = (Statistics::default(), Summary::default(), OffsetDateTime::UNIX_EPOCH);
+        let statistics = Statistics::default();
+        let summary = Summary::default();
+        let at = OffsetDateTime::UNIX_EPOCH;
         let file = tempfile::tempfile().unwrap();
         let parts = |count: usize| {
             let items = &vec![Span { offset: 0, length: 1024 * 1024 }; count];
-            let (statistics, summary, file) = (&statistics, &summary, &file);
+            let statistics = &statistics;
+            let summary = &summary;
+            let file = &file;
             let report = Report {
                 site: "s",
                 started_at: at,

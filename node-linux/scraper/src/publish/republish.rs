@@ -59,11 +59,13 @@ pub(crate) async fn publish(
     site: &SiteFolder,
     items: &[(Hash128, Published)],
 ) -> Result<u64, AgainError> {
-    let (folder, wanted) = (site.path.clone(), items.iter().map(|(id, _)| *id).collect());
+    let folder = site.path.clone();
+    let wanted = items.iter().map(|(id, _)| *id).collect();
     let seen = Arc::new(task::blocking(move || Earlier::find(&folder, &wanted)).await??);
     let mut published = 0;
     for batch in items.chunks(QUEUE_MAX) {
-        let (seen, batch) = (Arc::clone(&seen), batch.to_vec());
+        let seen = Arc::clone(&seen);
+        let batch = batch.to_vec();
         let read = move || batch.iter().filter_map(|(id, last)| message(&seen, *id, last)).collect();
         let messages: Vec<_> = task::blocking(read).await?;
         let count = try_join_all(messages.iter().map(|message| broker.publish(message))).await?.len() as u64;

@@ -34,7 +34,8 @@ const END_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for the end of a run after a shutdown.
 const GRACE: Duration = Duration::from_secs(1);
 /// Backoff between attempts to publish.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+const BACKOFF_FIRST: Duration = Duration::from_millis(100);
+const BACKOFF_LONGEST: Duration = Duration::from_secs(1);
 /// Messages with gone items that wait for their confirms together.
 const MESSAGES_AT_ONCE: usize = 16;
 
@@ -72,7 +73,8 @@ impl<'a> RunReporter<'a> {
 
     /// Gives the run another start, which is not published yet.
     pub(crate) fn restart(&mut self, started_at_ms: i64) {
-        (self.started_at_ms, self.start) = (started_at_ms, OnceCell::new());
+        self.started_at_ms = started_at_ms;
+        self.start = OnceCell::new();
     }
 
     /// Publishes what must precede the items of the run, unless the broker has confirmed it: the untold gone items, and
@@ -159,7 +161,7 @@ impl<'a> RunReporter<'a> {
     async fn publish(&self, messages: &[Message]) -> Result<(), String> {
         let mut reason = "no confirmation in time".to_owned();
         let attempts = async {
-            let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+            let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
             while let Err(error) = try_join_all(messages.iter().map(|message| self.broker.publish(message))).await {
                 reason = error.to_string();
                 sleep(backoff.next_wait()).await;
@@ -170,7 +172,8 @@ impl<'a> RunReporter<'a> {
     }
 
     fn message(&self, part: &str, gone: &[Hash128], result: Option<RunResult>) -> Message {
-        let (site, started_at_ms) = (self.site.to_owned(), self.started_at_ms);
+        let site = self.site.to_owned();
+        let started_at_ms = self.started_at_ms;
         let id = format!("run-{}-{part}", Hash128::of(&(&site, started_at_ms)));
         let run = RunMessage { site, started_at_ms, gone: gone.iter().map(Hash128::to_string).collect(), result };
         let body = Bytes::from(serde_json::to_vec(&run).unwrap_or_default());
@@ -183,10 +186,15 @@ impl<'a> RunReporter<'a> {
 pub(crate) fn findings(findings: &[Finding], error: Option<&ScrapeError>) -> Vec<RunFinding> {
     let remedy = "check that the scraper may write to this folder, and that its disk has space";
     let state = error.filter(|error| matches!(error, ScrapeError::State { .. }));
-    let state = state.map(|error| (true, format!("the state folder cannot be used: {error}; {remedy}")));
-    let others = findings.iter().map(|finding| (finding.severity == Severity::Broken, finding.to_string()));
-    let finding = |(broken, text): (bool, String)| RunFinding { broken, text: shortened(&text) };
-    state.into_iter().chain(others).take(FINDINGS_MAX).map(finding).collect()
+    let state = state.map(|error| RunFinding {
+        broken: true,
+        text: shortened(&format!("the state folder cannot be used: {error}; {remedy}")),
+    });
+    let others = findings.iter().map(|finding| RunFinding {
+        broken: finding.severity == Severity::Broken,
+        text: shortened(&finding.to_string()),
+    });
+    state.into_iter().chain(others).take(FINDINGS_MAX).collect()
 }
 
 /// Returns a text on one line. One that is too long loses its middle, because the remedy comes last.

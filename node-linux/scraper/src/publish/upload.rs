@@ -90,7 +90,8 @@ impl Outgoing {
         known: Hash128,
     ) -> io::Result<Vec<String>> {
         let last = files::read(&self.last)?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
-        let (data, known) = (data.to_string(), known.to_string());
+        let data = data.to_string();
+        let known = known.to_string();
         let is_unchanged = |last: &Last| last.data == data || (!report.statistics.complete && last.known == known);
         if last.as_ref().is_some_and(is_unchanged) {
             tracing::debug!(site = report.site, "nothing has changed since the last upload");
@@ -202,7 +203,8 @@ impl Delivery {
         let mut result = Ok(());
         let sites = self.waiting.lock().clone();
         for (site, additions) in sites {
-            let (outgoing, mut is_empty) = (Outgoing::new(&site), true);
+            let outgoing = Outgoing::new(&site);
+            let mut is_empty = true;
             let folder = outgoing.folder.clone();
             let waiting =
                 task::blocking(move || files::list(&folder)).await.flatten().map_err(|error| error.to_string())?;
@@ -211,7 +213,8 @@ impl Delivery {
                     tracing::debug!(name, reason, "not uploaded yet");
                     metrics::counter!("symphony_scraper_upload_failures_total").increment(1);
                     self.progress.send_modify(|progress| progress.totals.upload_failures += 1);
-                    (result, is_empty) = (Err(format!("{name}: {reason}")), false);
+                    result = Err(format!("{name}: {reason}"));
+                    is_empty = false;
                 }
             }
             let mut sites = self.waiting.lock();

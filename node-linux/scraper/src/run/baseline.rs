@@ -4,7 +4,11 @@
 //! The queue keeps the order of messages. Once the start of the run is stored, every earlier message is stored or lost,
 //! and the database is what the run must compare with.
 
-use std::{collections::HashSet, io, time::Duration};
+use std::{
+    collections::{BTreeMap, HashSet},
+    io,
+    time::Duration,
+};
 
 use symphony_model::{
     change::is_ahead,
@@ -22,7 +26,7 @@ use crate::{
     publish::run_messages::RunReporter,
     state::{
         handover::{Hint, Notes},
-        ledger::Published,
+        ledger::{Ledger, Published},
         seen,
     },
 };
@@ -30,7 +34,8 @@ use crate::{
 /// Longest wait for one answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Backoff between requests.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
+const BACKOFF_FIRST: Duration = Duration::from_millis(10);
+const BACKOFF_LONGEST: Duration = Duration::from_millis(500);
 /// Time after which the start is published again. The queue may have been lost with it.
 const START_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
@@ -65,7 +70,8 @@ impl Baseline<'_> {
     ) -> io::Result<Option<Compared>> {
         let Some(page) = self.in_time(self.first_page(opened, reporter)).await else { return Ok(None) };
         let BaselinePage { mut items, mut next, notes, now_ms } = page?;
-        let (mut offered, mut differing) = (HashSet::new(), Vec::new());
+        let mut offered = HashSet::new();
+        let mut differing = Vec::new();
         loop {
             if items.len() > SMALL_ITEMS_MAX {
                 self.runner.job.room.enlarge().await;
@@ -81,13 +87,15 @@ impl Baseline<'_> {
             let Some(after) = next else { break };
             let request = WorkRequest::Baseline { site: self.site(), started_at_ms: 0, after: Some(after) };
             let Some(WorkAnswer::Baseline(page)) = self.ask(&request).await else { return Ok(None) };
-            (items, next) = (page.items, page.next);
+            items = page.items;
+            next = page.next;
         }
         // Another scraper of this version may have read the outdated items.
         let mut is_current = differing.is_empty() && !opened.rereading.has_outdated_items();
         let lacking = opened.ledger.published.iter_mut().filter(|(id, it)| !it.gone && !offered.contains(*id));
         for (_, published) in lacking.filter(|(_, published)| published.refused.is_none()) {
-            (published.gone, published.message_id) = (true, self.predecessor(None));
+            published.gone = true;
+            published.message_id = self.predecessor(None);
             is_current = false;
         }
         let is_adopted = is_current || self.adopt_items(opened, differing, now_ms).await?;
@@ -118,8 +126,9 @@ impl Baseline<'_> {
     async fn first_page(&self, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<BaselinePage> {
         // Requests that come too early only add to the load that has made the queue slow.
         let queue_time = &self.runner.around.queue_time;
-        let first_wait = queue_time.borrow().mul_f32(0.7).clamp(BACKOFF.0, BACKOFF.1);
-        let (mut backoff, mut published_at) = (Backoff::new(first_wait, BACKOFF.1), None::<Instant>);
+        let first_wait = queue_time.borrow().mul_f32(0.7).clamp(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let mut backoff = Backoff::new(first_wait, BACKOFF_LONGEST);
+        let mut published_at = None::<Instant>;
         loop {
             if published_at.is_none_or(|at| at.elapsed() > START_AGAIN_AFTER) {
                 let published = timeout(START_AGAIN_AFTER, reporter.start_again()).await;
@@ -185,17 +194,27 @@ impl Baseline<'_> {
             let folder = self.runner.folder.clone();
             task::blocking(move || seen::add_earlier(&folder, &adopted)).await??;
         }
-        // An item that is gone keeps its id if it comes back.
+        self.adopt_gone_aliases(ledger, hints, now_ms);
+        Ok(true)
+    }
+
+    /// Adds the gone items that have an alias, so that they keep their ids if they come back.
+    fn adopt_gone_aliases(&self, ledger: &mut Ledger, hints: BTreeMap<Hash128, Hint>, now_ms: i64) {
         for (id, hint) in hints {
             if hint.alias.is_some() && !ledger.published.contains_key(&id) {
-                let (site, url, title, fields) = Default::default();
-                let item = Item { id: id.to_string(), site, url, title, fields, scraped_at_ms: now_ms };
+                let item = Item {
+                    id: id.to_string(),
+                    site: String::new(),
+                    url: String::new(),
+                    title: String::new(),
+                    fields: BTreeMap::new(),
+                    scraped_at_ms: now_ms,
+                };
                 let published =
                     Published { trail: Some(hint.trail(&item)), gone: true, ..self.published(&item, now_ms) };
                 ledger.insert(id, Published { scraped_at_ms: 0, ..published });
             }
         }
-        Ok(true)
     }
 
     /// Returns the state of a stored item. A time from a clock that was ahead is not passed on to later messages.
@@ -218,7 +237,7 @@ impl Baseline<'_> {
     }
 
     async fn ask(&self, request: &WorkRequest) -> Option<WorkAnswer> {
-        let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let attempts = async {
             loop {
                 match self.comparison.leader.ask(request, ANSWER_TIMEOUT).await {

@@ -26,6 +26,8 @@ use crate::{
         gone::{self, Absent},
         identity::Whereabouts,
         journal::Journal,
+        ledger::Ledger,
+        reader_upgrade::Rereading,
         routes::{Past, Routes},
     },
 };
@@ -55,21 +57,71 @@ impl Crawled {
     }
 }
 
+/// The parts of a crawl that is ready to start.
+struct Prepared {
+    sorter: Sorter,
+    tools: Arc<Tools>,
+    past: Past,
+}
+
 impl SiteRunner {
     /// Returns none if the run was stopped. Items that the start pages no longer lead to are gone, unless the run
     /// has a leader that retires them. The ledger `is_compared` if it agrees with the database.
     pub(super) async fn crawl(
         &self,
-        Opened { mut journal, ledger, rereading, mut past }: Opened,
+        opened: Opened,
         publisher: &Publisher<'_>,
         is_compared: bool,
     ) -> io::Result<Option<Crawled>> {
+        let Opened { mut journal, ledger, rereading, past } = opened;
+        let Prepared { sorter, tools, past } = self.prepare(ledger, rereading, past, is_compared).await?;
         let may_retire = self.job.comparison.is_some();
+
+        let mut crawl = Crawl::new(Arc::clone(&tools), &past, self.limits, &self.meter, &self.job.stop);
+        let Some(mut sorter) = self.look(&mut crawl, sorter, publisher, &mut journal).await? else { return Ok(None) };
+        let failure = self.judge(&mut crawl, &mut sorter.sorted);
+        let mut absent = Absent::default();
+        if crawl.statistics.complete && failure.is_none() {
+            absent = gone::absent(&sorter.sorted, &past, &crawl.frontier.routes, may_retire);
+        }
+        // An item is gone only if a second crawl misses it too.
+        if !absent.gone.is_empty() {
+            let mut again =
+                crawl.again(gone::settled_pages(&sorter.sorted, &past, &crawl.frontier.routes, &absent.gone));
+            sorter.only = Some(absent.gone.clone());
+            let Some(looked) = self.look(&mut again, sorter, publisher, &mut journal).await? else { return Ok(None) };
+            sorter = looked;
+            let is_complete = again.statistics.complete;
+            let routes = again.frontier.into_routes();
+            let still = gone::absent(&sorter.sorted, &past, &routes, may_retire).gone;
+            absent.gone.retain(|id| is_complete && still.contains(id));
+            routes.into_iter().for_each(|(place, route)| _ = crawl.frontier.routes.entry(place).or_insert(route));
+        }
+        let Crawl { frontier, statistics, findings, .. } = crawl;
+        let mut sorted = sorter.sorted;
+        sorted.findings.append(findings);
+        let crawled = Crawled { sorted, tools, routes: frontier.routes, past, statistics, absent, failure };
+        if may_retire && !crawled.absent.gone.is_empty() {
+            return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
+        }
+        Ok(Some(crawled))
+    }
+
+    /// Derives what the crawl needs from the state of the site.
+    async fn prepare(
+        &self,
+        ledger: Ledger,
+        rereading: Rereading,
+        mut past: Past,
+        is_compared: bool,
+    ) -> io::Result<Prepared> {
         let agreement = Agreement::new(&ledger, !is_compared && self.has_had_leader().await?);
         let pages = rereading.pages();
         past.learn(&ledger);
         let falls = Some(Falls::new(self.folder.clone(), &ledger));
-        let (folder, plan, meter) = (self.folder.clone(), Arc::clone(&self.plan), self.meter.clone());
+        let folder = self.folder.clone();
+        let plan = Arc::clone(&self.plan);
+        let meter = self.meter.clone();
         let prepare = move || {
             if plan.explores() {
                 past.find_children(&folder, &ledger)?;
@@ -91,31 +143,7 @@ impl SiteRunner {
             sitemap_is_stale: AtomicBool::new(past.sitemap_is_stale),
             room: Arc::clone(&self.job.room),
         });
-        let mut crawl = Crawl::new(Arc::clone(&tools), &past, self.limits, &self.meter, &self.job.stop);
-        let Some(mut sorter) = self.look(&mut crawl, sorter, publisher, &mut journal).await? else { return Ok(None) };
-        let failure = self.judge(&mut crawl, &mut sorter.sorted);
-        let mut absent = Absent::default();
-        if crawl.statistics.complete && failure.is_none() {
-            absent = gone::absent(&sorter.sorted, &past, &crawl.frontier.routes, may_retire);
-        }
-        if !absent.gone.is_empty() {
-            let mut again =
-                crawl.again(gone::settled_pages(&sorter.sorted, &past, &crawl.frontier.routes, &absent.gone));
-            sorter.only = Some(absent.gone.clone());
-            let Some(looked) = self.look(&mut again, sorter, publisher, &mut journal).await? else { return Ok(None) };
-            sorter = looked;
-            let (is_complete, routes) = (again.statistics.complete, again.frontier.into_routes());
-            let still = gone::absent(&sorter.sorted, &past, &routes, may_retire).gone;
-            absent.gone.retain(|id| is_complete && still.contains(id));
-            routes.into_iter().for_each(|(place, route)| _ = crawl.frontier.routes.entry(place).or_insert(route));
-        }
-        let (Crawl { frontier, statistics, findings, .. }, mut sorted) = (crawl, sorter.sorted);
-        sorted.findings.append(findings);
-        let crawled = Crawled { sorted, tools, routes: frontier.routes, past, statistics, absent, failure };
-        if may_retire && !crawled.absent.gone.is_empty() {
-            return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
-        }
-        Ok(Some(crawled))
+        Ok(Prepared { sorter, tools, past })
     }
 
     /// Returns whether a leader has ever answered this scraper, so that others may have had its sites.

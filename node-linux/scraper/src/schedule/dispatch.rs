@@ -28,8 +28,10 @@ use crate::{
 /// Default time between the runs of a site from the API. It is also the least for a public one without `fields`.
 const API_EVERY: Duration = Duration::from_secs(3600);
 
-/// Longest wait for the database if the folder has the site's latest run, and in a single run.
-const PATIENCE: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(10));
+/// Longest wait for the database if the folder has the site's latest run.
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Longest wait for the database in a single run.
+const SINGLE_RUN_DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A site of the file.
 struct OwnSite {
@@ -115,12 +117,14 @@ impl Dispatcher {
 
     /// Starts the sites of the file that are due. Returns when the next one is.
     fn start_due_sites(&mut self) -> Option<Instant> {
-        let (now, sites) = (Instant::now(), self.own.values().filter_map(|own| Some((own.due?, own))));
+        let now = Instant::now();
+        let sites = self.own.values().filter_map(|own| Some((own.due?, own)));
         let (mut due, later): (Vec<_>, Vec<_>) = sites.partition(|(due, _)| *due <= now);
         due.sort_by_key(|(due, _)| *due);
         for (_, own) in due {
             if self.slots.has_room(&own.hosts) {
-                let compare = |leader| Comparison { leader, patience: Some(PATIENCE.1), owns_site: false };
+                let compare =
+                    |leader| Comparison { leader, patience: Some(SINGLE_RUN_DATABASE_TIMEOUT), owns_site: false };
                 let start = self.start_of(own, self.ids.of(&own.site));
                 self.slots.start(Start { comparison: self.leader_of_single_run.clone().map(compare), ..start }, None);
             }
@@ -143,8 +147,8 @@ impl Dispatcher {
         match news {
             None => return,
             Some(News::Sites(sites)) => self.learn(sites).await,
-            Some(News::Orders(orders, lease_end)) => self.obey(orders, lease_end),
-            Some(News::Alone(lease_end)) => {
+            Some(News::Orders { orders, lease_end }) => self.obey(orders, lease_end),
+            Some(News::Alone { lease_end }) => {
                 self.is_alone = true;
                 let own = self.slots.all().filter(|slot| slot.job.is_from_file);
                 own.for_each(|slot| slot.job.pace.lease(Some(lease_end)));
@@ -202,7 +206,7 @@ impl Dispatcher {
                 (None, Some(own)) => self.start_of(own, &grant.site.id),
                 (None, None) => continue,
             };
-            let patience = own.filter(|own| start.is_from_file && own.due.is_some()).map(|_| PATIENCE.0);
+            let patience = own.filter(|own| start.is_from_file && own.due.is_some()).map(|_| DATABASE_TIMEOUT);
             let comparison = Some(Comparison { leader: leader.clone(), patience, owns_site: true });
             self.slots.start(Start { comparison, grant: Some(grant), ..start }, Some(lease_end));
         }
@@ -237,7 +241,8 @@ impl Dispatcher {
 
     fn ended(&mut self, slot: &Slot, result: Result<(), ScrapeError>) {
         self.contact.iter_mut().for_each(|contact| contact.ended(slot));
-        let (name, every) = (&slot.site.name, slot.job.every);
+        let name = &slot.site.name;
+        let every = slot.job.every;
         let mut ends_round = true;
         if let Some(own) = self.own.get_mut(name).filter(|_| slot.job.is_from_file) {
             let every = every.filter(|_| !slot.job.stop.is_cancelled());

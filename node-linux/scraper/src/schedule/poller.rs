@@ -19,12 +19,15 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for the last poll of a scraper that stops.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Shortest and longest time between polls, unless a run ends.
-const POLL_EVERY: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(1));
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 /// Time before a request that is urgent: after the end of a run, or while a scraper waits for its first answer. Runs that
 /// end meanwhile share a poll.
 const SOON: Duration = Duration::from_millis(50);
-/// Longest wait for the first answer if there is no connection to the broker, and if there is one.
-const FIRST_WAIT_MAX: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(10));
+/// Longest wait for the first response while the broker is not connected.
+const FIRST_WAIT_DISCONNECTED: Duration = Duration::from_secs(3);
+/// Longest wait for the first response while the broker is connected.
+const FIRST_WAIT_CONNECTED: Duration = Duration::from_secs(10);
 /// Most ended runs in one poll.
 const ENDED_MAX: usize = 1000;
 
@@ -32,10 +35,10 @@ const ENDED_MAX: usize = 1000;
 pub(super) enum News {
     /// The ids of the file's sites.
     Sites(Vec<KnownSite>),
-    /// With the end of all leases.
-    Orders(Orders, Instant),
-    /// Nobody answers any scraper, so each goes on with the sites of its file. With the end of their leases.
-    Alone(Instant),
+    /// The runs to start and to stop. The leases of all runs are renewed.
+    Orders { orders: Orders, lease_end: Instant },
+    /// Nobody answers any scraper, so each goes on with the sites of its file.
+    Alone { lease_end: Instant },
     /// The scraper must wait: for its first answer, or for its connection.
     Nothing,
 }
@@ -68,7 +71,13 @@ struct Asking {
     answer: BoxFuture<'static, Result<WorkAnswer, AskError>>,
     sent_at: Instant,
     /// The ends that it tells.
-    told: Vec<(String, Instant)>,
+    told: Vec<ReportedEnd>,
+}
+
+/// The end of a run that a poll reports.
+struct ReportedEnd {
+    site: String,
+    at: Instant,
 }
 
 impl Contact {
@@ -111,7 +120,8 @@ impl Contact {
 
     /// Asks the leader to make the sites of the file due, as at the start.
     pub(super) fn start_again(&mut self) {
-        (self.is_declared, self.is_start) = (false, true);
+        self.is_declared = false;
+        self.is_start = true;
     }
 
     /// Sends the next request if it is time for that.
@@ -120,7 +130,8 @@ impl Contact {
         if self.asking.is_some() || sent_at < self.next_at {
             return;
         }
-        let (mut told, mut limit) = (Vec::new(), ANSWER_TIMEOUT);
+        let mut told = Vec::new();
+        let mut limit = ANSWER_TIMEOUT;
         let request = if self.is_single {
             WorkRequest::Identify { names: sites.map(|site| site.name.clone()).collect() }
         } else if self.is_declared {
@@ -133,7 +144,7 @@ impl Contact {
         };
         let leader = self.leader.clone();
         let answer = Box::pin(async move { leader.ask(&request, limit).await });
-        self.next_at = sent_at + POLL_EVERY.1;
+        self.next_at = sent_at + POLL_INTERVAL_MAX;
         self.asking = Some(Asking { answer, sent_at, told });
     }
 
@@ -145,32 +156,40 @@ impl Contact {
         };
         let answer = asking.answer.as_mut().await;
         let Asking { sent_at, told, .. } = self.asking.take()?;
-        let (now, lease) = (Instant::now(), Duration::from_millis(LEASE_MS));
+        let now = Instant::now();
+        let lease = Duration::from_millis(LEASE_MS);
         self.has_stalled |= now - std::mem::replace(&mut self.asked_at, now) > lease;
         let answer = match answer {
             Ok(answer) => answer,
             Err(error) => {
-                return Some(if self.goes_on_alone(&error) { News::Alone(now + lease) } else { News::Nothing });
+                return Some(if self.goes_on_alone(&error) {
+                    News::Alone { lease_end: now + lease }
+                } else {
+                    News::Nothing
+                });
             }
         };
-        (self.has_answered, self.has_stalled) = (true, false);
+        self.has_answered = true;
+        self.has_stalled = false;
         if std::mem::take(&mut self.has_complained) {
             tracing::info!("a leader hands out the runs");
         }
         match answer {
             WorkAnswer::Sites(sites) => {
-                (self.is_declared, self.is_start, self.next_at) = (true, false, now);
+                self.is_declared = true;
+                self.is_start = false;
+                self.next_at = now;
                 return Some(News::Sites(sites));
             }
             WorkAnswer::Orders(orders) => {
-                for (site, at) in told {
+                for ReportedEnd { site, at } in told {
                     if self.ended.get(&site).is_some_and(|(_, ended_at)| *ended_at == at) {
                         self.ended.remove(&site);
                     }
                 }
-                let pause = orders.next_in_ms.map_or(POLL_EVERY.1, Duration::from_millis).max(POLL_EVERY.0);
+                let pause = orders.next_in_ms.map_or(POLL_INTERVAL_MAX, Duration::from_millis).max(POLL_INTERVAL_MIN);
                 self.next_at = self.next_at.min(now + if self.ended.is_empty() { pause } else { SOON });
-                return Some(News::Orders(orders, sent_at + lease));
+                return Some(News::Orders { orders, lease_end: sent_at + lease });
             }
             WorkAnswer::Duplicate => {
                 tracing::warn!("another scraper has a copy of this state folder: taking a new id");
@@ -178,7 +197,8 @@ impl Contact {
             }
             _ => {}
         }
-        (self.is_declared, self.next_at) = (false, now + SOON);
+        self.is_declared = false;
+        self.next_at = now + SOON;
         Some(News::Nothing)
     }
 
@@ -191,11 +211,12 @@ impl Contact {
         }
     }
 
-    fn poll(&mut self, slots: &Slots, told: &mut Vec<(String, Instant)>) -> Poll {
+    fn poll(&mut self, slots: &Slots, told: &mut Vec<ReportedEnd>) -> Poll {
         self.polls += 1;
         let ended = self.ended.iter().take(ENDED_MAX).map(|(site, (ended, at))| {
-            told.push((site.clone(), *at));
-            let (mut ended, age_ms) = (ended.clone(), millis(at.elapsed()));
+            told.push(ReportedEnd { site: site.clone(), at: *at });
+            let mut ended = ended.clone();
+            let age_ms = millis(at.elapsed());
             ended.run.rest_ms = ended.run.rest_ms.saturating_sub(age_ms);
             Ended { due_in_ms: ended.due_in_ms.map(|ms| ms.saturating_sub(age_ms)), ..ended }
         });
@@ -218,8 +239,8 @@ impl Contact {
     fn goes_on_alone(&mut self, error: &AskError) -> bool {
         let first_wait = match error {
             AskError::Nobody(_) => Duration::ZERO,
-            AskError::Disconnected(_) => FIRST_WAIT_MAX.0,
-            AskError::Unanswered(_) => FIRST_WAIT_MAX.1,
+            AskError::Disconnected(_) => FIRST_WAIT_DISCONNECTED,
+            AskError::Unanswered(_) => FIRST_WAIT_CONNECTED,
         };
         if !self.has_answered && self.began.elapsed() < first_wait {
             self.next_at = Instant::now() + SOON;
@@ -254,7 +275,7 @@ mod tests {
     async fn is_alone_after(contact: &mut Contact, result: Result<WorkAnswer, AskError>) -> bool {
         let answer = Box::pin(async { result });
         contact.asking = Some(Asking { answer, sent_at: Instant::now(), told: Vec::new() });
-        matches!(contact.next().await, Some(News::Alone(_)))
+        matches!(contact.next().await, Some(News::Alone { .. }))
     }
 
     #[tokio::test]
@@ -263,7 +284,8 @@ mod tests {
         let url = format!("sqlite:{}/queue.db", folder.path().display());
         let leader = Leader::Queue(symphony_protocols::broker::open(&url, "items").await.unwrap());
         let contact = &mut Contact::new(leader, None, &Scraper::default(), false);
-        let (silence, answer) = (|| Err(AskError::Unanswered(String::new())), || Ok(WorkAnswer::Sites(Vec::new())));
+        let silence = || Err(AskError::Unanswered(String::new()));
+        let answer = || Ok(WorkAnswer::Sites(Vec::new()));
         assert!(!is_alone_after(contact, answer()).await && is_alone_after(contact, silence()).await);
 
         contact.asked_at -= Duration::from_millis(LEASE_MS + 1);

@@ -33,7 +33,8 @@ const CONNECTED_INTERVAL: Duration = Duration::from_millis(100);
 /// Longest wait for a connection before the last check.
 const LAST_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 /// Backoff between attempts to publish.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+const BACKOFF_FIRST: Duration = Duration::from_millis(100);
+const BACKOFF_LONGEST: Duration = Duration::from_secs(15);
 
 /// What the stage of the scraper shows meanwhile.
 const LOSS: &str = "the queue was deleted or replaced, and the known items are not published again yet";
@@ -136,14 +137,20 @@ impl<'a> QueueWatch<'a> {
 
     /// Publishes the items of a site, and waits for the broker if it must.
     async fn publish_site(&self, site: &SiteFolder) -> Result<(), AgainError> {
-        let (mut after, mut known, mut published) = (None, 0, 0);
-        let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+        let mut after = None;
+        let mut known = 0;
+        let mut published = 0;
+        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         loop {
             let folder = site.path.clone();
             let page = task::blocking(move || journal::read_confirmed(&folder, &|id| Some(id) > after, PAGE_LEN_MAX));
             let page = page.await??;
             match republish::publish(&*self.around.broker, site, &page.items).await {
-                Ok(count) => (after, known, published) = (page.next, known + page.items.len(), published + count),
+                Ok(count) => {
+                    after = page.next;
+                    known += page.items.len();
+                    published += count;
+                }
                 Err(AgainError::Broker(error)) => {
                     tracing::debug!(site = site.name, %error, "not published again yet");
                     sleep(backoff.next_wait()).await;

@@ -64,8 +64,15 @@ pub(super) struct Slots {
 impl Slots {
     pub(super) fn new(around: Arc<Surroundings>, shutdown: CancellationToken) -> Self {
         let large_runs = Arc::new(Semaphore::new(large_runs_max(&around)));
-        let (tasks, slots, rests, labels) = Default::default();
-        Self { around, shutdown, tasks, slots, large_runs, rests, labels }
+        Self {
+            around,
+            shutdown,
+            tasks: JoinSet::new(),
+            slots: HashMap::new(),
+            large_runs,
+            rests: HashMap::new(),
+            labels: HashSet::new(),
+        }
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Slot> {
@@ -116,7 +123,8 @@ impl Slots {
             self.labels.insert(site.name.clone());
         }
         let label = if is_from_file || self.labels.contains(&site.name) { &site.name } else { ".other" }.to_owned();
-        let (room, stop) = (Arc::new(Room::new(Arc::clone(&self.large_runs))), self.shutdown.child_token());
+        let room = Arc::new(Room::new(Arc::clone(&self.large_runs)));
+        let stop = self.shutdown.child_token();
         let name = site.name.clone();
         let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, pace, room, stop });
         let settings = settings.map(|mut settings| {
@@ -133,7 +141,8 @@ impl Slots {
             Ok(ended) => ended,
             Err(error) => std::panic::resume_unwind(error.try_into_panic().ok()?),
         };
-        let (slot, now) = (self.slots.remove(&id)?, Instant::now());
+        let slot = self.slots.remove(&id)?;
+        let now = Instant::now();
         self.rests.retain(|_, until| *until > now);
         self.rests.extend(slot.hosts.iter().map(|host| (host.clone(), now + slot.job.pace.rest_left())));
         Some((slot, result))
@@ -143,7 +152,8 @@ impl Slots {
 impl Slot {
     /// Describes the run to the leader, without its progress.
     fn running(&self) -> Running {
-        let (version, rest_ms) = (self.grant.as_ref().map(|grant| grant.version), millis(self.job.pace.rest_left()));
+        let version = self.grant.as_ref().map(|grant| grant.version);
+        let rest_ms = millis(self.job.pace.rest_left());
         Running {
             site: self.site.id.clone(),
             hosts: self.hosts.clone(),

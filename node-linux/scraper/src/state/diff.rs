@@ -11,7 +11,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_model::change::reading::ItemReading;
+use symphony_model::item::Item;
 use tokio::sync::mpsc;
 use url::Url;
 
@@ -194,7 +194,7 @@ impl Sorter {
                 }
                 (_, Some((id, before))) if seen.values(id).is_none() => {
                     let stored = earlier.get(id, before.content);
-                    if !self.losses.mend(&self.plan, (id, before), found, stored, findings) {
+                    if !self.losses.mend(&self.plan, id, before, found, stored, findings) {
                         unreadable.insert(id);
                         continue;
                     }
@@ -223,7 +223,8 @@ impl Sorter {
         }
         let known = self.sorted.ledger.find(found);
         if let Some(canonical) = found.canonical {
-            let (values, is_known) = (Values::of(&found.item), known.is_some());
+            let values = Values::of(&found.item);
+            let is_known = known.is_some();
             let twins = self.twins.entry(canonical).or_insert(Twins::Equal { values, has_known: is_known });
             *twins = match *twins {
                 Twins::Equal { values: first, has_known } if first == values => {
@@ -275,19 +276,39 @@ impl Sorter {
         seen.add(id, &item, trail.values)?;
         self.meter.seen();
         statistics.items_seen += 1;
-        let content_before = ledger.published.get(&id).map(|before| before.content);
-        let was_listed = ledger.published.get(&id).and_then(|before| before.trail.as_ref()).is_some_and(|it| it.listed);
+
+        let Some(mut publication) = self.compare(id, item, trail, standing, canonical.is_some()) else { return Ok(()) };
+        publication.reading.cause = cause;
+        self.meter.waiting(1);
+        // If this fails, the publisher has ended, and reports why.
+        queue.blocking_send(publication).map_err(|_| io::ErrorKind::Interrupted.into())
+    }
+
+    /// Records an item in the ledger, and counts it as new, changed or unchanged. Returns its message, if it needs one.
+    fn compare(
+        &mut self,
+        id: Hash128,
+        item: Item,
+        trail: Trail,
+        standing: Standing,
+        has_canonical: bool,
+    ) -> Option<Publication> {
+        let Sorted { ledger, statistics, findings, .. } = &mut self.sorted;
+        let before = ledger.published.get(&id);
+        let content_before = before.map(|before| before.content);
+        let was_listed = before.and_then(|before| before.trail.as_ref()).is_some_and(|old| old.listed);
+        let may_move = trail.listed || was_listed || has_canonical;
+
         // The title of an automatic item is one of its values, so only its sources or doubts can differ then.
+        let present = before.filter(|before| !before.gone).and_then(|before| before.trail.as_ref());
         let is_same = self.plan.mode == Mode::Automatic
-            && ledger.published.get(&id).is_some_and(|it| {
-                !it.gone && it.trail.as_ref().is_some_and(|old| (old.place, old.values) == (place, trail.values))
-            })
+            && present.is_some_and(|old| old.place == trail.place && old.values == trail.values)
             && (self.plan.title.is_some() || item.fields.contains_key("name"));
-        let may_move = listed || was_listed || canonical.is_some();
+
         let mut publication = match ledger.record(id, item, trail, may_move) {
             News::Unchanged => {
                 statistics.items_unchanged += 1;
-                return Ok(());
+                return None;
             }
             News::New(publication) => {
                 statistics.items_new += 1;
@@ -307,10 +328,9 @@ impl Sorter {
                 publication
             }
         };
-        let uncompared = self.is_uncompared;
-        publication.reading = ItemReading { cause, uncompared, may_move: may_move && uncompared };
-        self.meter.waiting(1);
-        // The publisher has ended, and reports why.
-        queue.blocking_send(publication).map_err(|_| io::ErrorKind::Interrupted.into())
+
+        publication.reading.uncompared = self.is_uncompared;
+        publication.reading.may_move = may_move && self.is_uncompared;
+        Some(publication)
     }
 }

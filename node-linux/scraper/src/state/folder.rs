@@ -96,7 +96,8 @@ pub(crate) fn lock(state: &Path) -> Result<Lock, ScrapeError> {
 /// sites that are not `in_use`, and the unused folders of sites from the API. Returns the folders that may have reports.
 pub(crate) fn tidy(state: &Path, in_use: &HashSet<PathBuf>) -> Result<Vec<PathBuf>, ScrapeError> {
     let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
-    let (of_file, of_api) = (below(state).map_err(failed)?, below(&state.join(API_SITES)).map_err(failed)?);
+    let of_file = below(state).map_err(failed)?;
+    let of_api = below(&state.join(API_SITES)).map_err(failed)?;
     for folder in of_file.iter().chain(&of_api) {
         let later = |format| ScrapeError::LaterFormat { folder: folder.clone(), format };
         journal::check_format(folder).map_err(|error| later(error.found))?;

@@ -36,6 +36,14 @@ pub(crate) struct Unseen {
     pub(crate) gone: Vec<Hash128>,
 }
 
+/// An unread item. The order puts those of start pages first, and among equals those that are not gone.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RankedItem {
+    is_linked: bool,
+    is_gone: bool,
+    id: Hash128,
+}
+
 /// Returns what a complete crawl has missed. Dropped items count as gone unless the run `may_retire` them.
 pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: bool) -> Absent {
     let Sorted { ledger, seen, unreadable, .. } = sorted;
@@ -49,7 +57,8 @@ pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: 
         let is_recent = past.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
         *is_listed && is_recent && *absence == Absence::Doubtful
     });
-    let (all_pages_are_read, mut absent) = (!has_blank_page(routes), Absent::default());
+    let all_pages_are_read = !has_blank_page(routes);
+    let mut absent = Absent::default();
     for (id, _, is_listed, absence) in unseen {
         match absence {
             _ if unreadable.contains(&id) || (list_is_in_doubt && is_listed) => false,
@@ -66,7 +75,9 @@ pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: 
 /// If a limit `has_cut` the run, a page that is not read may not have been tried.
 pub(crate) fn unread(
     Sorted { ledger, seen, .. }: &Sorted,
-    (plan, past, routes): (&SitePlan, &Past, &Routes),
+    plan: &SitePlan,
+    past: &Past,
+    routes: &Routes,
     absent: &Absent,
     has_cut: bool,
 ) -> Vec<UnreadItem> {
@@ -87,10 +98,10 @@ pub(crate) fn unread(
         let is_start = !trail.listed
             && !with_items.contains(&trail.place)
             && [trail.place].iter().chain(&parent).any(|place| starts.contains(place));
-        is_unread.then_some((!is_start, absent.gone.contains(id), *id))
+        is_unread.then_some(RankedItem { is_linked: !is_start, is_gone: absent.gone.contains(id), id: *id })
     };
     let unread: BTreeSet<_> = ledger.present().filter_map(|(id, _)| of_item(id)).collect();
-    let item = |(is_linked, _, id): (bool, bool, Hash128)| UnreadItem { id: id.to_string(), is_start: !is_linked };
+    let item = |RankedItem { is_linked, id, .. }| UnreadItem { id: id.to_string(), is_start: !is_linked };
     unread.into_iter().take(RunMessage::GONE_MAX).map(item).collect()
 }
 
@@ -123,7 +134,8 @@ pub(crate) fn mark(sorted: &mut Sorted, plan: &SitePlan, absent: &Absent, comple
         // A time from a clock that was ahead would pass for that of the latest run.
         published.seen_at_ms = published.seen_at_ms.min(now_ms - 1);
         if seen.values(*id).is_some() {
-            (published.seen_at_ms, published.gone) = (now_ms, false);
+            published.seen_at_ms = now_ms;
+            published.gone = false;
         } else if !published.gone {
             published.gone = absent.gone.contains(id);
             unconfirmed += u64::from(!published.gone && !absent.dropped.contains(id));

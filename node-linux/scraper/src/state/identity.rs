@@ -83,7 +83,7 @@ impl Identities {
         };
         Ok(found.is_translation
             || found.translations.iter().any(|place| stored.pages.contains(place))
-            || stored.by_mark.get(&mark(&found.item).0).is_some_and(Option::is_some))
+            || stored.by_mark.get(&mark(&found.item).hash).is_some_and(Option::is_some))
     }
 
     /// Notes an item that the run has taken.
@@ -112,8 +112,8 @@ impl Identities {
         ledger: &Ledger,
         seen: &Seen,
     ) -> Option<Hash128> {
-        let (mark, is_proof) = mark(item);
-        let id = (*self.stored.as_ref()?.by_mark.get(&mark)?).filter(|id| seen.values(*id).is_none())?;
+        let StableKey { hash, is_proof } = mark(item);
+        let id = (*self.stored.as_ref()?.by_mark.get(&hash)?).filter(|id| seen.values(*id).is_none())?;
         let before = ledger.published.get(&id)?.trail.as_ref().filter(|trail| !trail.listed)?.place;
         let has_moved =
             if is_proof { pages.is_vacant(before) } else { pages.vacant.get(&before) == Some(&Some(place)) };
@@ -128,24 +128,30 @@ impl Stored {
         let mut by_mark = HashMap::new();
         seen::each_earlier(folder, |item| {
             if let Some(id) = item.id.parse().ok().filter(|id| ledger.published.contains_key(id)) {
-                by_mark.entry(mark(&item).0).or_insert(Some(id)).take_if(|other| *other != id);
+                by_mark.entry(mark(&item).hash).or_insert(Some(id)).take_if(|other| *other != id);
             }
         })?;
         Ok(Self { by_mark, pages })
     }
 }
 
-/// Returns a hash of what stays when the address of an item changes, and whether that proves its identity. A name does
-/// not, so it counts only together with a redirect.
-pub(crate) fn mark(item: &Item) -> (u64, bool) {
+/// What stays when the URL of an item changes: its GTIN, SKU, number or name.
+pub(crate) struct StableKey {
+    pub(crate) hash: u64,
+    /// Whether the key proves the identity. A name does not, so it counts only together with a redirect.
+    is_proof: bool,
+}
+
+/// Returns the best key that an item has.
+pub(crate) fn mark(item: &Item) -> StableKey {
     // Some engines end an address in `_ID`, after a slug that follows the title.
     let number = || {
         let (_, number) = item.url.trim_end_matches('/').rsplit_once('_')?;
         number.parse::<u64>().ok().map(|number| format!("number {number}"))
     };
     match code(item).or_else(number) {
-        Some(code) => (fnv(code.as_bytes()), true),
-        None => (fnv(format!("name {}", item.title).as_bytes()), false),
+        Some(code) => StableKey { hash: fnv(code.as_bytes()), is_proof: true },
+        None => StableKey { hash: fnv(format!("name {}", item.title).as_bytes()), is_proof: false },
     }
 }
 

@@ -97,7 +97,8 @@ pub(crate) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
 /// Reads the lines about one item from a journal that another task may be writing. Blocks.
 pub(crate) fn read_item(folder: &Path, id: Hash128) -> io::Result<Ledger> {
     check_format(folder).map_err(invalid)?;
-    let (id, mut ledger) = (id.to_string(), Ledger::default());
+    let id = id.to_string();
+    let mut ledger = Ledger::default();
     spool::scan(&folder.join(FILE), |_, line| {
         if str::from_utf8(line).is_ok_and(|line| line.contains(&id)) {
             apply(&mut ledger, line)?;

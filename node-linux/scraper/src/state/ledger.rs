@@ -229,7 +229,8 @@ impl Published {
     }
 
     pub(crate) fn settle(&mut self, queued_at_ms: Result<i64, Box<str>>) {
-        (self.queued_at_ms, self.refused) = (queued_at_ms.as_ref().ok().copied(), queued_at_ms.err());
+        self.queued_at_ms = queued_at_ms.as_ref().ok().copied();
+        self.refused = queued_at_ms.err();
     }
 }
 
@@ -257,7 +258,8 @@ pub(crate) mod tests {
     }
 
     pub(crate) fn item(key: &str, title: &str, scraped_at_ms: i64) -> Item {
-        let (id, url) = (id(key).to_string(), "http://h.example/".to_owned());
+        let id = id(key).to_string();
+        let url = "http://h.example/".to_owned();
         Item { id, site: "s".to_owned(), url, title: title.to_owned(), fields: BTreeMap::new(), scraped_at_ms }
     }
 
@@ -275,7 +277,8 @@ pub(crate) mod tests {
 
     #[test]
     fn a_message_id_repeats_for_a_retry_and_never_for_a_new_change() {
-        let (mut ledger, mut retrying) = (Ledger::default(), Ledger::default());
+        let mut ledger = Ledger::default();
+        let mut retrying = Ledger::default();
         let mut ids = HashSet::new();
         for title in ["10", "12", "10", "12"] {
             let first = publication(&mut ledger, item("a", title, 0));

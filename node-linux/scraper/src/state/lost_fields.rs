@@ -37,7 +37,8 @@ impl Losses {
     pub(crate) fn mend(
         &self,
         plan: &SitePlan,
-        (id, before): (Hash128, &Published),
+        id: Hash128,
+        before: &Published,
         found: &mut Found,
         stored: Option<Item>,
         findings: &mut Findings,

@@ -77,9 +77,26 @@ pub(crate) struct Ways {
     pub(crate) sitemap_is_stale: bool,
 }
 
-/// The parent of a page, and its items without a key.
+/// A page as an earlier run has found it. Its JSON is the pair `[parent, keyless]`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct PastPage(Option<Place>, u32);
+#[serde(from = "(Option<Place>, u32)", into = "(Option<Place>, u32)")]
+pub(crate) struct PastPage {
+    parent: Option<Place>,
+    /// Number of items without their key.
+    keyless: u32,
+}
+
+impl From<(Option<Place>, u32)> for PastPage {
+    fn from((parent, keyless): (Option<Place>, u32)) -> Self {
+        Self { parent, keyless }
+    }
+}
+
+impl From<PastPage> for (Option<Place>, u32) {
+    fn from(page: PastPage) -> Self {
+        (page.parent, page.keyless)
+    }
+}
 
 /// What a run shows about the place of an item that it has not seen.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -133,7 +150,7 @@ impl Past {
     pub(crate) fn find_children(&mut self, folder: &Path, ledger: &Ledger) -> io::Result<()> {
         let children = ledger.present().filter_map(|(id, published)| {
             let trail = published.trail.as_ref().filter(|trail| !trail.listed)?;
-            let parent = self.pages.get(&trail.place)?.0.filter(|parent| self.item_pages.contains(parent))?;
+            let parent = self.pages.get(&trail.place)?.parent.filter(|parent| self.item_pages.contains(parent))?;
             Some((*id, published.content, parent))
         });
         let children: Vec<_> = children.collect();
@@ -161,7 +178,7 @@ impl Past {
             while let Some(place) = next.filter(|place| !pages.contains_key(place)) {
                 let Some(page) = self.updated(place, routes) else { break };
                 pages.insert(place, page);
-                next = page.0;
+                next = page.parent;
             }
         }
         files::replace(&folder.join(FILE), |file| {
@@ -175,7 +192,7 @@ impl Past {
 
     /// Returns a page and those that have led to it, up to a start page if the whole way is known.
     pub(crate) fn way(&self, place: Place) -> impl Iterator<Item = Place> {
-        std::iter::successors(Some(place), |place| self.pages.get(place)?.0).take(self.pages.len() + 1)
+        std::iter::successors(Some(place), |place| self.pages.get(place)?.parent).take(self.pages.len() + 1)
     }
 
     /// Returns whether one of these start pages has led to a page.
@@ -191,7 +208,7 @@ impl Past {
         let is_confirmed = if routes.contains_key(&trail.place) {
             match destination(routes, trail.place) {
                 Some((Reading::Read { has_items: true, keyless, .. }, _)) => {
-                    self.pages.get(&trail.place).is_none_or(|page| keyless <= page.1)
+                    self.pages.get(&trail.place).is_none_or(|page| keyless <= page.keyless)
                 }
                 // Shops redirect from a product that they have dropped to its category.
                 Some((Reading::Read { leads_on, .. }, is_for_good)) => leads_on && is_for_good,
@@ -211,10 +228,10 @@ impl Past {
         let Some(route) = routes.get(&place) else { return before };
         let keyless = match route.reading {
             // More items without a key than before may be known items whose key has vanished.
-            Reading::Read { keyless, .. } => before.map_or(keyless, |before| keyless.min(before.1)),
-            _ => before.map_or(0, |before| before.1),
+            Reading::Read { keyless, .. } => before.map_or(keyless, |before| keyless.min(before.keyless)),
+            _ => before.map_or(0, |before| before.keyless),
         };
-        Some(PastPage(route.parent, keyless))
+        Some(PastPage { parent: route.parent, keyless })
     }
 }
 
@@ -235,7 +252,8 @@ fn destination(routes: &Routes, mut place: Place) -> Option<(Reading, bool)> {
         let route = routes.get(&place)?;
         match route.reading {
             Reading::Moved { to, permanent } => {
-                (place, is_for_good) = (to, Some(permanent && is_for_good != Some(false)));
+                place = to;
+                is_for_good = Some(permanent && is_for_good != Some(false));
             }
             Reading::Unread => return None,
             Reading::Missing if route.is_next || is_for_good == Some(false) => return None,

@@ -46,7 +46,8 @@ mod tests {
 
     #[test]
     fn a_run_starts_after_earlier_runs_and_messages_whichever_time_the_clock_shows() {
-        let (folder, mut ledger) = (tempfile::tempdir().unwrap(), Ledger::default());
+        let folder = tempfile::tempdir().unwrap();
+        let mut ledger = Ledger::default();
         assert_eq!([900, 400, 400].map(|clock| advance(folder.path(), &ledger, clock).unwrap()), [900, 901, 902]);
         publication(&mut ledger, item("a", "1", 2000));
         assert_eq!([400, 5000].map(|clock| advance(folder.path(), &ledger, clock).unwrap()), [2001, 5000]);

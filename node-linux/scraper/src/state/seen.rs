@@ -27,6 +27,14 @@ pub(crate) struct Seen {
     pub(crate) summary: Summary,
 }
 
+/// The file of items at the end of a run.
+pub(crate) struct ItemFile {
+    pub(crate) file: File,
+    /// The lines of the items that this run has seen, sorted by id.
+    pub(crate) items: Vec<Span>,
+    pub(crate) summary: Summary,
+}
+
 impl Seen {
     pub(crate) fn create(folder: &Path) -> io::Result<Self> {
         let path = folder.join(FILE);
@@ -56,9 +64,8 @@ impl Seen {
         Earlier::scan(&self.path, wanted)
     }
 
-    /// Replaces the file of earlier runs, and keeps its items that are still known. Returns the new file, with the lines
-    /// of this run's items sorted by id, and their summary.
-    pub(crate) fn finish(mut self, ledger: &Ledger) -> io::Result<(File, Vec<Span>, Summary)> {
+    /// Replaces the file of earlier runs, and keeps its items that are still known.
+    pub(crate) fn finish(mut self, ledger: &Ledger) -> io::Result<ItemFile> {
         let mut unreadable = 0_u64;
         spool::scan(&self.path, |_, line| {
             match id_of(line) {
@@ -75,7 +82,8 @@ impl Seen {
         }
         let file = self.spool.flush()?.try_clone()?;
         fs::rename(self.path.with_added_extension("part"), &self.path)?;
-        Ok((file, self.items.into_values().map(|(span, _)| span).collect(), self.summary))
+        let items = self.items.into_values().map(|(span, _)| span).collect();
+        Ok(ItemFile { file, items, summary: self.summary })
     }
 }
 

@@ -70,7 +70,8 @@ pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
 /// Works like [`scan`], on a file that was just opened.
 pub(crate) fn scan_file(file: &File, mut visit: impl FnMut(Span, &[u8]) -> io::Result<()>) -> io::Result<()> {
     let mut reader = BufReader::with_capacity(BUFFER_SIZE, file);
-    let (mut line, mut offset) = (Vec::new(), 0);
+    let mut line = Vec::new();
+    let mut offset = 0;
     while reader.read_until(b'\n', &mut line)? > 0 {
         let text = line.strip_suffix(b"\n").unwrap_or(&line);
         if !text.is_empty() {

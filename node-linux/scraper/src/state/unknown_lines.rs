@@ -18,7 +18,8 @@ impl ForeignLines {
     /// Offers each line of a file to `read`, which returns whether the line can be forgotten. Returns the other lines,
     /// except a torn last one. Blocks.
     pub(crate) fn scan(path: &Path, mut read: impl FnMut(&[u8]) -> io::Result<bool>) -> io::Result<Self> {
-        let (mut lines, mut damaged) = (Vec::new(), 0);
+        let mut lines = Vec::new();
+        let mut damaged = 0;
         spool::scan(path, |span, line| {
             if read(line)? {
                 return Ok(());

@@ -50,13 +50,20 @@ pub(super) struct Unanswered {
 
 impl Relay {
     pub(super) fn new(fetcher: Arc<Fetcher>, concurrency: usize) -> Self {
-        let (others, gate, scripts) = Default::default();
-        Self { fetcher, others, gate, turns: Semaphore::new(concurrency.clamp(1, CONCURRENCY_MAX)), scripts }
+        let turns = Semaphore::new(concurrency.clamp(1, CONCURRENCY_MAX));
+        Self {
+            fetcher,
+            others: Mutex::default(),
+            gate: tokio::sync::Mutex::default(),
+            turns,
+            scripts: Mutex::default(),
+        }
     }
 
     /// Answers a request of the page at `page`.
     pub(super) async fn ask(&self, page: &Url, question: Question, is_script: bool) -> Result<Arc<Answer>, Unanswered> {
-        let (url, is_kept) = (&question.url, is_script && question.method == Method::GET);
+        let url = &question.url;
+        let is_kept = is_script && question.method == Method::GET;
         let scripts = || self.scripts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((answer, _)) = scripts().get(url).filter(|_| is_kept) {
             return Ok(Arc::clone(answer));

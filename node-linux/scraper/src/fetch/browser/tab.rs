@@ -187,7 +187,8 @@ impl Tab<'_> {
     ) -> Result<Option<Incoming>, RenderError> {
         let mut rest_left = rest;
         loop {
-            let (since, is_idle) = (Instant::now(), self.asking.is_empty());
+            let since = Instant::now();
+            let is_idle = self.asking.is_empty();
             let message = tokio::select! {
                 message = self.devtools.receive() => Some(message?),
                 () = sleep(rest_left.min(self.time_left)), if is_idle => None,
@@ -245,7 +246,9 @@ impl Tab<'_> {
                 let Some(question) = request.into_question() else { return self.refuse(request_id).await };
                 self.requests += 1;
                 self.count(size + question.body.len())?;
-                let (relay, page, is_script) = (Arc::clone(self.relay), self.url.clone(), resource_type == "Script");
+                let relay = Arc::clone(self.relay);
+                let page = self.url.clone();
+                let is_script = resource_type == "Script";
                 self.asking.spawn(async move { (request_id, relay.ask(&page, question, is_script).await) });
                 Ok(())
             }

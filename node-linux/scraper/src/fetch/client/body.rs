@@ -5,7 +5,7 @@ use reqwest::{
     Response,
     header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, LAST_MODIFIED},
 };
-use symphony_protocols::task;
+
 use url::Url;
 
 use super::{Failure, header};
@@ -19,8 +19,9 @@ use crate::{
 impl FetchedPage {
     /// Returns the page, unless it asks whether the visitor is a person.
     pub(crate) async fn unless_challenge(self, url: &Url) -> Option<Self> {
-        let (turn, url) = (memory::for_reading(self.body.len()).await, url.clone());
-        task::blocking(move || ((!obstacle::is_challenge(&self, &url)).then_some(self), turn).0).await.ok()?
+        let turn = memory::for_reading(self.body.len()).await;
+        let url = url.clone();
+        memory::run_with_permit(turn, move || (!obstacle::is_challenge(&self, &url)).then_some(self)).await.ok()?
     }
 
     /// Reads at most `size_max` bytes, as they are sent.
@@ -50,15 +51,18 @@ impl FetchedPage {
         // Most pages fit into the smaller room, of which there is more.
         for size in [size_max.min(MEDIUM_BODY_SIZE_MAX), size_max] {
             self.room.grow(size).await;
-            let (turn, codings, packed) = (memory::for_reading(packed.len()).await, codings.clone(), packed.clone());
-            let plain = task::blocking(move || (decompress(&codings, &packed, size), turn).0).await.flatten();
+            let turn = memory::for_reading(packed.len()).await;
+            let codings = codings.clone();
+            let packed = packed.clone();
+            let plain = memory::run_with_permit(turn, move || decompress(&codings, &packed, size)).await.flatten();
             let (body, is_longer) = match plain {
                 Ok(plain) => plain,
                 Err(_) if self.cut => return Err(Failure::lasting(format!("longer than {size_max} bytes"))),
                 Err(error) => return Err(Failure::lasting(format!("cannot decompress the answer: {error}"))),
             };
             if !is_longer || size == size_max {
-                (self.body, self.cut) = (body, self.cut || is_longer);
+                self.body = body;
+                self.cut = self.cut || is_longer;
                 break;
             }
         }

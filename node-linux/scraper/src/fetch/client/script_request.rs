@@ -87,7 +87,8 @@ impl Fetcher {
         let response = self.with_own_headers(request, url).send().await.map_err(Failure::of)?;
         self.cookies.store(url, response.headers());
         Failure::unless_final(&response)?;
-        let (status, mut headers) = (response.status(), passed_on(response.headers()));
+        let status = response.status();
+        let mut headers = passed_on(response.headers());
         let to = location(response.headers()).and_then(|location| url.join(&location).ok());
         let to = to.filter(|to| matches!(to.scheme(), "http" | "https"));
         headers.extend(to.and_then(|to| Some((LOCATION, HeaderValue::try_from(to.as_str()).ok()?))));

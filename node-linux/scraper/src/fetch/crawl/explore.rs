@@ -31,16 +31,16 @@ const RESERVE_MAX: usize = 10_000;
 /// The search for products.
 #[derive(Default)]
 pub(super) struct Exploration {
-    /// Sitemaps that are not read yet, and whether the site has named each. They are read when no page waits, so that
+    /// Sitemaps that are not read yet. They are read when no page waits, so that
     /// the pages of only one are in memory.
-    sitemaps: VecDeque<(Url, bool)>,
+    sitemaps: VecDeque<QueuedSitemap>,
     sitemaps_known: usize,
     /// Whether a sitemap has led to a product.
     pub(super) has_products: bool,
     /// Whether links are followed, because the sitemaps have led to none.
     follows_links: bool,
-    /// The links so far, each with its page.
-    reserve: Vec<(Url, Place)>,
+    /// The links that are followed if the sitemaps lead to no product.
+    reserve: Vec<FallbackLink>,
     reserved: HashSet<Place>,
     /// The first reason that a page has shown for having no item.
     pub(super) obstacle: Option<Obstacle>,
@@ -48,18 +48,38 @@ pub(super) struct Exploration {
     amounts: Vec<ShownAmount>,
 }
 
+struct QueuedSitemap {
+    url: Url,
+    /// Whether the site names it. Otherwise the URL is a guess, and a missing file is no finding.
+    is_named: bool,
+}
+
+struct FallbackLink {
+    url: Url,
+    /// The page with the link.
+    parent: Place,
+}
+
 impl Crawl<'_> {
-    /// Returns the first sitemap that is not read yet, and the links that are followed if it leads to no product.
-    pub(crate) fn unexplored(&self) -> (Option<&Url>, impl Iterator<Item = &Url>) {
-        let Exploration { sitemaps, reserve, .. } = &self.exploration;
-        let links =
-            reserve.iter().map(|(url, _)| url).filter(|url| !self.frontier.routes.contains_key(&Place::of(url)));
-        (sitemaps.front().map(|(url, _)| url), links)
+    /// Returns the first sitemap that is not read yet.
+    pub(crate) fn next_sitemap(&self) -> Option<&Url> {
+        self.exploration.sitemaps.front().map(|sitemap| &sitemap.url)
     }
 
-    /// Returns what may help a user with a page whose product or price was not found.
-    pub(crate) fn clues(&mut self) -> (Option<Obstacle>, Vec<ShownAmount>) {
-        (self.exploration.obstacle, std::mem::take(&mut self.exploration.amounts))
+    /// Returns the links that are followed if the sitemaps lead to no product.
+    pub(crate) fn fallback_links(&self) -> impl Iterator<Item = &Url> {
+        let links = self.exploration.reserve.iter().map(|link| &link.url);
+        links.filter(|url| !self.frontier.routes.contains_key(&Place::of(url)))
+    }
+
+    /// Returns the first reason that a page has shown for having no item.
+    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
+        self.exploration.obstacle
+    }
+
+    /// Returns the amounts from which the user of a preview can choose the price.
+    pub(crate) fn take_amounts(&mut self) -> Vec<ShownAmount> {
+        std::mem::take(&mut self.exploration.amounts)
     }
 
     /// Returns whether all links of a page are wanted.
@@ -97,7 +117,7 @@ impl Crawl<'_> {
         for url in links {
             let has_room = !*has_products && (stop.way == Way::Start || reserve.len() < RESERVE_MAX);
             if has_room && reserved.insert(Place::of(&url)) {
-                reserve.push((url, stop.place));
+                reserve.push(FallbackLink { url, parent: stop.place });
             }
         }
         has_links && stop.way == Way::Start
@@ -106,8 +126,9 @@ impl Crawl<'_> {
     /// Reads a start page that is not HTML as a sitemap.
     pub(super) fn start_at_sitemap(&mut self, url: Url, content_type: &str) {
         self.start_failure.get_or_insert_with(|| format!("{url}: {content_type} is not HTML, and lists no page"));
-        (self.pages_started, self.starts_at_file) = (self.pages_started.saturating_sub(1), true);
-        self.exploration.sitemaps.push_back((url, true));
+        self.pages_started = self.pages_started.saturating_sub(1);
+        self.starts_at_file = true;
+        self.exploration.sitemaps.push_back(QueuedSitemap { url, is_named: true });
     }
 
     /// Queues more pages when none waits. Returns false if there are none, or if running visits must end first.
@@ -117,7 +138,7 @@ impl Crawl<'_> {
             self.cut("pages_max", self.pages_limit());
             return false;
         }
-        if let Some((url, is_named)) = self.exploration.sitemaps.pop_front() {
+        if let Some(QueuedSitemap { url, is_named }) = self.exploration.sitemaps.pop_front() {
             self.read_sitemap(&url, is_named).await;
             self.make_room().await;
             return true;
@@ -127,7 +148,7 @@ impl Crawl<'_> {
             return false;
         }
         *follows_links = true;
-        for (url, parent) in std::mem::take(reserve) {
+        for FallbackLink { url, parent } in std::mem::take(reserve) {
             self.follow([(url, Way::Link)], parent);
         }
         true
@@ -161,7 +182,7 @@ impl Crawl<'_> {
             }
             if self.frontier.note(Place::of(&url), parent) {
                 self.exploration.sitemaps_known += 1;
-                self.exploration.sitemaps.push_back((url, is_named));
+                self.exploration.sitemaps.push_back(QueuedSitemap { url, is_named });
             }
         }
     }
@@ -205,7 +226,8 @@ impl Crawl<'_> {
         &mut self,
         url: &Url,
     ) -> Result<Option<(Sitemap, Option<SemaphorePermit<'static>>)>, String> {
-        let (fetcher, mut url) = (&self.tools.fetcher, url.clone());
+        let fetcher = &self.tools.fetcher;
+        let mut url = url.clone();
         for _ in 0..=HOPS_MAX {
             if self.gate.check(fetcher, &url, &mut self.statistics).await.is_err() {
                 return Ok(None);

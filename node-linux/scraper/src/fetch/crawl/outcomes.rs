@@ -31,7 +31,8 @@ impl Crawl<'_> {
         let Visit { stop, outcome, retries, bytes } = visit;
         self.statistics.retries += u64::from(retries);
         self.statistics.bytes += bytes;
-        let (mut visited, mut harvest) = (Visited::Other, None);
+        let mut visited = Visited::Other;
+        let mut harvest = None;
         match outcome {
             VisitOutcome::Fetched(PageContent { refresh: Some(to), .. })
             | VisitOutcome::Unchanged(PageContent { refresh: Some(to), .. }) => {
@@ -40,11 +41,13 @@ impl Crawl<'_> {
             VisitOutcome::Redirect(redirect) => self.follow_redirect(&stop, redirect),
             VisitOutcome::Fetched(content) => {
                 self.statistics.pages_fetched += 1;
-                (visited, harvest) = (Visited::Fetched, self.accept(&stop, content));
+                visited = Visited::Fetched;
+                harvest = self.accept(&stop, content);
             }
             VisitOutcome::Unchanged(content) => {
                 self.statistics.pages_unchanged += 1;
-                (visited, harvest) = (Visited::Unchanged, self.accept(&stop, content));
+                visited = Visited::Unchanged;
+                harvest = self.accept(&stop, content);
             }
             VisitOutcome::Missing(status) => {
                 self.statistics.pages_missing += 1;
@@ -90,30 +93,9 @@ impl Crawl<'_> {
         leads_on
     }
 
+    /// Records a page that was read, queues its links, and returns its items.
     fn accept(&mut self, stop: &Stop, mut content: PageContent) -> Option<Harvest> {
-        let incomplete = content.incomplete.len() as u64 + u64::from(content.keyless);
-        self.statistics.items_incomplete += incomplete;
-        // Without `item`, a required field is the usual way to tell the pages with an item from the others.
-        if incomplete > 0 && self.tools.plan.item.is_some() {
-            self.findings.warn("items without their key or a required field are left out of a page", &stop.url);
-        }
-        if content.cut {
-            let sentence = "the run is incomplete: a page has more than 4 MiB of items or 2 MiB of links";
-            self.reach_limit("page_size", sentence.to_owned(), Some(&stop.url));
-        }
-        if content.has_long_link {
-            let sentence =
-                format!("the run is incomplete: a link has more than {LENGTH_MAX} bytes, and is not followed");
-            self.reach_limit("page_size", sentence, Some(&stop.url));
-        }
-        // A login or a contact form may have a challenge, too.
-        let is_wanted = || self.past.item_pages.contains(&stop.place) || looks_like_a_product(&stop.url);
-        if content.obstacle == Some(Obstacle::Block) && (stop.way == Way::Next || is_wanted()) {
-            self.findings.warn(Obstacle::Block.explain(), &stop.url);
-        }
-        for doubt in std::mem::take(&mut content.doubts) {
-            self.findings.warn(doubt, &stop.url);
-        }
+        self.add_findings(stop, &mut content);
         self.matched.append(&mut content.matched);
 
         let is_paged = stop.way == Way::Next || !content.next.is_empty();
@@ -141,6 +123,33 @@ impl Crawl<'_> {
             incomplete: content.incomplete,
             variant_pages,
         })
+    }
+
+    /// Reports what a page has left out, and the values that may be wrong.
+    fn add_findings(&mut self, stop: &Stop, content: &mut PageContent) {
+        let incomplete = content.incomplete.len() as u64 + u64::from(content.keyless);
+        self.statistics.items_incomplete += incomplete;
+        // Without `item`, a required field is the usual way to tell the pages with an item from the others.
+        if incomplete > 0 && self.tools.plan.item.is_some() {
+            self.findings.warn("items without their key or a required field are left out of a page", &stop.url);
+        }
+        if content.cut {
+            let sentence = "the run is incomplete: a page has more than 4 MiB of items or 2 MiB of links";
+            self.reach_limit("page_size", sentence.to_owned(), Some(&stop.url));
+        }
+        if content.has_long_link {
+            let sentence =
+                format!("the run is incomplete: a link has more than {LENGTH_MAX} bytes, and is not followed");
+            self.reach_limit("page_size", sentence, Some(&stop.url));
+        }
+        // A login or a contact form may have a challenge, too.
+        let is_wanted = || self.past.item_pages.contains(&stop.place) || looks_like_a_product(&stop.url);
+        if content.obstacle == Some(Obstacle::Block) && (stop.way == Way::Next || is_wanted()) {
+            self.findings.warn(Obstacle::Block.explain(), &stop.url);
+        }
+        for doubt in std::mem::take(&mut content.doubts) {
+            self.findings.warn(doubt, &stop.url);
+        }
     }
 
     /// Accepts the items of a page, up to the limits.
