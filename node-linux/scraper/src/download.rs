@@ -1,4 +1,5 @@
-//! Fetches a supplier's price list under the rules for pages. The supplier has given the link, so robots.txt is not asked.
+//! Fetches a supplier's price list under the rules for pages. The supplier has given the link, so robots.txt is not
+//! asked.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use symphony_model::feed::link::{LinkFailure, LinkFile, LinkValidators, ListLink
 use symphony_protocols::tls::Tls;
 
 use crate::{
-    fetch::client::{FetchOutcome, Fetcher, LIST_SIZE_MAX, Wanted},
+    fetch::client::{FetchOutcome, Fetcher, LIST_SIZE_MAX, Resource},
     page::{FetchedPage, Validators},
     plan::SitePlan,
 };
@@ -23,14 +24,14 @@ const RETRIES: u32 = 1;
 /// Returns the file behind a link; none if it is still the one with the `known` validators.
 pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Result<Option<LinkFile>, LinkFailure> {
     let site = site(link);
-    let no_address = || "`url` is not the address of a web server".to_owned();
-    // The error would quote the address.
-    let plan = SitePlan::compile(&site).map_err(|_| no_address())?;
+    let invalid_url = || "`url` is not the address of a web server".to_owned();
+    // The error would quote the URL.
+    let plan = SitePlan::compile(&site).map_err(|_| invalid_url())?;
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default()).map_err(|error| error.to_string())?;
-    let mut url = plan.start.first().cloned().ok_or_else(no_address)?;
+    let mut url = plan.start.first().cloned().ok_or_else(invalid_url)?;
     for _ in 0..=REDIRECTS_MAX {
         let validators = validators_for(url.as_str(), known);
-        match fetcher.get(&url, &validators, Wanted::List).await.answer {
+        match fetcher.get(&url, &validators, Resource::List).await.outcome {
             FetchOutcome::Page(page) => return Ok(Some(file(url.into(), page)?)),
             FetchOutcome::NotModified if validators.is_empty() => {
                 return Err("304 without having been asked".to_owned().into());
@@ -38,7 +39,7 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
             FetchOutcome::NotModified => return Ok(None),
             FetchOutcome::Redirect(redirect) => url = redirect.to,
             FetchOutcome::Refused(status) => return Err(refusal(status).into()),
-            FetchOutcome::Failed(reason) => return Err(LinkFailure { reason, pause: fetcher.pace.rest_left() }),
+            FetchOutcome::Failed(reason) => return Err(LinkFailure { reason, pause: fetcher.pace.delay_left() }),
             FetchOutcome::Paused(paused) => return Err(LinkFailure { reason: paused.to_string(), pause: paused.0 }),
         }
     }
@@ -46,7 +47,7 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
 }
 
 /// Returns the validators that say something about the file at `url`. A redirect may lead to another file each time. A
-/// signed address has another query each time, so an `ETag` holds for its whole path.
+/// signed URL has another query each time, so an `ETag` holds for its whole path.
 fn validators_for(url: &str, known: &LinkValidators) -> Validators {
     let has_same_path = url.split('?').next() == known.url.split('?').next();
     Validators {

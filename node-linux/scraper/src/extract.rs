@@ -38,7 +38,7 @@ pub(crate) struct Request<'a> {
     /// The URL that was fetched.
     pub(crate) url: &'a Url,
     /// The URL that identifies the page.
-    pub(crate) address: &'a Url,
+    pub(crate) page_url: &'a Url,
     /// Whether all links are wanted that may lead to products.
     pub(crate) explore: bool,
     /// Time of the items, in milliseconds since the Unix epoch.
@@ -69,13 +69,13 @@ pub(crate) fn extract(request: &Request<'_>, page: &FetchedPage) -> Result<PageC
     let document = Document::parse(request, page, Deadline::after(READ_TIME_MAX), &mut content)?;
     if plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(request.url)) {
         content.matched.insert("items_on".to_owned());
-        items::take(request, &document, &mut content)?;
+        items::collect(request, &document, &mut content)?;
     }
     let has_values = content.items.iter().any(|found| !found.item.fields.is_empty());
     if let Some(to) = links::refresh(request, &document, has_values) {
         return Ok(PageContent { refresh: Some(to), explored: true, ..PageContent::default() });
     }
-    links::take(request, &document, &mut content);
+    links::collect(request, &document, &mut content);
     if let Some(path) = document.excessive_path.get() {
         return Err(ExtractError::JsonMatches(path.clone()));
     }

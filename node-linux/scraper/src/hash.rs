@@ -12,27 +12,27 @@ use url::Url;
 pub(crate) struct Hash128([u8; 16]);
 
 impl Hash128 {
-    pub(crate) fn of<T: Serialize>(value: &T) -> Self {
+    pub(crate) fn digest<T: Serialize>(value: &T) -> Self {
         Self::finish(Sha256::new_with_prefix(serde_json::to_vec(value).unwrap_or_default()))
     }
 
     /// Returns the id of an item, which depends on the site and the key.
-    pub(crate) fn of_key(site: &str, key: &str) -> Self {
-        Self::of(&(site, key))
+    pub(crate) fn from_key(site: &str, key: &str) -> Self {
+        Self::digest(&(site, key))
     }
 
     /// Returns a hash of an item without the time of scraping.
-    pub(crate) fn of_content(item: &Item) -> Self {
-        Self::of_content_under(&item.id, item)
+    pub(crate) fn from_content(item: &Item) -> Self {
+        Self::from_content_with_id(&item.id, item)
     }
 
     /// Returns the same for an item that is published under another id.
-    pub(crate) fn of_content_under(id: &str, item: &Item) -> Self {
-        Self::of(&(id, &item.title, &item.url, &item.fields))
+    pub(crate) fn from_content_with_id(id: &str, item: &Item) -> Self {
+        Self::digest(&(id, &item.title, &item.url, &item.fields))
     }
 
     /// Returns the hash of a JSON list or object, given its brackets and members, without building the text.
-    pub(crate) fn of_members([open, close]: [&str; 2], members: impl Iterator<Item = String>) -> Self {
+    pub(crate) fn from_members([open, close]: [&str; 2], members: impl Iterator<Item = String>) -> Self {
         let mut hash = Sha256::new_with_prefix(open);
         for (index, member) in members.enumerate() {
             hash.update(if index == 0 { "" } else { "," });
@@ -72,31 +72,31 @@ impl<'de> Deserialize<'de> for Hash128 {
     }
 }
 
-/// Identifies a page by its address.
+/// Identifies a page by its URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct Place(NonZeroU64);
+pub(crate) struct PageId(NonZeroU64);
 
-impl Place {
-    pub(crate) fn of(address: &Url) -> Self {
-        Self::of_text(address.as_str())
+impl PageId {
+    pub(crate) fn from_url(url: &Url) -> Self {
+        Self::from_text(url.as_str())
     }
 
-    pub(crate) fn of_text(address: &str) -> Self {
-        Self(NonZeroU64::new(fnv(address.as_bytes())).unwrap_or(NonZeroU64::MIN))
+    pub(crate) fn from_text(url: &str) -> Self {
+        Self(NonZeroU64::new(fnv(url.as_bytes())).unwrap_or(NonZeroU64::MIN))
     }
 
     /// Returns a number below `limit` that is the same in every run.
-    pub(crate) fn lot(self, limit: u32) -> u32 {
+    pub(crate) fn jitter(self, limit: u32) -> u32 {
         u32::try_from(self.0.get() >> 32).unwrap_or_default() % limit
     }
 }
 
 /// A hash of the fields of an item, without their sources.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Values(u64);
+pub(crate) struct ValuesHash(u64);
 
-impl Values {
-    pub(crate) fn of(item: &Item) -> Self {
+impl ValuesHash {
+    pub(crate) fn from_item(item: &Item) -> Self {
         let fields: Vec<_> = item.values().collect();
         Self(fnv(&serde_json::to_vec(&fields).unwrap_or_default()))
     }
@@ -108,9 +108,9 @@ mod tests {
 
     #[test]
     fn hashes_are_those_in_existing_state_folders() {
-        assert_eq!(Hash128::of_key("shop", "KI-0001").to_string(), "26ccc6f3a7a6e48ebea054932c9f9766");
+        assert_eq!(Hash128::from_key("shop", "KI-0001").to_string(), "26ccc6f3a7a6e48ebea054932c9f9766");
         assert_eq!(fnv(b"a"), 0xaf63_dc4c_8601_ec8c);
         let members = ["\"a\"", "\"b\""].map(str::to_owned);
-        assert_eq!(Hash128::of_members(["[", "]"], members.into_iter()), Hash128::of(&["a", "b"]));
+        assert_eq!(Hash128::from_members(["[", "]"], members.into_iter()), Hash128::digest(&["a", "b"]));
     }
 }

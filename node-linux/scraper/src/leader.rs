@@ -22,7 +22,7 @@ impl Leader {
     /// Sends a request once.
     pub(crate) async fn ask(&self, request: &WorkRequest, limit: Duration) -> Result<WorkAnswer, AskError> {
         let request = serde_json::to_vec(request).unwrap_or_default().into();
-        let answer = match self {
+        let response = match self {
             Self::Queue(broker) => match broker.server() {
                 Some(server) => server.ask(request, limit).await,
                 None => Err(AskError::Nobody("the queue is a file, which carries no requests".to_owned())),
@@ -32,6 +32,6 @@ impl Leader {
                 timeout(limit, leader.ask(request)).await.unwrap_or_else(late)
             }
         };
-        serde_json::from_slice(&answer?).map_err(|error| AskError::Unanswered(format!("an unknown answer: {error}")))
+        serde_json::from_slice(&response?).map_err(|error| AskError::Unanswered(format!("an unknown answer: {error}")))
     }
 }

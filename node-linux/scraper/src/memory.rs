@@ -36,14 +36,14 @@ const SIZE_OF_TAG: usize = 40;
 static READERS: Semaphore = Semaphore::const_new(READERS_MAX as usize);
 
 /// The memory that one run may use.
-pub(crate) struct Room {
+pub(crate) struct MemoryBudget {
     large_runs: Arc<Semaphore>,
     permit: OnceCell<Option<OwnedSemaphorePermit>>,
     is_large: AtomicBool,
 }
 
-impl Room {
-    /// Returns the room of a small run. A large one takes a permit of `large_runs`.
+impl MemoryBudget {
+    /// Returns the budget of a small run. A large one takes a permit of `large_runs`.
     pub(crate) fn new(large_runs: Arc<Semaphore>) -> Self {
         Self { large_runs, permit: OnceCell::new(), is_large: AtomicBool::new(false) }
     }
@@ -71,11 +71,12 @@ impl Room {
     }
 }
 
-/// Allows a body to be in memory. It must not grow during a turn of [`for_reading`], or two could wait for each other.
+/// Allows a body to be in memory. It must not grow while its task holds a [`parse_permit`], or two tasks
+/// could wait for each other.
 #[derive(Debug, Default)]
-pub(crate) struct BodyRoom(Vec<Option<SemaphorePermit<'static>>>);
+pub(crate) struct BodyReservation(Vec<Option<SemaphorePermit<'static>>>);
 
-impl BodyRoom {
+impl BodyReservation {
     /// Waits until the body may have `size` bytes.
     pub(crate) async fn grow(&mut self, size: usize) {
         for (_, permits) in BODIES.iter().skip(self.0.len()).take_while(|(above, _)| size > *above) {
@@ -89,15 +90,15 @@ impl BodyRoom {
     }
 }
 
-/// Waits for the turn to decompress or read `size` bytes. A page above 2 MiB is read alone. A fifth of real product
+/// Waits for a permit to decompress or read `size` bytes. A page above 2 MiB is read alone. A fifth of real product
 /// pages have 1 to 2 MiB, and reading those alone too took a third longer.
-pub(crate) async fn for_reading(size: usize) -> Option<SemaphorePermit<'static>> {
+pub(crate) async fn parse_permit(size: usize) -> Option<SemaphorePermit<'static>> {
     READERS.acquire_many(if size > 2 * MEDIUM_BODY_SIZE_MAX { READERS_MAX } else { 1 }).await.ok()
 }
 
-/// Waits for the turn to read a page. Its tree can take more memory than its size suggests.
-pub(crate) async fn for_reading_page(body: &[u8]) -> Option<SemaphorePermit<'static>> {
-    for_reading(body.len().max(memchr::memchr_iter(b'<', body).count() * SIZE_OF_TAG)).await
+/// Waits for a permit to read a page. Its tree can take more memory than its size suggests.
+pub(crate) async fn page_parse_permit(body: &[u8]) -> Option<SemaphorePermit<'static>> {
+    parse_permit(body.len().max(memchr::memchr_iter(b'<', body).count() * SIZE_OF_TAG)).await
 }
 
 /// Runs `work` on a thread for blocking work. The permit is held until the work ends, even if the caller is cancelled.

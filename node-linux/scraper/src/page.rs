@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::memory::BodyRoom;
+use crate::memory::BodyReservation;
 
 /// A response with a body.
 #[derive(Debug, Default)]
@@ -15,7 +15,7 @@ pub(crate) struct FetchedPage {
     /// Media type with its parameters.
     pub(crate) content_type: Option<String>,
     pub(crate) validators: Validators,
-    pub(crate) room: BodyRoom,
+    pub(crate) reservation: BodyReservation,
 }
 
 impl FetchedPage {

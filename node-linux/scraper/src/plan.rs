@@ -34,7 +34,7 @@ pub(crate) struct SitePlan {
     pub(crate) lists_amounts: bool,
     /// Whether the scripts of its pages run.
     pub(crate) has_browser: bool,
-    /// Whether an address that names a variant stands for that one alone.
+    /// Whether a URL that names a variant stands for that one alone.
     pub(crate) only_named_variants: bool,
     pub(crate) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
@@ -94,8 +94,8 @@ impl SitePlan {
         self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none()
     }
 
-    /// Returns whether JSONPath reads whole answers, instead of a script element.
-    pub(crate) fn reads_json_answers(&self) -> bool {
+    /// Returns whether JSONPath reads whole responses, instead of a script element.
+    pub(crate) fn reads_json_responses(&self) -> bool {
         let mut queries = self.fields.iter().flat_map(|field| &field.selector).chain(&self.item).chain(&self.next);
         self.script.is_none() && queries.any(|query| matches!(query.matcher, Matcher::Json(_)))
     }
@@ -113,6 +113,7 @@ impl SitePlan {
             let url = Url::parse(start).map_err(|error| format!("start: {start:?}: {error}"))?;
             normalize(&url, start).ok_or_else(|| format!("start: {start:?} is not an HTTP URL"))
         });
+
         let mode = match (&site.fields, site.is_automatic()) {
             (None, _) => Mode::Automatic,
             (Some(_), true) => Mode::Both,
@@ -145,6 +146,7 @@ impl SitePlan {
             },
             fingerprint: fingerprint(site),
         };
+
         let exists =
             |name: &str| plan.field(name).is_some() || (site.is_automatic() && product::FIELDS.contains(&name));
         for (role, name) in [("key", &site.key), ("title", &site.title)] {
@@ -189,7 +191,7 @@ impl UrlPattern {
     }
 
     /// Returns whether the pattern leads to this URL on another origin. Only a pattern with a scheme (`://`) does.
-    pub(crate) fn leads_abroad(&self, url: &Url) -> bool {
+    pub(crate) fn allows_other_origin(&self, url: &Url) -> bool {
         self.text().contains("://") && self.matches(url)
     }
 
@@ -205,7 +207,7 @@ fn regex(key: &str, pattern: Option<&str>) -> Result<Option<Regex>, String> {
 fn query(key: &str, text: Option<&str>) -> Result<Option<Query>, String> {
     let compile = |text: &str| {
         let matcher = Matcher::parse(text).map_err(|reason| format!("{key}: {text:?}: {reason}"))?;
-        let outline = matches!(matcher, Matcher::Json(_)).then(|| Outline::of(text)).flatten();
+        let outline = matches!(matcher, Matcher::Json(_)).then(|| Outline::from_path(text)).flatten();
         Ok(Query { text: text.to_owned(), matcher, outline })
     };
     text.map(compile).transpose()
@@ -218,7 +220,7 @@ fn fingerprint(site: &Site) -> Hash128 {
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
     let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose), site.browser);
-    Hash128::of(&(PAGE_READER, links, items, fields, requests))
+    Hash128::digest(&(PAGE_READER, links, items, fields, requests))
 }
 
 #[cfg(test)]

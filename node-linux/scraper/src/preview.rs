@@ -26,17 +26,17 @@ use crate::{
     Progress, ScrapeError,
     extract::{
         Request,
-        content::{Obstacle, Standing},
+        content::{Obstacle, Placement},
         extract,
     },
     fetch::{
         browser::Browser,
         client::Fetcher,
         crawl::{Crawl, CrawlLimits},
-        visit::{Tools, Visit, VisitOutcome},
+        visit::{Visit, VisitContext, VisitOutcome},
     },
-    hash::{Place, Values},
-    memory::{PAGE_SIZE_MAX, Room},
+    hash::{PageId, ValuesHash},
+    memory::{MemoryBudget, PAGE_SIZE_MAX},
     page::FetchedPage,
     plan::SitePlan,
     progress::{
@@ -44,10 +44,10 @@ use crate::{
         findings::{Finding, Severity},
     },
     state::{
-        cache_check::Agreement,
-        identity::{Identities, Whereabouts},
-        page_items::Harvest,
-        routes::Past,
+        cache_check::CacheCheck,
+        identity::{Identities, PageStates},
+        page_items::PageItems,
+        routes::RouteHistory,
     },
 };
 pub use crate::{extract::as_text, urls::may_get_secrets};
@@ -80,7 +80,7 @@ pub struct Preview {
     pub findings: Vec<Finding>,
     /// Why there is no item, if there is none.
     pub failure: Option<String>,
-    /// Whether the address has answered with a file, or with a page that has neither items nor links.
+    /// Whether the URL has answered with a file, or with a page that has neither items nor links.
     pub may_be_list: bool,
     is_file: bool,
     is_unreachable: bool,
@@ -98,7 +98,7 @@ pub async fn run(
     pages_max: usize,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
-    look(site, SitePlan::compile(site)?, tls, browser, PreviewLimits { pages_max, deadline: None }, saved).await
+    crawl_site(site, SitePlan::compile(site)?, tls, browser, PreviewLimits { pages_max, deadline: None }, saved).await
 }
 
 /// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture.
@@ -111,7 +111,7 @@ pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<
     let pages_max = if site.products_only { 1 } else { SHOP_PAGES };
     let limits = PreviewLimits { pages_max, deadline: Some(Instant::now() + PAGES_TIME_MAX) };
     let Preview { mut items, findings, failure, is_file, is_unreachable, obstacle, amounts, .. } =
-        look(&site, plan, tls, browser, limits, None).await?;
+        crawl_site(&site, plan, tls, browser, limits, None).await?;
     items.truncate(ITEMS_SHOWN_MAX);
     let picture = async { picture::fetch(&fetcher, items.first()?.fields.get("image")?.as_str()?).await };
     Ok(SitePreview {
@@ -132,7 +132,7 @@ struct PreviewLimits {
     deadline: Option<Instant>,
 }
 
-async fn look(
+async fn crawl_site(
     site: &Site,
     plan: SitePlan,
     tls: &Tls,
@@ -141,19 +141,19 @@ async fn look(
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(plan);
-    let tools = stateless_context(site, &plan, tls, browser)?;
-    let past = Past::default();
+    let context = stateless_context(site, &plan, tls, browser)?;
+    let history = RouteHistory::default();
     let shutdown = CancellationToken::new();
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
-    let mut crawl = Crawl::new(Arc::new(tools), &past, CrawlLimits::of(site), &meter, &shutdown);
+    let mut crawl = Crawl::new(Arc::new(context), &history, CrawlLimits::from_site(site), &meter, &shutdown);
     crawl.stop_after(limits.pages_max);
-    let mut harvests = Vec::new();
+    let mut found_pages = Vec::new();
     let visit = async {
         match saved {
-            Some(body) => harvests.extend(read_saved(&plan, &mut crawl, body)),
+            Some(body) => found_pages.extend(read_saved(&plan, &mut crawl, body)),
             None => {
-                while let Some(harvest) = crawl.next().await {
-                    harvests.push(harvest);
+                while let Some(page_items) = crawl.next().await {
+                    found_pages.push(page_items);
                 }
             }
         }
@@ -165,7 +165,7 @@ async fn look(
             false
         }
     };
-    Ok(summarize(crawl, harvests, is_late))
+    Ok(summarize(crawl, found_pages, is_late))
 }
 
 /// Returns what visits need, without a cache and without stored items.
@@ -174,24 +174,24 @@ fn stateless_context(
     plan: &Arc<SitePlan>,
     tls: &Tls,
     browser: Option<&str>,
-) -> Result<Tools, ScrapeError> {
+) -> Result<VisitContext, ScrapeError> {
     let fetcher = Arc::new(Fetcher::new(site, plan, tls, Arc::default())?);
     let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
-    Ok(Tools {
+    Ok(VisitContext {
         plan: Arc::clone(plan),
         fetcher,
-        pages: None,
-        agreement: Agreement::default(),
-        falls: None,
+        cache: None,
+        cache_check: CacheCheck::default(),
+        price_drops: None,
         browser,
         sitemap_is_stale: AtomicBool::new(false),
-        room: Arc::new(Room::new(Arc::new(Semaphore::new(1)))),
+        budget: Arc::new(MemoryBudget::new(Arc::new(Semaphore::new(1)))),
     })
 }
 
 /// Describes a crawl that has ended, or that `is_late` and was cancelled.
-fn summarize(mut crawl: Crawl<'_>, harvests: Vec<Harvest>, is_late: bool) -> Preview {
-    let items = distinct(harvests, &mut crawl);
+fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, is_late: bool) -> Preview {
+    let items = distinct(found_pages, &mut crawl);
     let unreachable = if is_late { Some("the shop does not answer in time".to_owned()) } else { crawl.failure() };
     let is_unreachable = unreachable.is_some();
     let failure = items.is_empty().then(|| unreachable.unwrap_or_else(|| crawl.no_items()));
@@ -199,9 +199,10 @@ fn summarize(mut crawl: Crawl<'_>, harvests: Vec<Harvest>, is_late: bool) -> Pre
     let obstacle = crawl.obstacle();
     let amounts = crawl.take_amounts();
     let is_file = crawl.starts_at_file;
-    let links: Vec<_> = crawl.frontier.waiting().map(|stop| &stop.url).chain(crawl.fallback_links()).cloned().collect();
+    let links: Vec<_> =
+        crawl.frontier.waiting().map(|target| &target.url).chain(crawl.fallback_links()).cloned().collect();
     let sitemap = crawl.next_sitemap().cloned();
-    let idle = if items.is_empty() { Vec::new() } else { crawl.idle_settings() };
+    let idle = if items.is_empty() { Vec::new() } else { crawl.unmatched_settings() };
     let may_be_list = is_file || (items.is_empty() && links.is_empty() && !is_unreachable);
     let mut findings = crawl.findings.into_list();
     // The failure repeats these.
@@ -209,11 +210,11 @@ fn summarize(mut crawl: Crawl<'_>, harvests: Vec<Harvest>, is_late: bool) -> Pre
     Preview { items, sitemap, links, idle, findings, failure, may_be_list, is_file, is_unreachable, obstacle, amounts }
 }
 
-fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<Harvest> {
-    let stop = crawl.frontier.pop()?;
-    let address = crawl.frontier.address(plan, &stop.url);
+fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<PageItems> {
+    let target = crawl.frontier.pop()?;
+    let page_url = crawl.frontier.page_url(plan, &target.url);
     let request =
-        Request { plan, url: &stop.url, address: &address, explore: plan.explores(), scraped_at_ms: now_ms() };
+        Request { plan, url: &target.url, page_url: &page_url, explore: plan.explores(), scraped_at_ms: now_ms() };
     let page = FetchedPage::new(body, None);
     let outcome = match extract(&request, &page) {
         Ok(content) => match &content.refresh {
@@ -222,30 +223,31 @@ fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<H
         },
         Err(error) => VisitOutcome::Failed(error.to_string()),
     };
-    crawl.absorb(Visit { stop, outcome, retries: 0, bytes: 0 })
+    crawl.record_visit(Visit { target, outcome, retries: 0, bytes: 0 })
 }
 
 /// Returns each item once. A product's own page wins over a list that mentions it.
-fn distinct(harvests: Vec<Harvest>, crawl: &mut Crawl<'_>) -> Vec<Item> {
-    let all = harvests.into_iter().flat_map(|harvest| harvest.items);
-    let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.standing == Standing::Mentioned);
+fn distinct(found_pages: Vec<PageItems>, crawl: &mut Crawl<'_>) -> Vec<Item> {
+    let all = found_pages.into_iter().flat_map(|page_items| page_items.items);
+    let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.placement == Placement::Mentioned);
     let pages: HashSet<_> = own.iter().map(|found| found.item.url.clone()).collect();
     mentioned.retain(|found| !pages.contains(&found.item.url));
     let mut identities = Identities::default();
-    let pages = Whereabouts::default();
+    let pages = PageStates::default();
     own.sort_by_key(|found| found.is_translation);
     own.retain(|found| {
         let is_translated = identities.is_translated(found, &pages, &HashSet::new());
-        identities.note(found, Place::of_text(&found.item.url));
+        identities.note(found, PageId::from_text(&found.item.url));
         !is_translated
     });
+
     own.append(&mut mentioned);
     let mut ids = HashSet::new();
     let mut contents = HashSet::new();
     own.retain(|found| {
-        let is_repeated = !contents.insert((found.canonical.unwrap_or(found.id), Values::of(&found.item)));
+        let is_repeated = !contents.insert((found.canonical.unwrap_or(found.id), ValuesHash::from_item(&found.item)));
         let has_other_values = !is_repeated && !ids.insert(found.id);
-        if has_other_values && found.standing != Standing::Mentioned {
+        if has_other_values && found.placement != Placement::Mentioned {
             crawl.findings.conflict(&found.item);
         }
         !is_repeated && !has_other_values

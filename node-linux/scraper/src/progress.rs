@@ -151,7 +151,7 @@ impl Meter {
     }
 
     /// Counts an item that the broker has confirmed, as a message or as a dead letter.
-    pub(crate) fn settled(&self) {
+    pub(crate) fn confirmed(&self) {
         self.modify(|_, site| site.items_waiting = site.items_waiting.saturating_sub(1));
         self.progress.send_if_modified(|progress| progress.publish_error.take().is_some());
     }

@@ -59,6 +59,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
         .merge(trace::routes(config.scraper.state.clone()))
         .merge(stages::routes(seen.clone()))
         .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));
+
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));

@@ -1,4 +1,5 @@
-//! One run over one site.
+//! One run over one site, in three steps: `baseline` loads what the database has, `scrape` crawls the site and
+//! publishes what differs, and `finish` writes the state and the report.
 
 mod baseline;
 mod finish;
@@ -25,7 +26,7 @@ use self::{
 use crate::{
     LatestFindings, ScrapeError,
     fetch::{client::Fetcher, crawl::CrawlLimits, pace::Pace},
-    memory::Room,
+    memory::MemoryBudget,
     plan::SitePlan,
     preview::api::PreviewPolicy,
     progress::{
@@ -41,8 +42,8 @@ use crate::{
         journal::{self, Journal},
         ledger::Ledger,
         pending_removals,
-        reader_upgrade::Rereading,
-        routes::Past,
+        reader_upgrade::ReaderUpgrade,
+        routes::RouteHistory,
         run_start,
     },
 };
@@ -50,8 +51,8 @@ use crate::{
 /// Largest journal of a small run, in bytes. That is about a thousand items.
 const SMALL_JOURNAL_SIZE_MAX: u64 = 400 * 1024;
 
-/// Shared by all sites.
-pub(crate) struct Surroundings {
+/// The settings, connections and signals that all runs share.
+pub(crate) struct Shared {
     /// Without the sites.
     pub(crate) settings: Scraper,
     pub(crate) tls: Tls,
@@ -59,7 +60,7 @@ pub(crate) struct Surroundings {
     pub(crate) progress: Arc<watch::Sender<Progress>>,
     pub(crate) findings: watch::Sender<LatestFindings>,
     pub(crate) waiting: Arc<WaitingFolders>,
-    pub(crate) resting: watch::Sender<Resting>,
+    pub(crate) idle_sites: watch::Sender<IdleSites>,
     /// Asks for a run of every site of the file.
     pub(crate) run_all: Notify,
     /// How long the start of the latest run took to be stored.
@@ -70,7 +71,7 @@ pub(crate) struct Surroundings {
 
 /// Tells when the items in a folder may be published again.
 #[derive(Default)]
-pub(crate) struct Resting {
+pub(crate) struct IdleSites {
     /// Whether a leader has answered. Runs compare with the database then, and find what it lacks.
     pub(crate) has_leader: bool,
     /// The sites of the file whose run has ended, and that have no other yet.
@@ -90,7 +91,7 @@ pub(crate) struct Job {
     /// None if the run compares with its folder.
     pub(crate) comparison: Option<Comparison>,
     pub(crate) pace: Arc<Pace>,
-    pub(crate) room: Arc<Room>,
+    pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) stop: CancellationToken,
 }
 
@@ -102,31 +103,27 @@ struct SiteRunner {
     folder: PathBuf,
     meter: Meter,
     job: Arc<Job>,
-    around: Arc<Surroundings>,
+    shared: Arc<Shared>,
 }
 
 /// The state of a site at the start of a run.
 struct Opened {
     journal: Journal,
     ledger: Ledger,
-    rereading: Rereading,
-    past: Past,
+    upgrade: ReaderUpgrade,
+    history: RouteHistory,
 }
 
 /// Scrapes a site once, and reports the result. An error in place of the site makes it broken.
-pub(crate) async fn run(
-    site: Result<Site, String>,
-    job: Arc<Job>,
-    around: Arc<Surroundings>,
-) -> Result<(), ScrapeError> {
+pub(crate) async fn run(site: Result<Site, String>, job: Arc<Job>, shared: Arc<Shared>) -> Result<(), ScrapeError> {
     let name = &job.name;
     let folder = &job.folder;
-    let meter = Meter::new(name, &job.label, Arc::clone(&around.progress));
+    let meter = Meter::new(name, &job.label, Arc::clone(&shared.progress));
     meter.started();
-    around.resting.send_if_modified(|resting| resting.sites.remove(name));
-    let mut reporter = around.settings.run_messages.then(|| RunReporter::new(&*around.broker, name, now_ms()));
+    shared.idle_sites.send_if_modified(|idle_sites| idle_sites.sites.remove(name));
+    let mut reporter = shared.settings.run_messages.then(|| RunReporter::new(&*shared.broker, name, now_ms()));
     let failed = |findings, error| Some(Finished { findings, failure: Some(error), end: RunEnd::default() });
-    let finished = match SiteRunner::new(site, &meter, &job, &around).await {
+    let finished = match SiteRunner::new(site, &meter, &job, &shared).await {
         Ok(runner) => Box::pin(Arc::new(runner).run(reporter.as_mut()))
             .await
             .unwrap_or_else(|error| failed(Findings::default(), ScrapeError::State { folder: folder.clone(), error })),
@@ -136,6 +133,7 @@ pub(crate) async fn run(
             failed(findings, error)
         }
     };
+
     let Some(Finished { findings, failure, mut end }) = finished else {
         meter.finished(None, None);
         return Ok(());
@@ -145,18 +143,20 @@ pub(crate) async fn run(
     for finding in &findings {
         tracing::warn!(site = name, "{finding}");
     }
+
     let broken = findings.first().filter(|finding| finding.severity == Severity::Broken).map(Finding::to_string);
     if job.is_from_file {
         if !end.result.complete && findings.iter().all(|finding| finding.severity == Severity::Warning) {
             findings.splice(..0, incomplete_run(failure.as_ref()));
         }
-        around.findings.send_modify(|latest| drop(latest.insert(name.clone(), findings)));
-        around.resting.send_modify(|resting| _ = resting.sites.insert(name.clone()));
+        shared.findings.send_modify(|latest| drop(latest.insert(name.clone(), findings)));
+        shared.idle_sites.send_modify(|idle_sites| _ = idle_sites.sites.insert(name.clone()));
     }
+
     meter.finished(failure.as_ref(), broken.as_deref());
     let lists_all_gone = !end.gone.is_empty();
     if let Some(reporter) = reporter
-        && reporter.end(end, job.every.map(|every| every.max(job.pace.rest_left())), &job.stop).await
+        && reporter.end(end, job.every.map(|every| every.max(job.pace.delay_left())), &job.stop).await
         && lists_all_gone
     {
         let folder = folder.clone();
@@ -179,20 +179,20 @@ impl SiteRunner {
         site: Result<Site, String>,
         meter: &Meter,
         job: &Arc<Job>,
-        around: &Arc<Surroundings>,
+        shared: &Arc<Shared>,
     ) -> Result<Self, ScrapeError> {
         let name = job.name.clone();
         let wrong = |reason| ScrapeError::Configuration { site: name.clone(), reason };
         let site = site.map_err(wrong)?;
         let meter = meter.clone();
         let job = Arc::clone(job);
-        let around = Arc::clone(around);
+        let shared = Arc::clone(shared);
         let new = move || {
             let plan = SitePlan::compile(&site)?;
-            let fetcher = Arc::new(Fetcher::new(&site, &plan, &around.tls, Arc::clone(&job.pace))?);
-            let limits = CrawlLimits::of(&site);
+            let fetcher = Arc::new(Fetcher::new(&site, &plan, &shared.tls, Arc::clone(&job.pace))?);
+            let limits = CrawlLimits::from_site(&site);
             let folder = job.folder.clone();
-            Ok(Self { plan: Arc::new(plan), fetcher, limits, folder, meter, job, around })
+            Ok(Self { plan: Arc::new(plan), fetcher, limits, folder, meter, job, shared })
         };
         task::blocking(new).await.map_err(|error| wrong(error.to_string()))?
     }
@@ -202,18 +202,20 @@ impl SiteRunner {
         let started = StartTime::now();
         let stop = &self.job.stop;
         let is_large = journal::size(&self.folder).await > SMALL_JOURNAL_SIZE_MAX;
-        if is_large && stop.run_until_cancelled(self.job.room.enlarge()).await.is_none() {
+        if is_large && stop.run_until_cancelled(self.job.budget.enlarge()).await.is_none() {
             return Ok(None);
         }
-        let (mut opened, untold) = self.open().await?;
+
+        let (mut opened, removals) = self.open().await?;
         let baseline = self.job.comparison.as_ref().map(|comparison| Baseline { runner: &self, comparison });
         if let Some(reporter) = &mut reporter {
             reporter.restart(opened.ledger.run_start_ms);
-            reporter.untold = untold;
+            reporter.removals = removals;
             if baseline.is_none() {
                 reporter.try_start(stop).await;
             }
         }
+
         let had_pending = !opened.ledger.pending.is_empty();
         if !self.send_pending(&self.publisher(reporter.as_deref()), &mut opened).await? {
             return Ok(None);
@@ -229,6 +231,7 @@ impl SiteRunner {
             };
             compared = adopted?;
         }
+
         let reporter = reporter.as_deref();
         let started_at_ms = opened.ledger.run_start_ms;
         let Some(crawled) = self.crawl(opened, &self.publisher(reporter), compared.is_some()).await? else {
@@ -236,16 +239,17 @@ impl SiteRunner {
         };
         let runner = Arc::clone(&self);
         let dropped = crawled.absent.dropped.clone();
-        let untold = reporter.map(RunReporter::still_untold);
-        let (finished, notes) = task::blocking(move || runner.settle(crawled, started, untold)).await??;
+        let removals = reporter.map(RunReporter::unconfirmed_removals);
+        let (finished, notes) = task::blocking(move || runner.finish(crawled, started, removals)).await??;
         if let Some((baseline, compared)) = baseline.zip(compared) {
-            stop.run_until_cancelled(baseline.leave(compared, notes, &Vec::from_iter(dropped), started_at_ms)).await;
+            stop.run_until_cancelled(baseline.hand_over(compared, notes, &Vec::from_iter(dropped), started_at_ms))
+                .await;
         }
         Ok(Some(finished))
     }
 
     /// Reads the state of the site, and notes the start of a run.
-    async fn open(&self) -> io::Result<(Opened, pending_removals::Untold)> {
+    async fn open(&self) -> io::Result<(Opened, pending_removals::PendingRemovals)> {
         let folder = self.folder.clone();
         let fingerprint = self.plan.fingerprint;
         task::blocking(move || {
@@ -253,9 +257,9 @@ impl SiteRunner {
             // The journal comes first, because it refuses a folder of a later format.
             let (journal, mut ledger) = Journal::open(&folder)?;
             ledger.run_start_ms = run_start::advance(&folder, &ledger, now_ms())?;
-            let rereading = Rereading::open(folder.join("pages"), fingerprint, &ledger)?;
-            let past = Past::read(&folder)?;
-            Ok((Opened { journal, ledger, rereading, past }, pending_removals::read(&folder)?))
+            let upgrade = ReaderUpgrade::open(folder.join("pages"), fingerprint, &ledger)?;
+            let history = RouteHistory::read(&folder)?;
+            Ok((Opened { journal, ledger, upgrade, history }, pending_removals::read(&folder)?))
         })
         .await?
     }
@@ -294,10 +298,10 @@ impl SiteRunner {
     }
 
     fn publisher<'a>(&'a self, reporter: Option<&'a RunReporter<'a>>) -> Publisher<'a> {
-        let broker = &self.around.broker;
+        let broker = &self.shared.broker;
         let meter = &self.meter;
         let shutdown = &self.job.stop;
-        Publisher { broker, reporter, meter, shutdown, away: AtomicBool::new(false) }
+        Publisher { broker, reporter, meter, shutdown, is_failing: AtomicBool::new(false) }
     }
 
     /// Publishes items that an earlier run did not see confirmed. Returns false if the run was stopped first.
@@ -306,11 +310,13 @@ impl SiteRunner {
         self.meter.waiting(pending.len());
         for batch in pending.chunks(QUEUE_MAX) {
             tracing::info!(site = self.plan.name, items = batch.len(), "sending what an earlier run left over");
-            let mut settled = Vec::new();
-            if !publisher.publish(&mut opened.journal, batch, &mut settled).await? {
+            let mut confirmations = Vec::new();
+            if !publisher.publish(&mut opened.journal, batch, &mut confirmations).await? {
                 return Ok(false);
             }
-            settled.into_iter().for_each(|settled| opened.ledger.settle(settled));
+            for confirmation in confirmations {
+                opened.ledger.confirm(confirmation);
+            }
         }
         Ok(true)
     }

@@ -1,7 +1,7 @@
 //! Scrapes sites: publishes new and changed items, and uploads the data of each run.
 //!
 //! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone. `dispatch` decides which
-//! runs start, by the orders that `contact` gets from the leader, or else by the file. `slots` runs them.
+//! runs start, by the orders that `poller` gets from the leader, or else by the file. `slots` runs them.
 
 mod dispatch;
 mod poller;
@@ -25,9 +25,9 @@ use crate::{
     progress::{Progress, findings::LatestFindings},
     publish::{
         republish::SiteFolder,
-        upload::{Delivery, Upload},
+        upload::{Upload, Uploader},
     },
-    run::Surroundings,
+    run::Shared,
     state::folder::{self, Ids},
 };
 
@@ -84,39 +84,40 @@ pub(crate) async fn run_with_previews(
     let ids = Ids::read(&settings.state);
     let folders = SiteFolder::all(&settings.state, &sites, &ids);
     let with_reports = folder::tidy(&settings.state, &folders.iter().map(|site| site.path.clone()).collect())?;
-    let delivery = Delivery { waiting: Arc::default(), upload, progress: Arc::clone(&progress) };
-    with_reports.into_iter().for_each(|folder| delivery.waiting.add(folder));
+    let uploader = Uploader { waiting: Arc::default(), upload, progress: Arc::clone(&progress) };
+    with_reports.into_iter().for_each(|folder| uploader.waiting.add(folder));
     // The leader knows that the database has caught up when a message about the run arrives.
     let leader = leader.filter(|_| settings.run_messages);
-    let waiting = Arc::clone(&delivery.waiting);
-    let resting = watch::Sender::default();
+    let waiting = Arc::clone(&uploader.waiting);
+    let idle_sites = watch::Sender::default();
     let run_all = Notify::new();
     let queue_time = watch::Sender::default();
-    let around = Arc::new(Surroundings {
+    let shared = Arc::new(Shared {
         settings,
         tls,
         broker,
         progress,
         findings,
         waiting,
-        resting,
+        idle_sites,
         run_all,
         queue_time,
         preview_policy,
     });
 
-    let mut queue = QueueWatch { around: &around, sites: &folders, is_refused: false };
+    let mut queue = QueueWatch { shared: &shared, sites: &folders, is_refused: false };
     let result = tokio::select! {
-        result = Dispatcher::new(sites, ids, leader, Arc::clone(&around), shutdown.clone()).run() => result,
-        () = delivery.keep_on() => Ok(()),
-        () = queue.keep_on() => Ok(()),
+        result = Dispatcher::new(sites, ids, leader, Arc::clone(&shared), shutdown.clone()).run() => result,
+        () = uploader.run_forever() => Ok(()),
+        () = queue.run_forever() => Ok(()),
     };
+
     shutdown.run_until_cancelled(queue.finish()).await;
-    let delivered = tokio::select! {
-        delivered = delivery.finish(UPLOAD_ATTEMPTS) => delivered,
+    let uploaded = tokio::select! {
+        uploaded = uploader.finish(UPLOAD_ATTEMPTS) => uploaded,
         () = async { shutdown.cancelled().await; tokio::time::sleep(SHUTDOWN_GRACE).await } => Ok(()),
     };
-    match (result, delivered) {
+    match (result, uploaded) {
         (Err(error), _) => Err(error),
         (Ok(()), Err(reason)) if !shutdown.is_cancelled() => Err(ScrapeError::NotUploaded(reason)),
         (Ok(()), _) => Ok(()),

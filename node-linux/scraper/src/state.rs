@@ -1,4 +1,9 @@
-//! Keeps the state of each site. `sort`, `layout` and `gone` compare a run with the `journal` of earlier ones.
+//! Keeps what earlier runs know about each site, and compares a run with it.
+//!
+//! - `ledger` has the last published state of each item, and `journal` is its file. `folder` lists the other files.
+//! - `diff` finds new and changed items, with the help of `identity`, `lost_fields` and `reader_upgrade`.
+//! - `gone` decides which items have left the site, by the `routes` that led to them.
+//! - `page_cache` saves requests, as far as `cache_check` allows.
 
 pub(crate) mod cache_check;
 pub(crate) mod diff;

@@ -1,4 +1,4 @@
-//! Normalizes URLs, so that each page is fetched once.
+//! Normalizes and compares URLs, so that each page is fetched once.
 
 use std::borrow::Cow;
 
@@ -26,6 +26,7 @@ pub(crate) fn normalize_in(encoding: &'static Encoding, base: &Url, link: &str) 
         let encode: &dyn Fn(&str) -> Cow<'_, [u8]> = &|text| encoding.encode(text).0;
         Url::options().base_url(Some(base)).encoding_override(Some(encode)).parse(link).ok()?
     };
+
     if !matches!(url.scheme(), "http" | "https") || url.host_str().is_none() {
         return None;
     }
@@ -34,6 +35,7 @@ pub(crate) fn normalize_in(encoding: &'static Encoding, base: &Url, link: &str) 
         url.set_username("").ok()?;
         url.set_password(None).ok()?;
     }
+
     if url.as_str().contains(['%', '?']) {
         let path = plain(url.path());
         url.set_path(&path);
@@ -79,7 +81,7 @@ fn bare_host(url: &Url) -> &str {
 }
 
 /// Returns the URL with the scheme and the host of `home`.
-pub(crate) fn moved_to(home: &Url, url: &Url) -> Url {
+pub(crate) fn with_origin(home: &Url, url: &Url) -> Url {
     let mut moved = home.clone();
     moved.set_path(url.path());
     moved.set_query(url.query());

@@ -13,15 +13,15 @@ use url::Url;
 use super::{Request, draft::Draft, fields::url_value};
 use crate::{
     extract::tracking::without_tracking,
-    hash::Place,
+    hash::PageId,
     plan::{Mode, SitePlan},
-    urls::{is_same_site, moved_to, normalize},
+    urls::{is_same_site, normalize, with_origin},
 };
 
 /// The other languages of a page.
 #[derive(Default)]
 pub(super) struct Languages {
-    pub(super) others: Vec<Place>,
+    pub(super) others: Vec<PageId>,
     /// Whether one of them is preferred.
     pub(super) is_translation: bool,
 }
@@ -29,20 +29,23 @@ pub(super) struct Languages {
 impl Languages {
     /// Prefers the page whose path is most like that of a start page, and then the shortest. A start page stands for
     /// itself.
-    pub(super) fn of(request: &Request<'_>, products: &Products) -> Self {
+    pub(super) fn new(request: &Request<'_>, products: &Products) -> Self {
         let plan = request.plan;
         if plan.mode != Mode::Automatic || plan.start.contains(request.url) {
             return Self::default();
         }
         let pages = products.translations.iter().filter_map(|url| on_site(request, url));
-        let pages: Vec<_> = pages.filter(|url| url != request.address).collect();
+        let pages: Vec<_> = pages.filter(|url| url != request.page_url).collect();
         let rank = |url: &Url| {
             let shared =
                 |start: &Url| start.path().split('/').zip(url.path().split('/')).take_while(|(a, b)| a == b).count();
             (Reverse(plan.start.iter().map(shared).max()), url.as_str().len(), url.to_string())
         };
-        let own = rank(request.address);
-        Self { others: pages.iter().map(Place::of).collect(), is_translation: pages.iter().any(|url| rank(url) < own) }
+        let own = rank(request.page_url);
+        Self {
+            others: pages.iter().map(PageId::from_url).collect(),
+            is_translation: pages.iter().any(|url| rank(url) < own),
+        }
     }
 }
 
@@ -90,10 +93,10 @@ pub(super) fn complete(plan: &SitePlan, draft: &mut Draft, products: &Products, 
     }
 }
 
-/// Returns the address under which the site has a page; none for a page of another site.
+/// Returns the URL under which the site has a page; none for a page of another site.
 fn on_site(request: &Request<'_>, url: &Url) -> Option<Url> {
     let url = normalize(request.url, url.as_str())?;
-    is_same_site(&url, request.address).then(|| moved_to(request.address, &without_tracking(&url)))
+    is_same_site(&url, request.page_url).then(|| with_origin(request.page_url, &without_tracking(&url)))
 }
 
 fn draft_of(plan: &SitePlan, product: &Product) -> Draft {

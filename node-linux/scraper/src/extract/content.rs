@@ -1,4 +1,4 @@
-//! What a page yields.
+//! The result of extracting a page: its items, links and warnings. The page cache stores these types as JSON.
 
 use std::collections::BTreeSet;
 
@@ -7,12 +7,12 @@ use serde_json::Value;
 use symphony_model::{item::Item, steering::preview::ShownAmount};
 use url::Url;
 
-use crate::hash::{Hash128, Place};
+use crate::hash::{Hash128, PageId};
 
 /// Content of a page.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct PageContent {
-    pub(crate) items: Vec<Found>,
+    pub(crate) items: Vec<FoundItem>,
     /// Links to follow, without duplicates, in the order of the page.
     pub(crate) links: Vec<Url>,
     /// The pages of the variants of its product, if it has a place for such links.
@@ -49,16 +49,17 @@ pub(crate) struct PageContent {
 impl PageContent {
     /// Returns whether the page has items of its own.
     pub(crate) fn has_items(&self) -> bool {
-        self.items.iter().any(|found| found.standing != Standing::Mentioned)
+        self.items.iter().any(|found| found.placement != Placement::Mentioned)
     }
 }
 
 /// An item on a page.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Found {
+pub(crate) struct FoundItem {
     pub(crate) id: Hash128,
     pub(crate) item: Item,
-    pub(crate) standing: Standing,
+    #[serde(rename = "standing")]
+    pub(crate) placement: Placement,
     /// Other ids under which the item may have been published.
     pub(crate) aliases: Vec<Hash128>,
     /// Its id by the canonical link of the page, if that names another page.
@@ -68,12 +69,12 @@ pub(crate) struct Found {
     /// Whether it is one of several variants.
     pub(crate) is_variant: bool,
     /// Its page in other languages.
-    pub(crate) translations: Vec<Place>,
+    pub(crate) translations: Vec<PageId>,
     /// Whether one of those is preferred.
     pub(crate) is_translation: bool,
 }
 
-impl Found {
+impl FoundItem {
     /// Gives the item another id.
     pub(crate) fn rename(&mut self, id: Hash128) {
         self.id = id;
@@ -95,8 +96,8 @@ impl Found {
 
 /// How an item belongs to its page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Standing {
-    /// The address of the page identifies it.
+pub(crate) enum Placement {
+    /// The URL of the page identifies it.
     Page,
     /// A key identifies it, and the page has no other item.
     Keyed,

@@ -26,7 +26,7 @@ const JSON_STARTS_MAX: usize = 16;
 /// A parsed page.
 pub(super) struct Document {
     pub(super) html: Option<Html>,
-    /// The answer, or the content of the element that the setting `script` selects.
+    /// The response, or the content of the element that the setting `script` selects.
     pub(super) json: Option<Value>,
     /// Base URL of relative links.
     pub(super) base: Url,
@@ -59,10 +59,12 @@ impl Document {
     ) -> Result<Self, ExtractError> {
         let body = page.body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&page.body);
         // Many servers label JSON as text or HTML.
-        let is_json = request.plan.reads_json_answers() && matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
+        let is_json =
+            request.plan.reads_json_responses() && matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
         if !is_json && !page.is_html() {
             return Err(ExtractError::NoPage(page.content_type.clone().unwrap_or_default()));
         }
+
         let decoded = encoding::decode(&page.body, page.content_type.as_deref(), request.url);
         let mut document = Self {
             html: None,
@@ -76,6 +78,7 @@ impl Document {
             encoding: if is_json { UTF_8 } else { decoded.encoding },
             released_encoding: released_encoding(page),
         };
+
         if is_json {
             check_size(&decoded.text)?;
             document.json = Some(serde_json::from_str(&decoded.text)?);
@@ -161,6 +164,7 @@ impl Document {
                 _ => {}
             }
         }
+
         self.title = title.map(text_of).unwrap_or_default();
         if let Some(base) = base.and_then(|base| self.link(base)) {
             self.base = base;

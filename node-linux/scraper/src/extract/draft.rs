@@ -9,7 +9,7 @@ use url::Url;
 #[derive(Default)]
 pub(super) struct Draft {
     pub(super) fields: BTreeMap<String, Value>,
-    /// What tells it from the other items of its page. It is appended to the address, if there is no key.
+    /// What tells it from the other items of its page. It is appended to the URL, if there is no key.
     pub(super) suffix: String,
     /// Other suffixes under which it may be stored. That of a product in a list is empty.
     pub(super) former_suffixes: Vec<String>,

@@ -19,12 +19,12 @@ use super::{
 };
 use crate::{
     extract::{
-        content::{Found, PageContent, Standing},
+        content::{FoundItem, PageContent, Placement},
         tracking::without_tracking,
     },
     hash::Hash128,
     plan::Mode,
-    urls::{is_same_site, moved_to},
+    urls::{is_same_site, with_origin},
 };
 
 /// Longest title, in bytes. It is short because every item of a page may have the title of the page.
@@ -34,25 +34,26 @@ const TITLE_MAX: usize = 1024;
 pub(super) const ITEMS_SIZE_MAX: usize = 4 * 1024 * 1024;
 
 /// Adds the items of a page to its content.
-pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut PageContent) -> Result<(), Unreadable> {
+pub(super) fn collect(request: &Request<'_>, document: &Document, content: &mut PageContent) -> Result<(), Unreadable> {
     let plan = request.plan;
     let locale = document.locale(request);
     let products = match &document.html {
         Some(html) if plan.is_automatic() => product::read(html, request.url, &locale, document.deadline)?,
         _ => Products::default(),
     };
+
     if let Some(html) = document.html.as_ref().filter(|_| plan.lists_amounts) {
         content.amounts = product::shown_amounts(html, request.url, &locale, document.deadline)?;
     }
     content.doubts.extend(products.omissions.iter().cloned());
     content.variants = automatic::variant_pages(request, &products);
     let canonical = canonical(request, document);
-    let languages = Languages::of(request, &products);
-    let mut page = PageItems { request, document, content, canonical, languages, size: 0 };
+    let languages = Languages::new(request, &products);
+    let mut page = ItemCollector { request, document, content, canonical, languages, size: 0 };
     if plan.mode == Mode::Automatic {
         for draft in automatic::drafts(request, products) {
-            let standing = if draft.page.is_some() { Standing::Mentioned } else { Standing::Page };
-            if !page.add(draft, standing) {
+            let placement = if draft.page.is_some() { Placement::Mentioned } else { Placement::Page };
+            if !page.add(draft, placement) {
                 break;
             }
         }
@@ -63,17 +64,18 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
 }
 
 /// Adds the items that the site's selectors find.
-fn add_selected(page: &mut PageItems<'_>, locale: &Locale<'_>, products: &Products) -> Result<(), Unreadable> {
+fn add_selected(page: &mut ItemCollector<'_>, locale: &Locale<'_>, products: &Products) -> Result<(), Unreadable> {
     let plan = page.request.plan;
     let document = page.document;
     let parts: Vec<Part<'_>> = match &plan.item {
         Some(query) => document.select(query, None).collect(),
         None => document.root().into_iter().collect(),
     };
-    let standing = match (&plan.key, parts.len() > 1) {
-        (Some(_), true) => Standing::Listed,
-        (None, true) => Standing::Positional,
-        (_, false) => Standing::Page,
+
+    let placement = match (&plan.key, parts.len() > 1) {
+        (Some(_), true) => Placement::Listed,
+        (None, true) => Placement::Positional,
+        (_, false) => Placement::Page,
     };
     let mut reader = FieldReader { document, locale, doubts: std::mem::take(&mut page.content.doubts) };
     for (index, &part) in parts.iter().enumerate() {
@@ -93,7 +95,7 @@ fn add_selected(page: &mut PageItems<'_>, locale: &Locale<'_>, products: &Produc
         if plan.mode == Mode::Both {
             automatic::complete(plan, &mut draft, products, parts.len() == 1);
         }
-        if !page.add(draft, standing) {
+        if !page.add(draft, placement) {
             break;
         }
     }
@@ -102,7 +104,7 @@ fn add_selected(page: &mut PageItems<'_>, locale: &Locale<'_>, products: &Produc
 }
 
 /// Collects the items of one page.
-struct PageItems<'a> {
+struct ItemCollector<'a> {
     request: &'a Request<'a>,
     document: &'a Document,
     content: &'a mut PageContent,
@@ -112,19 +114,20 @@ struct PageItems<'a> {
     size: usize,
 }
 
-impl PageItems<'_> {
+impl ItemCollector<'_> {
     /// Adds an item, or notes that it is incomplete. Returns false if the page has too many.
-    fn add(&mut self, draft: Draft, standing: Standing) -> bool {
+    fn add(&mut self, draft: Draft, placement: Placement) -> bool {
         let plan = self.request.plan;
         let text = |name: &str| draft.fields.get(name).map(as_text).unwrap_or_default();
         self.content.matched.extend(draft.fields.keys().map(|name| format!("fields.{name}")));
-        let address = draft.page.as_ref().unwrap_or(self.request.address);
-        let key = plan.key.as_deref().map_or_else(|| format!("{address}{}", draft.suffix), text);
+        let page_url = draft.page.as_ref().unwrap_or(self.request.page_url);
+        let key = plan.key.as_deref().map_or_else(|| format!("{page_url}{}", draft.suffix), text);
         if key.is_empty() {
             self.content.keyless += 1;
             return true;
         }
-        let id = Hash128::of_key(&plan.id, &key);
+
+        let id = Hash128::from_key(&plan.id, &key);
         if draft.lacks_required {
             self.content.incomplete.push(id);
             return true;
@@ -134,57 +137,64 @@ impl PageItems<'_> {
             (None, Mode::Automatic) if draft.fields.contains_key("name") => text("name"),
             (None, _) => cut_title(&self.document.title),
         };
-        let former_keys = match (&plan.key, standing) {
+
+        let former_keys = match (&plan.key, placement) {
             (Some(_), _) => draft.released_keys,
-            (None, Standing::Mentioned) => Vec::new(),
+            (None, Placement::Mentioned) => Vec::new(),
             (None, _) => {
                 let as_linked = format!("{}{}", self.request.url, draft.suffix);
-                draft.former_suffixes.iter().map(|suffix| format!("{address}{suffix}")).chain([as_linked]).collect()
+                draft.former_suffixes.iter().map(|suffix| format!("{page_url}{suffix}")).chain([as_linked]).collect()
             }
         };
-        let standing = if plan.key.is_some() && standing == Standing::Page { Standing::Keyed } else { standing };
-        let canonical = self.canonical.as_ref().filter(|_| standing == Standing::Page);
-        let refined = draft.refined_suffix.filter(|_| standing == Standing::Page);
-        let found = Found {
+
+        let placement = if plan.key.is_some() && placement == Placement::Page { Placement::Keyed } else { placement };
+        let canonical = self.canonical.as_ref().filter(|_| placement == Placement::Page);
+        let refined = draft.refined_suffix.filter(|_| placement == Placement::Page);
+        let found = FoundItem {
             id,
-            standing,
-            aliases: former_keys.iter().filter(|old| **old != key).map(|old| Hash128::of_key(&plan.id, old)).collect(),
-            canonical: canonical.map(|url| Hash128::of_key(&plan.id, &format!("{url}{}", draft.suffix))),
-            refined: refined.map(|suffix| Hash128::of_key(&plan.id, &format!("{address}{suffix}"))),
+            placement,
+            aliases: former_keys
+                .iter()
+                .filter(|old| **old != key)
+                .map(|old| Hash128::from_key(&plan.id, old))
+                .collect(),
+            canonical: canonical.map(|url| Hash128::from_key(&plan.id, &format!("{url}{}", draft.suffix))),
+            refined: refined.map(|suffix| Hash128::from_key(&plan.id, &format!("{page_url}{suffix}"))),
             is_variant: draft.is_variant,
-            translations: if standing == Standing::Page { self.languages.others.clone() } else { Vec::new() },
-            is_translation: standing == Standing::Page && self.languages.is_translation,
+            translations: if placement == Placement::Page { self.languages.others.clone() } else { Vec::new() },
+            is_translation: placement == Placement::Page && self.languages.is_translation,
             item: Item {
                 id: id.to_string(),
                 site: plan.name.clone(),
-                url: address.to_string(),
+                url: page_url.to_string(),
                 title: cut_title(if title.is_empty() { &key } else { &title }),
                 fields: draft.fields,
                 scraped_at_ms: self.request.scraped_at_ms,
             },
         };
+
         self.size += found.size();
         if self.size > ITEMS_SIZE_MAX {
             self.content.cut = true;
             return false;
         }
-        self.content.doubts.extend(draft.doubts.into_iter().chain(spoilt_texts(&found.item)));
+        self.content.doubts.extend(draft.doubts.into_iter().chain(text_warnings(&found.item)));
         self.content.items.push(found);
         true
     }
 }
 
-/// Returns the canonical address of the page, if that is another page of its site. A link to the home page is a common
+/// Returns the canonical URL of the page, if that is another page of its site. A link to the home page is a common
 /// mistake of templates.
 fn canonical(request: &Request<'_>, document: &Document) -> Option<Url> {
-    let url = document.link(document.canonical.as_ref()?).filter(|url| is_same_site(url, request.address))?;
-    let url = moved_to(request.address, &without_tracking(&url));
+    let url = document.link(document.canonical.as_ref()?).filter(|url| is_same_site(url, request.page_url))?;
+    let url = with_origin(request.page_url, &without_tracking(&url));
     let is_home = url.path() == "/" && url.query().is_none();
-    (url != *request.address && !is_home).then_some(url)
+    (url != *request.page_url && !is_home).then_some(url)
 }
 
 /// Returns a sentence for each text of an item that is garbled or cut.
-fn spoilt_texts(item: &Item) -> impl Iterator<Item = String> {
+fn text_warnings(item: &Item) -> impl Iterator<Item = String> {
     let is_cut = item.title.len() + char::MAX_LEN_UTF8 > TITLE_MAX;
     let title = is_cut.then(|| format!("the title is cut at {TITLE_MAX} bytes"));
     let fields = item.values().filter_map(|(name, value)| match value.as_str()? {

@@ -11,9 +11,9 @@ use super::{
     document::{Document, Part},
 };
 use crate::{
-    extract::content::{PageContent, Standing},
-    hash::Place,
-    urls::{is_same_site, moved_to, too_long},
+    extract::content::{PageContent, Placement},
+    hash::PageId,
+    urls::{is_same_site, too_long, with_origin},
 };
 
 /// Most bytes of links from one page. With a long `base`, links are far longer than in the page.
@@ -60,15 +60,16 @@ const PRODUCT_SEGMENTS: &[&str] =
     &["artikel", "dp", "item", "p", "prodotto", "product", "producto", "products", "produit", "produkt", "produto"];
 
 /// Adds the links of a page to its content.
-pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut PageContent) {
+pub(super) fn collect(request: &Request<'_>, document: &Document, content: &mut PageContent) {
     let plan = request.plan;
-    let mut room = LINKS_SIZE_MAX;
+    let mut bytes_left = LINKS_SIZE_MAX;
     content.has_long_link =
         (plan.follow.is_some() || plan.next.is_some() || request.explore) && has_long_link(request, document);
     if let Some(next) = &plan.next {
         let targets = document.select(next, None).filter_map(target).filter_map(|link| document.link(link));
-        content.next = distinct(targets, &mut room);
+        content.next = distinct(targets, &mut bytes_left);
     }
+
     let anchors = document.html.iter().flat_map(|html| html.root_element().descendent_elements()).filter(is_anchor);
     let url_of = |anchor: ElementRef<'_>| document.link(anchor.attr("href")?);
     if let Some(follow) = &plan.follow {
@@ -79,12 +80,12 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
                 return Some(url);
             }
             let is_elsewhere = (url.scheme(), url.authority()) != (request.url.scheme(), request.url.authority());
-            let is_twin = is_elsewhere && is_same_site(&url, request.url);
-            is_twin.then(|| moved_to(request.url, &url)).filter(|url| follow.matches(url))
+            let is_site_alias = is_elsewhere && is_same_site(&url, request.url);
+            is_site_alias.then(|| with_origin(request.url, &url)).filter(|url| follow.matches(url))
         });
-        content.links = distinct(wanted, &mut room);
+        content.links = distinct(wanted, &mut bytes_left);
     } else if plan.explores() {
-        let mentioned = content.items.iter().filter(|found| found.standing == Standing::Mentioned);
+        let mentioned = content.items.iter().filter(|found| found.placement == Placement::Mentioned);
         let mentioned = mentioned.filter_map(|found| Url::parse(&found.item.url).ok());
         let anchors = anchors.filter(|anchor| !anchor.attr("rel").is_some_and(|rel| rel.contains("nofollow")));
         let others = request.explore.then(|| anchors.filter_map(url_of)).into_iter().flatten();
@@ -93,10 +94,11 @@ pub(super) fn take(request: &Request<'_>, document: &Document, content: &mut Pag
         let is_product = content.has_items();
         let others =
             others.filter(|url| !is_product || looks_like_a_product(url) || folder(url) == folder(request.url));
-        content.links = distinct(mentioned.chain(others), &mut room);
+        content.links = distinct(mentioned.chain(others), &mut bytes_left);
     }
+
     content.explored = request.explore;
-    content.cut |= room == 0;
+    content.cut |= bytes_left == 0;
     for (setting, links) in [("next", &content.next), ("follow", &content.links)] {
         if !links.is_empty() {
             content.matched.insert(setting.to_owned());
@@ -130,7 +132,7 @@ fn has_long_link(request: &Request<'_>, document: &Document) -> bool {
     let plan = request.plan;
     let long = |link| too_long(&document.base, link);
     let is_wanted = |url: Url| match &plan.follow {
-        Some(follow) => (is_same_site(&url, request.url) && follow.matches(&url)) || follow.leads_abroad(&url),
+        Some(follow) => (is_same_site(&url, request.url) && follow.matches(&url)) || follow.allows_other_origin(&url),
         None => plan.explores() && is_same_site(&url, request.url) && looks_like_a_product(&url),
     };
     let mut next = plan.next.iter().flat_map(|next| document.select(next, None)).filter_map(target).filter_map(long);
@@ -143,8 +145,8 @@ fn has_long_link(request: &Request<'_>, document: &Document) -> bool {
 fn target(part: Part<'_>) -> Option<&str> {
     match part {
         Part::Element(element) => element.attr("href").or_else(|| {
-            let around = element.ancestors().filter_map(ElementRef::wrap);
-            element.descendent_elements().chain(around).filter(is_anchor).find_map(|anchor| anchor.attr("href"))
+            let ancestors = element.ancestors().filter_map(ElementRef::wrap);
+            element.descendent_elements().chain(ancestors).filter(is_anchor).find_map(|anchor| anchor.attr("href"))
         }),
         Part::Json(value) => value.as_str(),
     }
@@ -188,12 +190,12 @@ fn may_lead_to_products(url: &Url) -> bool {
     !is_file && !is_private && !query.split('&').any(is_skipped)
 }
 
-/// Returns the URLs without duplicates, as far as there is room.
-fn distinct(all: impl Iterator<Item = Url>, room: &mut usize) -> Vec<Url> {
+/// Returns the URLs without duplicates, until `bytes_left` is used up.
+fn distinct(all: impl Iterator<Item = Url>, bytes_left: &mut usize) -> Vec<Url> {
     let mut seen = HashSet::new();
     let fits = |url: &Url| {
-        *room = room.saturating_sub(url.as_str().len());
-        *room > 0
+        *bytes_left = bytes_left.saturating_sub(url.as_str().len());
+        *bytes_left > 0
     };
-    all.filter(|url| seen.insert(Place::of(url))).take_while(fits).collect()
+    all.filter(|url| seen.insert(PageId::from_url(url))).take_while(fits).collect()
 }

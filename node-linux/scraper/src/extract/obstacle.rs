@@ -1,4 +1,4 @@
-//! Tells why a page shows no item.
+//! Detects pages that show no item because they challenge robots, or need JavaScript.
 
 use scraper::{ElementRef, Html};
 use symphony_extract::{
@@ -65,10 +65,11 @@ pub(super) fn find(html: &Html) -> Option<Obstacle> {
             text.extend([part, " "]);
         }
     }
+
     let is_short = text.len() <= BLOCK_TEXT_MAX;
     // The notice below a form is no question.
     let words = if is_short { text.to_lowercase().replace("protected by recaptcha", "") } else { String::new() };
-    if BLOCK_WORDS.iter().any(|question| words.contains(question)) {
+    if BLOCK_WORDS.iter().any(|phrase| words.contains(phrase)) {
         return Some(Obstacle::Block);
     }
     let is_shell = is_unfilled || text.len() <= SHELL_TEXT_MAX || words.contains("enable javascript");

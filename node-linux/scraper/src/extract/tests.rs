@@ -6,7 +6,7 @@ use symphony_model::item::Item;
 
 use super::*;
 use crate::{
-    extract::content::{Found, Obstacle},
+    extract::content::{FoundItem, Obstacle},
     hash::Hash128,
 };
 
@@ -22,7 +22,7 @@ fn content(toml: &str, url: &str, body: &str) -> PageContent {
     let plan = SitePlan::compile(&site).unwrap();
     let url = Url::parse(url).unwrap();
     let page = FetchedPage::new(body.into(), None);
-    extract(&Request { plan: &plan, url: &url, address: &url, explore: true, scraped_at_ms: 7 }, &page).unwrap()
+    extract(&Request { plan: &plan, url: &url, page_url: &url, explore: true, scraped_at_ms: 7 }, &page).unwrap()
 }
 
 fn items(content: &PageContent) -> Vec<&Item> {
@@ -35,7 +35,7 @@ fn fields(toml: &str, body: &str) -> Value {
 }
 
 fn item_id(site: &str, key: &str) -> String {
-    Hash128::of_key(site, key).to_string()
+    Hash128::from_key(site, key).to_string()
 }
 
 fn urls(urls: &[Url]) -> Vec<&str> {
@@ -112,7 +112,7 @@ fn a_page_gives_no_more_items_and_links_than_there_is_room_for() {
     let nested = "<p class=item>x</p><div class=item>".repeat(300) + &"word ".repeat(6_000);
     let page = content("item='.item'\n[fields]\nall={}", "http://h.example/", &nested);
     assert!(page.cut && page.items.len() > 100, "{}", page.items.len());
-    assert!(page.items.iter().map(Found::size).sum::<usize>() <= items::ITEMS_SIZE_MAX);
+    assert!(page.items.iter().map(FoundItem::size).sum::<usize>() <= items::ITEMS_SIZE_MAX);
 
     let links: String = (0..5_000).map(|id| format!("<a href={id}>")).collect();
     let body = format!("<base href='/{}/'>{links}", "x".repeat(1_900));

@@ -1,8 +1,8 @@
 //! Renders pages in Chromium, through its DevTools protocol.
 //!
 //! The browser has no network of its own. `tab` catches each request of a page, and `relay` sends it through the site's
-//! HTTP client, under the same rules as any other. What cannot be caught, such as a WebSocket, goes to a proxy that does
-//! not exist. Each page has a `process` of its own, or a context of its own in the browser at a `devtools` address.
+//! HTTP client, under the same rules as any other. What cannot be caught, such as a WebSocket, goes to a proxy that
+//! does not exist. Each page has a `process` of its own, or a context of its own in the browser at a `devtools` URL.
 
 mod devtools;
 mod process;
@@ -42,15 +42,15 @@ static TABS: Semaphore = Semaphore::const_new(TABS_MAX);
 /// The browser of one run.
 pub(crate) struct Browser {
     /// The setting `scraper.browser`.
-    place: Option<String>,
+    program_or_url: Option<String>,
     relay: Arc<Relay>,
-    turn: Mutex<()>,
+    site_lock: Mutex<()>,
 }
 
 /// The right to render one page.
-pub(crate) struct Turn<'a> {
+pub(crate) struct TabPermit<'a> {
     browser: &'a Browser,
-    _of_site: MutexGuard<'a, ()>,
+    _site_guard: MutexGuard<'a, ()>,
     _tab: Option<SemaphorePermit<'static>>,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct Rendered {
     pub(crate) page: FetchedPage,
     /// Sentences about the requests that were not answered.
     pub(crate) warnings: BTreeSet<String>,
-    /// Bytes of the answers.
+    /// Bytes of the responses.
     pub(crate) bytes: u64,
 }
 
@@ -90,41 +90,41 @@ pub(crate) enum RenderError {
 }
 
 impl Browser {
-    pub(crate) fn new(place: Option<&str>, fetcher: &Arc<Fetcher>, concurrency: usize) -> Self {
+    pub(crate) fn new(program_or_url: Option<&str>, fetcher: &Arc<Fetcher>, concurrency: usize) -> Self {
         let relay = Arc::new(Relay::new(Arc::clone(fetcher), concurrency));
-        Self { place: place.map(str::to_owned), relay, turn: Mutex::new(()) }
+        Self { program_or_url: program_or_url.map(str::to_owned), relay, site_lock: Mutex::new(()) }
     }
 
     /// Waits for a tab. That comes before the request for the page, so that no body waits in memory.
-    pub(crate) async fn turn(&self) -> Turn<'_> {
-        let of_site = self.turn.lock().await;
+    pub(crate) async fn reserve_tab(&self) -> TabPermit<'_> {
+        let site_guard = self.site_lock.lock().await;
         let pace = &self.relay.fetcher.pace;
         if pace.check().is_ok() {
-            sleep(pace.rest_left()).await;
+            sleep(pace.delay_left()).await;
         }
-        Turn { browser: self, _of_site: of_site, _tab: TABS.acquire().await.ok() }
+        TabPermit { browser: self, _site_guard: site_guard, _tab: TABS.acquire().await.ok() }
     }
 }
 
-impl Turn<'_> {
+impl TabPermit<'_> {
     /// Runs the scripts of a page that was fetched from `url`.
     pub(crate) async fn render(self, url: &Url, mut page: FetchedPage) -> Result<Rendered, RenderError> {
-        // The number of tabs bounds these bodies. A browser that hangs must not keep room from other sites.
-        page.room.shrink(0);
-        let Browser { place, relay, .. } = self.browser;
+        // The number of tabs bounds these bodies. A browser that hangs must not keep memory from other sites.
+        page.reservation.shrink(0);
+        let Browser { program_or_url, relay, .. } = self.browser;
         let rendering = async {
-            if let Some(address) = place.as_ref().filter(|place| place.contains("://")) {
-                return tab::render(DevTools::connect(address).await?, relay, url, page).await;
+            if let Some(endpoint) = program_or_url.as_ref().filter(|program_or_url| program_or_url.contains("://")) {
+                return tab::render(DevTools::connect(endpoint).await?, relay, url, page).await;
             }
-            let (process, devtools) = Process::start(place.as_deref())?;
+            let (process, devtools) = Process::start(program_or_url.as_deref())?;
             tokio::select! {
                 rendered = tab::render(devtools, relay, url, page) => rendered.map_err(|error| process.explain(error)),
-                error = process.outgrown() => Err(error),
+                error = process.memory_exceeded() => Err(error),
             }
         };
         let too_long = |_| RenderError::Limit(RENDER_TIME_MAX.as_secs(), "s with its requests");
         let mut rendered = timeout(RENDER_TIME_MAX, rendering).await.map_err(too_long)??;
-        rendered.page.room.grow(rendered.page.body.len()).await;
+        rendered.page.reservation.grow(rendered.page.body.len()).await;
         Ok(rendered)
     }
 }

@@ -70,7 +70,7 @@ const ACCEPT_JSON: &str = "application/json,text/html;q=0.9,*/*;q=0.1";
 
 /// What a request is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wanted {
+pub(crate) enum Resource {
     Page,
     Robots,
     /// It stays compressed, because it is read as a stream.
@@ -81,7 +81,7 @@ pub(crate) enum Wanted {
     Picture,
 }
 
-impl Wanted {
+impl Resource {
     fn size_max(self) -> usize {
         match self {
             Self::Page => PAGE_SIZE_MAX,
@@ -121,12 +121,13 @@ pub(crate) struct Redirect {
 
 /// An outcome and its cost.
 pub(crate) struct Reply {
-    pub(crate) answer: FetchOutcome,
+    pub(crate) outcome: FetchOutcome,
     /// Attempts after the first.
     pub(crate) retries: u32,
     pub(crate) bytes: u64,
-    /// When the last attempt began. The answer shows the site as it was then or later, however long this process pauses.
-    pub(crate) asked_at_ms: i64,
+    /// When the last attempt began. The response shows the site as it was then or later, however long this process
+    /// pauses.
+    pub(crate) requested_at_ms: i64,
 }
 
 /// Fetches from one site.
@@ -164,15 +165,16 @@ impl Fetcher {
         } else {
             Destinations::new(&plan.start, site.private_network)
         });
+
         if site.is_public_only && site.proxy.is_some() {
             return Err(wrong("proxy: a site from the API may have one only with api.private_network".to_owned()));
         }
         let is_polite = config::is_public_without_fields(site);
         let delay = site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO });
-        pace.widen(delay);
+        pace.raise_delay(delay);
         let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
         let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
-        let proxies = Proxies::of(site);
+        let proxies = Proxies::from_site(site);
         let usable = proxies.usable().map_err(no_client)?;
         // This client resolves only the name of a proxy, which may well have a private address.
         let proxied = (!usable.is_empty()).then(|| usable.into_iter().fold(Client::builder(), ClientBuilder::proxy));
@@ -185,48 +187,48 @@ impl Fetcher {
             delay,
             cookies: Arc::default(),
             retries: site.retries,
-            accept: if plan.reads_json_answers() { ACCEPT_JSON } else { ACCEPT_HTML },
+            accept: if plan.reads_json_responses() { ACCEPT_JSON } else { ACCEPT_HTML },
             headers: headers.collect::<Result<_, _>>()?,
             start: plan.start.clone(),
         })
     }
 
     /// Sends the request until it succeeds or the attempts are used up.
-    pub(crate) async fn get(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Reply {
-        let Attempts { result, retries, asked_at_ms } =
-            self.persist(url, self.retries, || self.attempt(url, validators, wanted)).await;
-        let answer = result.unwrap_or_else(|gave_up| match gave_up {
+    pub(crate) async fn get(&self, url: &Url, validators: &Validators, resource: Resource) -> Reply {
+        let Attempts { result, retries, requested_at_ms } =
+            self.with_retries(url, self.retries, || self.attempt(url, validators, resource)).await;
+        let outcome = result.unwrap_or_else(|gave_up| match gave_up {
             GaveUp::Failed(reason) => FetchOutcome::Failed(reason),
             GaveUp::Paused(paused) => FetchOutcome::Paused(paused),
         });
-        let bytes = if let FetchOutcome::Page(page) = &answer { page.body.len() as u64 } else { 0 };
-        Reply { answer, retries, bytes, asked_at_ms }
+        let bytes = if let FetchOutcome::Page(page) = &outcome { page.body.len() as u64 } else { 0 };
+        Reply { outcome, retries, bytes, requested_at_ms }
     }
 
     /// Makes attempts at the site's pace, with a backoff between them.
-    async fn persist<T, F>(&self, url: &Url, retries_max: u32, attempt: impl Fn() -> F) -> Attempts<T>
+    async fn with_retries<T, F>(&self, url: &Url, retries_max: u32, attempt: impl Fn() -> F) -> Attempts<T>
     where
         F: Future<Output = Result<T, Failure>>,
     {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut retries = 0;
-        let mut asked_at_ms = 0;
+        let mut requested_at_ms = 0;
         let result = loop {
-            if let Err(paused) = self.pace.turn().await {
+            if let Err(paused) = self.pace.wait().await {
                 break Err(GaveUp::Paused(paused));
             }
-            asked_at_ms = now_ms();
+            requested_at_ms = now_ms();
             let failure = match attempt().await {
-                Ok(answer) => break Ok(answer),
+                Ok(value) => break Ok(value),
                 Err(failure) => failure,
             };
             if let Some(rest) = failure.retry_after {
-                self.pace.rest(rest);
+                self.pace.pause(rest);
             }
             if let Err(paused) = self.pace.check() {
                 break Err(GaveUp::Paused(paused));
             }
-            if retries >= retries_max || failure.lasting {
+            if retries >= retries_max || failure.permanent {
                 break Err(GaveUp::Failed(failure.reason));
             }
             retries += 1;
@@ -235,49 +237,52 @@ impl Fetcher {
                 tokio::time::sleep(backoff.next_wait()).await;
             }
         };
-        Attempts { result, retries, asked_at_ms }
+        Attempts { result, retries, requested_at_ms }
     }
 
-    async fn attempt(&self, url: &Url, validators: &Validators, wanted: Wanted) -> Result<FetchOutcome, Failure> {
+    async fn attempt(&self, url: &Url, validators: &Validators, resource: Resource) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
-        let response = self.request(client, url, validators, wanted).send().await.map_err(Failure::of)?;
+        let response = self.request(client, url, validators, resource).send().await.map_err(Failure::from_error)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
             return Ok(FetchOutcome::NotModified);
         }
+
         if status.is_redirection() {
             let to = location(response.headers()).and_then(|location| normalize(url, &location));
-            let to = to.ok_or_else(|| Failure::lasting(format!("{status} without a usable Location")))?;
+            let to = to.ok_or_else(|| Failure::permanent(format!("{status} without a usable Location")))?;
             let permanent = matches!(status, StatusCode::MOVED_PERMANENTLY | StatusCode::PERMANENT_REDIRECT);
             return Ok(FetchOutcome::Redirect(Redirect { to, permanent, sets_cookie }));
         }
+
         if !status.is_success() {
             let mut failure = Failure::unless_final(&response).err();
-            if wanted == Wanted::Page && is_challenge(url, response).await {
+            if resource == Resource::Page && is_challenge(url, response).await {
                 let reason = format!("{status}: {}", Obstacle::Block.explain());
-                failure = Some(Failure { reason, ..failure.unwrap_or_else(|| Failure::lasting("")) });
+                failure = Some(Failure { reason, ..failure.unwrap_or_else(|| Failure::permanent("")) });
             }
             return failure.map_or(Ok(FetchOutcome::Refused(status)), Err);
         }
-        let mut page = FetchedPage::receive(response, wanted.size_max()).await?;
-        if wanted != Wanted::Sitemap {
-            page = page.unpack(wanted.size_max()).await?;
+
+        let mut page = FetchedPage::receive(response, resource.size_max()).await?;
+        if resource != Resource::Sitemap {
+            page = page.unpack(resource.size_max()).await?;
         }
         Ok(FetchOutcome::Page(page))
     }
 
     /// Returns the client that may request `url`. Refuses a private address, and a proxy that cannot be used.
     async fn client_for(&self, url: &Url) -> Result<&Client, Failure> {
-        self.destinations.check(url).map_err(Failure::lasting)?;
-        let needs_proxy = self.proxies.applies_to(url).map_err(Failure::lasting)?;
+        self.destinations.check(url).map_err(Failure::permanent)?;
+        let needs_proxy = self.proxies.applies_to(url).map_err(Failure::permanent)?;
         let Some(proxied) = self.proxied.as_ref().filter(|_| needs_proxy) else { return Ok(&self.direct) };
-        self.destinations.check_name(url).await.map_err(Failure::lasting)?;
+        self.destinations.check_name(url).await.map_err(Failure::permanent)?;
         Ok(proxied)
     }
 
-    fn request(&self, client: &Client, url: &Url, validators: &Validators, wanted: Wanted) -> RequestBuilder {
-        let accept = if matches!(wanted, Wanted::List | Wanted::Picture) { ACCEPT_ANY } else { self.accept };
+    fn request(&self, client: &Client, url: &Url, validators: &Validators, resource: Resource) -> RequestBuilder {
+        let accept = if matches!(resource, Resource::List | Resource::Picture) { ACCEPT_ANY } else { self.accept };
         let mut request = client.get(url.clone()).header(ACCEPT, accept);
         if let Some(etag) = &validators.etag {
             request = request.header(IF_NONE_MATCH, etag);
@@ -318,7 +323,7 @@ fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqw
 struct Attempts<T> {
     result: Result<T, GaveUp>,
     retries: u32,
-    asked_at_ms: i64,
+    requested_at_ms: i64,
 }
 
 enum GaveUp {
@@ -331,12 +336,12 @@ struct Failure {
     reason: String,
     retry_after: Option<Duration>,
     /// Whether another attempt would also fail.
-    lasting: bool,
+    permanent: bool,
 }
 
 impl Failure {
-    fn lasting(reason: impl ToString) -> Self {
-        Self { reason: reason.to_string(), retry_after: None, lasting: true }
+    fn permanent(reason: impl ToString) -> Self {
+        Self { reason: reason.to_string(), retry_after: None, permanent: true }
     }
 
     /// Fails if the status says that the site may answer another time.
@@ -346,15 +351,15 @@ impl Failure {
             return Err(Self {
                 reason: status.to_string(),
                 retry_after: retry_after(response.headers()),
-                lasting: false,
+                permanent: false,
             });
         }
         Ok(())
     }
 
-    fn of(error: reqwest::Error) -> Self {
-        let lasting = last_cause(&error).is::<NotPublic>();
-        Self { reason: cause(error), retry_after: None, lasting }
+    fn from_error(error: reqwest::Error) -> Self {
+        let permanent = last_cause(&error).is::<NotPublic>();
+        Self { reason: cause(error), retry_after: None, permanent }
     }
 }
 

@@ -12,9 +12,9 @@ use url::Url;
 
 use self::explore::Exploration;
 use super::{
-    frontier::{Frontier, Stop, Way},
-    robots::gate::Gate,
-    visit::{Errand, Tools, Visit, visit},
+    frontier::{Frontier, Target, Via},
+    robots::gate::RobotsGate,
+    visit::{Visit, VisitContext, VisitRequest, visit},
 };
 use crate::{
     memory::SMALL_ITEMS_MAX,
@@ -25,8 +25,8 @@ use crate::{
         statistics::Statistics,
     },
     state::{
-        page_items::Harvest,
-        routes::{Past, Routes},
+        page_items::PageItems,
+        routes::{RouteHistory, Routes},
     },
 };
 
@@ -42,19 +42,19 @@ pub(crate) struct CrawlLimits {
 }
 
 impl CrawlLimits {
-    pub(crate) fn of(site: &Site) -> Self {
+    pub(crate) fn from_site(site: &Site) -> Self {
         Self { pages_max: site.pages_max, items_max: site.items_max, concurrency: site.concurrency }
     }
 }
 
 /// A running crawl. Dropping it cancels its requests.
 pub(crate) struct Crawl<'a> {
-    tools: Arc<Tools>,
-    past: &'a Past,
+    context: Arc<VisitContext>,
+    history: &'a RouteHistory,
     limits: CrawlLimits,
     meter: &'a Meter,
     shutdown: &'a CancellationToken,
-    gate: Gate,
+    gate: RobotsGate,
     exploration: Exploration,
     visiting: JoinSet<Visit>,
     /// Visits so far, without those that follow a redirect.
@@ -79,20 +79,20 @@ pub(crate) struct Crawl<'a> {
 
 impl<'a> Crawl<'a> {
     pub(crate) fn new(
-        tools: Arc<Tools>,
-        past: &'a Past,
+        context: Arc<VisitContext>,
+        history: &'a RouteHistory,
         limits: CrawlLimits,
         meter: &'a Meter,
         shutdown: &'a CancellationToken,
     ) -> Self {
-        tools.fetcher.cookies.clear();
+        context.fetcher.cookies.clear();
         Self {
-            frontier: Frontier::new(&tools.plan, limits.pages_max),
-            past,
+            frontier: Frontier::new(&context.plan, limits.pages_max),
+            history,
             limits,
             meter,
             shutdown,
-            gate: Gate::default(),
+            gate: RobotsGate::default(),
             exploration: Exploration::default(),
             visiting: JoinSet::new(),
             pages_started: 0,
@@ -106,18 +106,19 @@ impl<'a> Crawl<'a> {
             matched: BTreeSet::new(),
             statistics: Statistics { complete: true, ..Statistics::default() },
             findings: Findings::default(),
-            tools,
+            context,
         }
     }
 
-    /// Returns a second crawl of the same run, which does not visit the `settled` pages. It decides that items are gone,
-    /// so it takes no page from the cache.
-    pub(crate) fn again(&self, settled: Routes) -> Self {
-        let mut again = Self::new(Arc::clone(&self.tools), self.past, self.limits, self.meter, self.shutdown);
-        again.uses_cache = false;
-        again.frontier.settled = settled;
-        again.exploration.has_products = self.exploration.has_products;
-        again
+    /// Returns a second crawl of the same run, which does not visit the `skipped` pages. It decides that items are
+    /// gone, so it takes no page from the cache.
+    pub(crate) fn second_pass(&self, skipped: Routes) -> Self {
+        let mut second_pass =
+            Self::new(Arc::clone(&self.context), self.history, self.limits, self.meter, self.shutdown);
+        second_pass.uses_cache = false;
+        second_pass.frontier.skipped = skipped;
+        second_pass.exploration.has_products = self.exploration.has_products;
+        second_pass
     }
 
     /// Ends the crawl after this many pages, which is no finding.
@@ -126,7 +127,7 @@ impl<'a> Crawl<'a> {
     }
 
     /// Returns the items of the next page that has some; none at the end of the crawl or after a shutdown.
-    pub(crate) async fn next(&mut self) -> Option<Harvest> {
+    pub(crate) async fn next(&mut self) -> Option<PageItems> {
         loop {
             let joined = tokio::select! {
                 biased;
@@ -140,8 +141,8 @@ impl<'a> Crawl<'a> {
             };
             match joined? {
                 Ok(visit) => {
-                    if let Some(harvest) = self.absorb(visit) {
-                        return Some(harvest);
+                    if let Some(page_items) = self.record_visit(visit) {
+                        return Some(page_items);
                     }
                 }
                 Err(error) => {
@@ -160,8 +161,8 @@ impl<'a> Crawl<'a> {
     }
 
     /// Returns a sentence for each selector and pattern that has found nothing on any page.
-    pub(crate) fn idle_settings(&self) -> Vec<String> {
-        let plan = &*self.tools.plan;
+    pub(crate) fn unmatched_settings(&self) -> Vec<String> {
+        let plan = &*self.context.plan;
         let idle = |key: &str, text: Option<&str>, what: &str| {
             text.filter(|_| !self.matched.contains(key)).map(|text| format!("{key} ({text:?}) {what}"))
         };
@@ -173,6 +174,7 @@ impl<'a> Crawl<'a> {
         .into_iter()
         .flatten()
         .collect();
+
         // If there is no page or no item, all that comes after is idle as well.
         let first = idle("items_on", plan.items_on.as_ref().map(UrlPattern::text), "matches no page").or_else(|| {
             idle("item", plan.item.as_ref().map(|query| query.text.as_str()), "matches nothing on any page")
@@ -181,6 +183,7 @@ impl<'a> Crawl<'a> {
             sentences.extend(first);
             return sentences;
         }
+
         let fields = plan.fields.iter().filter(|field| !field.optional);
         let fields = fields.filter(|field| !self.matched.contains(&format!("fields.{}", field.name)));
         sentences.extend(fields.map(|field| format!("{} finds no value on any page", field.setting())));
@@ -194,8 +197,8 @@ impl<'a> Crawl<'a> {
             1 => "the page".to_owned(),
             pages => format!("{pages} pages"),
         };
-        let what = if self.tools.plan.mode == Mode::Automatic { "product" } else { "item" };
-        let mut reasons = self.idle_settings();
+        let what = if self.context.plan.mode == Mode::Automatic { "product" } else { "item" };
+        let mut reasons = self.unmatched_settings();
         reasons.extend(self.exploration.obstacle.map(|obstacle| obstacle.explain().to_owned()));
         reasons.extend((pages_disallowed > 0).then(|| format!("robots.txt excludes {pages_disallowed} pages")));
         let reasons = if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
@@ -204,32 +207,32 @@ impl<'a> Crawl<'a> {
 
     /// Starts as many visits as allowed, and waits for one to end.
     async fn step(&mut self) -> Option<Result<Visit, JoinError>> {
-        self.make_room().await;
+        self.reserve_memory().await;
         while self.visiting.len() < self.limits.concurrency.clamp(1, CONCURRENCY_MAX) && !self.is_cut {
-            let stop = self.frontier.waiting().next().cloned();
-            if self.pages_started >= self.pages_wanted && stop.as_ref().is_none_or(|stop| stop.hops == 0) {
+            let target = self.frontier.waiting().next().cloned();
+            if self.pages_started >= self.pages_wanted && target.as_ref().is_none_or(|target| target.hops == 0) {
                 break;
             }
-            let Some(stop) = stop else {
+            let Some(target) = target else {
                 if self.explore_further().await {
                     continue;
                 }
                 break;
             };
-            if let Err(reason) = self.gate.check(&self.tools.fetcher, &stop.url, &mut self.statistics).await {
+            if let Err(reason) = self.gate.check(&self.context.fetcher, &target.url, &mut self.statistics).await {
                 self.frontier.pop();
                 self.statistics.pages_disallowed += 1;
-                tracing::debug!(url = %stop.url, "robots.txt keeps us out");
-                self.miss(&stop, &reason);
-            } else if stop.hops == 0 && self.pages_started >= self.limits.pages_max {
+                tracing::debug!(url = %target.url, "robots.txt keeps us out");
+                self.miss(&target, &reason);
+            } else if target.hops == 0 && self.pages_started >= self.limits.pages_max {
                 self.cut("pages_max", self.pages_limit());
             } else {
                 self.frontier.pop();
-                self.pages_started += usize::from(stop.hops == 0);
-                let address = self.frontier.address(&self.tools.plan, &stop.url);
-                let explore = self.explores(&stop);
-                let errand = Errand { stop, address, explore, uses_cache: self.uses_cache };
-                self.visiting.spawn(visit(Arc::clone(&self.tools), errand));
+                self.pages_started += usize::from(target.hops == 0);
+                let page_url = self.frontier.page_url(&self.context.plan, &target.url);
+                let explore = self.explores(&target);
+                let job = VisitRequest { target, page_url, explore, uses_cache: self.uses_cache };
+                self.visiting.spawn(visit(Arc::clone(&self.context), job));
             }
         }
         let joined = self.visiting.join_next().await;
@@ -238,14 +241,14 @@ impl<'a> Crawl<'a> {
     }
 
     /// Waits until the run may be large, if it is.
-    async fn make_room(&self) {
+    async fn reserve_memory(&self) {
         if self.items_taken.max(self.items_size / 1024).max(self.frontier.routes.len() / 2) > SMALL_ITEMS_MAX {
-            self.tools.room.enlarge().await;
+            self.context.budget.enlarge().await;
         }
     }
 
     fn plan(&self) -> Arc<SitePlan> {
-        Arc::clone(&self.tools.plan)
+        Arc::clone(&self.context.plan)
     }
 
     /// Ends the crawl after the visits that are running.
@@ -270,26 +273,26 @@ impl<'a> Crawl<'a> {
     }
 
     /// Records that a page cannot be read. If it is a start page, the run is incomplete.
-    fn miss(&mut self, stop: &Stop, reason: &str) {
-        match stop.way {
-            Way::Start => {
+    fn miss(&mut self, target: &Target, reason: &str) {
+        match target.via {
+            Via::Start => {
                 self.statistics.complete = false;
-                self.findings.warn(format!("a start page cannot be read: {reason}"), &stop.url);
-                self.start_failure.get_or_insert_with(|| format!("{}: {reason}", stop.url));
+                self.findings.warn(format!("a start page cannot be read: {reason}"), &target.url);
+                self.start_failure.get_or_insert_with(|| format!("{}: {reason}", target.url));
             }
-            Way::Next => self.findings.warn(format!("the next page of a list cannot be read: {reason}"), &stop.url),
-            Way::Link | Way::Sitemap(_) => {}
+            Via::Next => self.findings.warn(format!("the next page of a list cannot be read: {reason}"), &target.url),
+            Via::Link | Via::Sitemap(_) => {}
         }
     }
 
-    fn give_up(&mut self, stop: &Stop, reason: &str) {
+    fn give_up(&mut self, target: &Target, reason: &str) {
         self.statistics.errors += 1;
         self.statistics.complete = false;
-        if stop.way == Way::Start {
-            self.miss(stop, reason);
+        if target.via == Via::Start {
+            self.miss(target, reason);
         } else {
-            tracing::warn!(url = %stop.url, reason, "page given up");
-            self.findings.warn(format!("a page cannot be read: {reason}"), &stop.url);
+            tracing::warn!(url = %target.url, reason, "page given up");
+            self.findings.warn(format!("a page cannot be read: {reason}"), &target.url);
         }
     }
 }

@@ -6,10 +6,10 @@ use url::Url;
 
 use crate::{
     extract::{looks_like_a_product, tracking::without_tracking},
-    hash::Place,
+    hash::PageId,
     plan::SitePlan,
-    state::routes::{Reading, Route, Routes},
-    urls::{is_same_site, moved_to},
+    state::routes::{PageStatus, Route, Routes},
+    urls::{is_same_site, with_origin},
 };
 
 /// Known URLs for each page that may be visited. This limits memory on endless sites.
@@ -24,10 +24,10 @@ const KNOWN_LENGTH_MEAN_MAX: usize = 256;
 
 /// A page to visit.
 #[derive(Clone, Debug)]
-pub(crate) struct Stop {
+pub(crate) struct Target {
     pub(crate) url: Url,
-    pub(crate) place: Place,
-    pub(crate) way: Way,
+    pub(crate) page_id: PageId,
+    pub(crate) via: Via,
     /// Number of redirects that led here.
     pub(crate) hops: u8,
     /// Whether one of these redirects has changed a cookie.
@@ -36,7 +36,7 @@ pub(crate) struct Stop {
 
 /// How the crawl came to a page, or to the redirect that leads there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum Via {
     Start,
     Link,
     Next,
@@ -48,7 +48,7 @@ pub(crate) enum Way {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
     New,
-    Known(Place),
+    Known(PageId),
     /// It leaves the site.
     Foreign,
     /// Too many pages are known.
@@ -61,13 +61,13 @@ pub(crate) struct Frontier {
     home: Vec<Url>,
     pub(crate) routes: Routes,
     /// Pages that an earlier crawl of this run has read, and that are not visited again.
-    pub(crate) settled: Routes,
+    pub(crate) skipped: Routes,
     known_max: usize,
     /// Bytes of the known URLs.
     known_length: usize,
     /// Targets of redirects, and pages that look like products. They come first, so that a short run finds some.
-    products: VecDeque<Stop>,
-    others: VecDeque<Stop>,
+    products: VecDeque<Target>,
+    others: VecDeque<Target>,
 }
 
 impl Frontier {
@@ -76,15 +76,15 @@ impl Frontier {
         let mut frontier = Self {
             home: Vec::new(),
             routes: Routes::new(),
-            settled: Routes::new(),
+            skipped: Routes::new(),
             known_max: pages_max.saturating_mul(KNOWN_PER_PAGE_MAX).max(plan.start.len()),
             known_length: 0,
             products: VecDeque::new(),
             others: VecDeque::new(),
         };
         for url in &plan.start {
-            frontier.settle_at(url);
-            frontier.link(plan, url, Way::Start, None);
+            frontier.add_origin(url);
+            frontier.link(plan, url, Via::Start, None);
         }
         frontier
     }
@@ -95,113 +95,124 @@ impl Frontier {
     }
 
     /// Returns the waiting pages in their order.
-    pub(crate) fn waiting(&self) -> impl Iterator<Item = &Stop> {
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = &Target> {
         self.products.iter().chain(&self.others)
     }
 
-    pub(crate) fn pop(&mut self) -> Option<Stop> {
+    pub(crate) fn pop(&mut self) -> Option<Target> {
         self.products.pop_front().or_else(|| self.others.pop_front())
     }
 
     /// Adds the target of a link. One to `www.` or to the other scheme is visited on the site's own origin.
-    pub(crate) fn link(&mut self, plan: &SitePlan, url: &Url, way: Way, parent: Option<Place>) -> Admission {
-        let Some(url) = self.at_home(plan, url) else { return Admission::Foreign };
-        let place = Place::of(&without_tracking(&url));
-        let stop = || Stop { url: url.into_owned(), place, way, hops: 0, has_new_cookie: false };
-        self.recognize(place, way).unwrap_or_else(|| self.admit(stop(), parent))
+    pub(crate) fn link(&mut self, plan: &SitePlan, url: &Url, via: Via, parent: Option<PageId>) -> Admission {
+        let Some(url) = self.on_own_origin(plan, url) else { return Admission::Foreign };
+        let page_id = PageId::from_url(&without_tracking(&url));
+        let target = || Target { url: url.into_owned(), page_id, via, hops: 0, has_new_cookie: false };
+        self.recognize(page_id, via).unwrap_or_else(|| self.admit(target(), parent))
     }
 
-    /// Follows a redirect. Also returns the place of its target.
-    pub(crate) fn redirect(&mut self, plan: &SitePlan, from: &Stop, to: Url, sets_cookie: bool) -> (Admission, Place) {
-        if from.way == Way::Start {
+    /// Follows a redirect. Also returns the id of its target.
+    pub(crate) fn redirect(
+        &mut self,
+        plan: &SitePlan,
+        from: &Target,
+        to: Url,
+        sets_cookie: bool,
+    ) -> (Admission, PageId) {
+        if from.via == Via::Start {
             // `http://example.org` may live at `https://www.example.org`.
-            self.settle_at(&to);
+            self.add_origin(&to);
         }
-        let place = Place::of(&self.address(plan, &to));
-        if self.at_home(plan, &to).is_none() {
-            return (Admission::Foreign, place);
+        let page_id = PageId::from_url(&self.page_url(plan, &to));
+        if self.on_own_origin(plan, &to).is_none() {
+            return (Admission::Foreign, page_id);
         }
+
         let has_new_cookie = from.has_new_cookie || sets_cookie;
-        let stop = Stop { url: to, place, way: from.way, hops: from.hops + 1, has_new_cookie };
-        // A page that has redirected is asked again with a new cookie, or under another spelling of its address.
-        let has_redirected = place == from.place
-            || self.routes.get(&place).is_some_and(|route| matches!(route.reading, Reading::Moved { .. }));
-        let is_respelt = place == from.place && stop.url != from.url;
-        if has_redirected && (has_new_cookie || is_respelt) {
-            self.products.push_front(stop);
-            return (Admission::New, place);
+        let target = Target { url: to, page_id, via: from.via, hops: from.hops + 1, has_new_cookie };
+        // A page that has redirected is asked again with a new cookie, or under another form of its URL.
+        let has_redirected = page_id == from.page_id
+            || self.routes.get(&page_id).is_some_and(|route| matches!(route.status, PageStatus::Moved { .. }));
+        let is_url_variant = page_id == from.page_id && target.url != from.url;
+        if has_redirected && (has_new_cookie || is_url_variant) {
+            self.products.push_front(target);
+            return (Admission::New, page_id);
         }
-        (self.recognize(place, stop.way).unwrap_or_else(|| self.admit(stop, Some(from.place))), place)
+        (self.recognize(page_id, target.via).unwrap_or_else(|| self.admit(target, Some(from.page_id))), page_id)
     }
 
     /// Returns the URL that identifies a page.
-    pub(crate) fn address(&self, plan: &SitePlan, url: &Url) -> Url {
-        without_tracking(self.at_home(plan, url).as_deref().unwrap_or(url)).into_owned()
+    pub(crate) fn page_url(&self, plan: &SitePlan, url: &Url) -> Url {
+        without_tracking(self.on_own_origin(plan, url).as_deref().unwrap_or(url)).into_owned()
     }
 
-    /// Adds a page that is not visited in its turn: a sitemap. Returns false if it is known.
-    pub(crate) fn note(&mut self, place: Place, parent: Place) -> bool {
-        let is_new = !self.routes.contains_key(&place);
-        self.routes.entry(place).or_insert(Route { parent: Some(parent), is_next: false, reading: Reading::Unread });
+    /// Adds a page without queueing it, such as a sitemap. Returns false if it is known.
+    pub(crate) fn note(&mut self, page_id: PageId, parent: PageId) -> bool {
+        let is_new = !self.routes.contains_key(&page_id);
+        self.routes.entry(page_id).or_insert(Route {
+            parent: Some(parent),
+            is_next: false,
+            status: PageStatus::Unread,
+        });
         is_new
     }
 
     /// Records what a visit has shown.
-    pub(crate) fn record(&mut self, place: Place, reading: Reading) {
-        if let Some(route) = self.routes.get_mut(&place) {
-            route.reading = reading;
+    pub(crate) fn record(&mut self, page_id: PageId, status: PageStatus) {
+        if let Some(route) = self.routes.get_mut(&page_id) {
+            route.status = status;
         }
     }
 
-    /// Returns the known pages, and the settled ones.
+    /// Returns the known pages, and the skipped ones.
     pub(crate) fn into_routes(mut self) -> Routes {
-        self.settled.extend(self.routes);
-        self.settled
+        self.skipped.extend(self.routes);
+        self.skipped
     }
 
     /// Returns the admission of a page that is known.
-    fn recognize(&mut self, place: Place, way: Way) -> Option<Admission> {
-        self.routes.get_mut(&place)?.is_next |= way == Way::Next;
-        Some(Admission::Known(place))
+    fn recognize(&mut self, page_id: PageId, via: Via) -> Option<Admission> {
+        self.routes.get_mut(&page_id)?.is_next |= via == Via::Next;
+        Some(Admission::Known(page_id))
     }
 
-    fn admit(&mut self, stop: Stop, parent: Option<Place>) -> Admission {
-        let is_next = stop.way == Way::Next;
-        let length = stop.url.as_str().len();
+    fn admit(&mut self, target: Target, parent: Option<PageId>) -> Admission {
+        let is_next = target.via == Via::Next;
+        let length = target.url.as_str().len();
         let length_max = self.known_max.saturating_mul(KNOWN_LENGTH_MEAN_MAX);
         let is_full = self.routes.len() >= self.known_max || self.known_length + length > length_max;
-        let is_product = looks_like_a_product(&stop.url);
+        let is_product = looks_like_a_product(&target.url);
         let waiting = if is_product { self.products.len() } else { self.others.len() };
-        let is_listed = matches!(stop.way, Way::Sitemap(_)) && stop.hops == 0;
+        let is_listed = matches!(target.via, Via::Sitemap(_)) && target.hops == 0;
         let is_surplus = is_listed && waiting >= self.known_max / KNOWN_PER_PAGE_MAX * LISTED_PER_PAGE_MAX;
-        if (is_full || is_surplus) && stop.way != Way::Start {
+        if (is_full || is_surplus) && target.via != Via::Start {
             return Admission::Full;
         }
         self.known_length += length;
-        let settled = self.settled.get(&stop.place).map(|route| route.reading);
-        self.routes.insert(stop.place, Route { parent, is_next, reading: settled.unwrap_or(Reading::Unread) });
-        match (stop.hops, is_product) {
-            _ if settled.is_some() => {}
-            (0, true) => self.products.push_back(stop),
-            (0, false) => self.others.push_back(stop),
-            _ => self.products.push_front(stop),
+        let skipped = self.skipped.get(&target.page_id).map(|route| route.status);
+        self.routes.insert(target.page_id, Route { parent, is_next, status: skipped.unwrap_or(PageStatus::Unread) });
+        match (target.hops, is_product) {
+            _ if skipped.is_some() => {}
+            (0, true) => self.products.push_back(target),
+            (0, false) => self.others.push_back(target),
+            _ => self.products.push_front(target),
         }
         Admission::New
     }
 
-    fn settle_at(&mut self, url: &Url) {
+    fn add_origin(&mut self, url: &Url) {
         if !self.home.iter().any(|home| is_same_origin(home, url)) {
             self.home.push(url.clone());
         }
     }
 
     /// Returns the URL on the site's own origin; none if it may not be followed.
-    fn at_home<'a>(&self, plan: &SitePlan, url: &'a Url) -> Option<Cow<'a, Url>> {
-        let is_named = || plan.follow.as_ref().is_some_and(|follow| follow.leads_abroad(url));
+    fn on_own_origin<'a>(&self, plan: &SitePlan, url: &'a Url) -> Option<Cow<'a, Url>> {
+        let is_named = || plan.follow.as_ref().is_some_and(|follow| follow.allows_other_origin(url));
         if self.home.iter().any(|home| is_same_origin(home, url)) || is_named() {
             return Some(Cow::Borrowed(url));
         }
-        self.home.iter().rfind(|home| is_same_site(home, url)).map(|home| Cow::Owned(moved_to(home, url)))
+        self.home.iter().rfind(|home| is_same_site(home, url)).map(|home| Cow::Owned(with_origin(home, url)))
     }
 }
 

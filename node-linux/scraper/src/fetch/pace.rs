@@ -23,7 +23,7 @@ pub(crate) struct Pace {
 }
 
 struct PaceState {
-    distance: Duration,
+    delay: Duration,
     /// Start of the last request.
     last: Option<Instant>,
     paused_until: Instant,
@@ -43,28 +43,28 @@ impl fmt::Display for Paused {
 
 impl Default for Pace {
     fn default() -> Self {
-        let state = PaceState { distance: Duration::ZERO, last: None, paused_until: Instant::now(), lease_end: None };
+        let state = PaceState { delay: Duration::ZERO, last: None, paused_until: Instant::now(), lease_end: None };
         Self { state: Mutex::new(state) }
     }
 }
 
 impl PaceState {
-    fn rest_left(&self, now: Instant) -> Duration {
-        let gap = self.last.map_or(Duration::ZERO, |last| self.distance.saturating_sub(now - last));
+    fn delay_left(&self, now: Instant) -> Duration {
+        let gap = self.last.map_or(Duration::ZERO, |last| self.delay.saturating_sub(now - last));
         gap.max(self.paused_until.saturating_duration_since(now))
     }
 }
 
 impl Pace {
-    /// Waits until the next request may start. No turn is reserved, so a pause also holds requests that already wait.
-    pub(crate) async fn turn(&self) -> Result<(), Paused> {
+    /// Waits until the next request may start. No time is reserved, so a pause also holds requests that already wait.
+    pub(crate) async fn wait(&self) -> Result<(), Paused> {
         loop {
             self.check()?;
             let wait = {
                 let mut state = self.lock();
                 let now = Instant::now();
                 let has_lease = state.lease_end.is_none_or(|end| now < end);
-                let wait = if has_lease { state.rest_left(now) } else { LEASE_CHECK_EVERY };
+                let wait = if has_lease { state.delay_left(now) } else { LEASE_CHECK_EVERY };
                 if wait.is_zero() {
                     state.last = Some(now);
                     return Ok(());
@@ -82,20 +82,20 @@ impl Pace {
     }
 
     /// Raises the minimum time between requests.
-    pub(crate) fn widen(&self, distance: Duration) {
+    pub(crate) fn raise_delay(&self, delay: Duration) {
         let mut state = self.lock();
-        state.distance = state.distance.max(distance);
+        state.delay = state.delay.max(delay);
     }
 
     /// Delays all requests, because the site asked for it.
-    pub(crate) fn rest(&self, duration: Duration) {
+    pub(crate) fn pause(&self, duration: Duration) {
         let mut state = self.lock();
         state.paused_until = state.paused_until.max(Instant::now() + duration.min(PAUSE_MAX));
     }
 
     /// Returns the time before the next request may start, also one of another run.
-    pub(crate) fn rest_left(&self) -> Duration {
-        self.lock().rest_left(Instant::now()).min(PAUSE_MAX)
+    pub(crate) fn delay_left(&self) -> Duration {
+        self.lock().delay_left(Instant::now()).min(PAUSE_MAX)
     }
 
     /// Holds requests back from `end` on, until this is called again.
@@ -114,9 +114,9 @@ mod tests {
 
     use super::*;
 
-    fn pace(distance: Duration) -> Pace {
+    fn pace(delay: Duration) -> Pace {
         let pace = Pace::default();
-        pace.widen(distance);
+        pace.raise_delay(delay);
         pace
     }
 
@@ -124,26 +124,26 @@ mod tests {
     async fn requests_start_apart_and_rest_when_told() {
         let pace = pace(Duration::from_millis(20));
         let start = Instant::now();
-        pace.turn().await.unwrap();
-        tokio::try_join!(pace.turn(), pace.turn()).unwrap();
+        pace.wait().await.unwrap();
+        tokio::try_join!(pace.wait(), pace.wait()).unwrap();
         assert!(start.elapsed() >= Duration::from_millis(40));
-        pace.rest(Duration::from_millis(60));
-        pace.turn().await.unwrap();
+        pace.pause(Duration::from_millis(60));
+        pace.wait().await.unwrap();
         assert!(start.elapsed() >= Duration::from_millis(100));
     }
 
     #[tokio::test]
     async fn a_pause_holds_a_request_that_already_waits() {
         let pace = pace(Duration::from_millis(20));
-        pace.turn().await.unwrap();
-        let pause = async { pace.rest(Duration::from_secs(u64::MAX)) };
-        let (turn, ()) = tokio::join!(biased; pace.turn(), pause);
-        assert!(turn.is_err_and(|Paused(left)| left <= PAUSE_MAX));
+        pace.wait().await.unwrap();
+        let pause = async { pace.pause(Duration::from_secs(u64::MAX)) };
+        let (permit, ()) = tokio::join!(biased; pace.wait(), pause);
+        assert!(permit.is_err_and(|Paused(left)| left <= PAUSE_MAX));
     }
 
     #[tokio::test]
     async fn the_first_request_waits_for_nobody() {
         let pace = pace(Duration::from_secs(3600));
-        assert!(timeout(Duration::from_secs(60), pace.turn()).await.is_ok());
+        assert!(timeout(Duration::from_secs(60), pace.wait()).await.is_ok());
     }
 }

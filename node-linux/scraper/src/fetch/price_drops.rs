@@ -1,4 +1,5 @@
-//! Finds prices that have fallen by more than half. Such a price is often a passing fault of the shop, and causes alerts.
+//! Finds prices that have fallen by more than half. Such a price is often a passing fault of the shop, and causes
+//! alerts.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -9,16 +10,16 @@ use std::{
 use symphony_model::item::Item;
 
 use crate::{
-    extract::content::{Found, PageContent},
+    extract::content::{FoundItem, PageContent},
     hash::Hash128,
-    state::{identity::mark, ledger::Ledger, seen},
+    state::{identity::stable_key, ledger::Ledger, seen},
 };
 
 const UNCONFIRMED: &str =
     "a price has fallen by more than half between two requests, and is not stored until another run confirms it";
 
-/// The stored prices of a site. All functions but [`Falls::new`] block.
-pub(crate) struct Falls {
+/// The stored prices of a site. All functions but [`PriceDrops::new`] block.
+pub(crate) struct PriceDrops {
     folder: PathBuf,
     /// The ids under which items are published, by the ids that their keys give, where these differ.
     aliases: HashMap<Hash128, Hash128>,
@@ -29,8 +30,8 @@ pub(crate) struct Falls {
 #[derive(Default)]
 struct Prices {
     by_id: HashMap<Hash128, Price>,
-    /// The ids by what stays when a product moves to another address.
-    marks: HashMap<u64, Hash128>,
+    /// The ids by what stays when a product moves to another URL.
+    by_key: HashMap<u64, Hash128>,
 }
 
 struct Price {
@@ -38,21 +39,22 @@ struct Price {
     currency: [u8; 3],
 }
 
-impl Falls {
+impl PriceDrops {
     pub(crate) fn new(folder: PathBuf, ledger: &Ledger) -> Self {
-        let aliases = ledger.published.iter().filter_map(|(id, it)| Some((**it.trail.as_ref()?.alias.as_ref()?, *id)));
+        let aliases =
+            ledger.published.iter().filter_map(|(id, it)| Some((**it.sighting.as_ref()?.alias.as_ref()?, *id)));
         Self { folder, aliases: aliases.collect(), prices: OnceLock::new() }
     }
 
     /// Returns whether a price on the page has fallen by more than half.
     pub(crate) fn any(&self, content: &PageContent) -> bool {
-        content.items.iter().any(|found| self.fallen(found).is_some())
+        content.items.iter().any(|found| self.dropped_id(found).is_some())
     }
 
-    /// Takes the items out of a `second` answer whose fall the `first` does not show. Returns whether there were any.
+    /// Takes the items out of a `second` response whose fall the `first` does not show. Returns whether there were any.
     pub(crate) fn withhold(&self, first: &PageContent, second: &mut PageContent) -> bool {
-        let confirmed: HashSet<_> = first.items.iter().filter_map(|found| self.fallen(found)).collect();
-        let unconfirmed = |found: &Found| self.fallen(found).filter(|id| !confirmed.contains(id));
+        let confirmed: HashSet<_> = first.items.iter().filter_map(|found| self.dropped_id(found)).collect();
+        let unconfirmed = |found: &FoundItem| self.dropped_id(found).filter(|id| !confirmed.contains(id));
         let ids: Vec<_> = second.items.iter().filter_map(unconfirmed).collect();
         if ids.is_empty() {
             return false;
@@ -64,22 +66,22 @@ impl Falls {
     }
 
     /// Returns the id under which an item is stored, if its price is less than half of the stored one.
-    fn fallen(&self, found: &Found) -> Option<Hash128> {
-        let now = Price::of(&found.item)?;
-        let Prices { by_id, marks } = self.prices.get_or_init(|| self.read());
+    fn dropped_id(&self, found: &FoundItem) -> Option<Hash128> {
+        let now = Price::from_item(&found.item)?;
+        let Prices { by_id, by_key } = self.prices.get_or_init(|| self.read());
         let own = found.refined.iter().chain([&found.id]).flat_map(|id| [id].into_iter().chain(self.aliases.get(id)));
         let stored = |id| by_id.get_key_value(id);
         let known = own.chain(&found.aliases).chain(&found.canonical).find_map(stored);
-        let (id, stored) = known.or_else(|| stored(marks.get(&mark(&found.item).hash)?))?;
+        let (id, stored) = known.or_else(|| stored(by_key.get(&stable_key(&found.item).hash)?))?;
         (now.currency == stored.currency && now.amount * 2.0 < stored.amount).then_some(*id)
     }
 
     fn read(&self) -> Prices {
         let mut prices = Prices::default();
         let scanned = seen::each_earlier(&self.folder, |item| {
-            if let Some((id, price)) = item.id.parse().ok().zip(Price::of(&item)) {
+            if let Some((id, price)) = item.id.parse().ok().zip(Price::from_item(&item)) {
                 prices.by_id.insert(id, price);
-                prices.marks.insert(mark(&item).hash, id);
+                prices.by_key.insert(stable_key(&item).hash, id);
             }
         });
         if let Err(error) = scanned {
@@ -90,7 +92,7 @@ impl Falls {
 }
 
 impl Price {
-    fn of(item: &Item) -> Option<Self> {
+    fn from_item(item: &Item) -> Option<Self> {
         let (_, money) = item.price()?;
         Some(Self { amount: money.amount.parse().ok()?, currency: money.currency.as_bytes().try_into().ok()? })
     }

@@ -6,7 +6,7 @@ pub(crate) mod rules;
 use url::Url;
 
 use super::{
-    client::{AGENT, FetchOutcome, Fetcher, ROBOTS_SIZE_MAX, Wanted},
+    client::{AGENT, FetchOutcome, Fetcher, ROBOTS_SIZE_MAX, Resource},
     robots::rules::Rules,
 };
 use crate::{
@@ -23,10 +23,10 @@ const REDIRECTS_MAX: usize = 5;
 pub(crate) async fn fetch(fetcher: &Fetcher, url: &Url, statistics: &mut Statistics) -> Result<Rules, String> {
     let mut at = normalize(url, "/robots.txt").ok_or("the host's name is too long")?;
     for _ in 0..=REDIRECTS_MAX {
-        let reply = fetcher.get(&at, &Validators::default(), Wanted::Robots).await;
+        let reply = fetcher.get(&at, &Validators::default(), Resource::Robots).await;
         statistics.retries += u64::from(reply.retries);
         statistics.bytes += reply.bytes;
-        match reply.answer {
+        match reply.outcome {
             FetchOutcome::Page(page) => return Ok(read(&at, &page)),
             FetchOutcome::Refused(_) => return Ok(Rules::default()),
             FetchOutcome::Redirect(redirect) => at = redirect.to,

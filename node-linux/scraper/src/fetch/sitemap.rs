@@ -23,16 +23,16 @@ pub(crate) const SIZE_MAX: usize = 50 * 1024 * 1024;
 /// Most entries of a sitemap. The protocol allows 50,000, but some shops write more.
 const ENTRIES_MAX: usize = 200_000;
 
-/// Most bytes of the addresses in a sitemap. Relative ones are longer in memory than in the file.
+/// Most bytes of the URLs in a sitemap. Relative ones are longer in memory than in the file.
 const ADDRESSES_SIZE_MAX: usize = 24 * 1024 * 1024;
 
 /// Deepest nesting of elements. The parser keeps the name of each that is open.
 const LEVELS_MAX: usize = 32;
 
-/// Most bytes that are kept of a text or a line. That is more than any address with white space around it.
+/// Most bytes that are kept of a text or a line. That is more than any URL with white space around it.
 const TEXT_SIZE_MAX: usize = 64 * 1024;
 
-/// The entries of a sitemap. Addresses are in normal form, as texts, which take half the memory of a `Url`.
+/// The entries of a sitemap. URLs are in normal form, as texts, which take half the memory of a `Url`.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Sitemap {
     /// Pages, each with the latest moment that its `lastmod` can mean, in milliseconds since the Unix epoch.
@@ -40,7 +40,7 @@ pub(crate) struct Sitemap {
     pub(crate) sitemaps: Vec<Box<str>>,
     /// Why entries may be missing.
     pub(crate) damage: Option<String>,
-    /// Bytes of the addresses.
+    /// Bytes of the URLs.
     pub(crate) addresses_size: usize,
     /// Bytes of the file, after decompression.
     pub(crate) file_size: u64,
@@ -90,9 +90,9 @@ impl Sitemap {
                 text.skip_until(b'\n')?;
             }
             if line.starts_with(b"http")
-                && let Some(address) = self.admit(base, &String::from_utf8_lossy(&line))?
+                && let Some(url) = self.admit(base, &String::from_utf8_lossy(&line))?
             {
-                self.pages.push((address, None));
+                self.pages.push((url, None));
             }
         }
         Ok(())
@@ -154,7 +154,7 @@ impl Sitemap {
         }
     }
 
-    /// Returns an address in normal form. Fails if there is no room for it.
+    /// Returns a URL in normal form. Fails if the sitemap has too many.
     fn admit(&mut self, base: &Url, link: &str) -> io::Result<Option<Box<str>>> {
         let Some(url) = normalize(base, link) else {
             if too_long(base, link).is_some() {

@@ -1,4 +1,4 @@
-//! A visit to a page.
+//! Gets the content of one page for the crawl: from the cache, or by fetching, rendering and extracting it.
 
 use std::{
     collections::BTreeSet,
@@ -13,11 +13,11 @@ use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
 use super::{
-    browser::{Browser, RenderError, Rendered, Turn},
-    client::{FetchOutcome, Fetcher, Redirect, Wanted},
-    frontier::{Stop, Way},
+    browser::{Browser, RenderError, Rendered, TabPermit},
+    client::{FetchOutcome, Fetcher, Redirect, Resource},
+    frontier::{Target, Via},
     pace::Paused,
-    price_drops::Falls,
+    price_drops::PriceDrops,
 };
 use crate::{
     extract::{
@@ -25,13 +25,13 @@ use crate::{
         content::{Obstacle, PageContent},
         extract,
     },
-    hash::Values,
-    memory::{self, PAGE_SIZE_MAX, Room},
+    hash::ValuesHash,
+    memory::{self, MemoryBudget, PAGE_SIZE_MAX},
     page::{FetchedPage, Validators},
     plan::SitePlan,
     state::{
-        cache_check::Agreement,
-        page_cache::{Evidence, Pages, Remembered},
+        cache_check::CacheCheck,
+        page_cache::{CachedPage, PageCache, PageDigest},
     },
 };
 
@@ -41,34 +41,34 @@ const TRUST_MINUTES_MIN: u32 = 10;
 const TRUST_MINUTES_MAX: u32 = 24 * 60;
 
 /// Shared by all visits of a run.
-pub(crate) struct Tools {
+pub(crate) struct VisitContext {
     pub(crate) plan: Arc<SitePlan>,
     pub(crate) fetcher: Arc<Fetcher>,
-    pub(crate) pages: Option<Arc<Pages>>,
-    pub(crate) agreement: Agreement,
-    pub(crate) falls: Option<Falls>,
+    pub(crate) cache: Option<Arc<PageCache>>,
+    pub(crate) cache_check: CacheCheck,
+    pub(crate) price_drops: Option<PriceDrops>,
     /// None unless the site needs it.
     pub(crate) browser: Option<Browser>,
     /// Whether a page has changed although the sitemap said that it had not.
     pub(crate) sitemap_is_stale: AtomicBool,
-    pub(crate) room: Arc<Room>,
+    pub(crate) budget: Arc<MemoryBudget>,
 }
 
 /// A page to visit, and how to read it.
 #[derive(Clone)]
-pub(crate) struct Errand {
-    pub(crate) stop: Stop,
+pub(crate) struct VisitRequest {
+    pub(crate) target: Target,
     /// The URL that identifies the page.
-    pub(crate) address: Url,
+    pub(crate) page_url: Url,
     /// Whether all links are wanted that may lead to products.
     pub(crate) explore: bool,
-    /// Whether a cached page may replace the answer.
+    /// Whether a cached page may replace the response.
     pub(crate) uses_cache: bool,
 }
 
 /// A completed visit.
 pub(crate) struct Visit {
-    pub(crate) stop: Stop,
+    pub(crate) target: Target,
     pub(crate) outcome: VisitOutcome,
     /// Attempts after the first.
     pub(crate) retries: u32,
@@ -90,16 +90,16 @@ pub(crate) enum VisitOutcome {
 }
 
 /// The outcome of a visit, or content whose price drop a second request must confirm.
-type Look = ControlFlow<VisitOutcome, PageContent>;
+type VisitStep = ControlFlow<VisitOutcome, PageContent>;
 
 /// What is known of a page before it is requested.
 enum Known {
     Nothing,
-    Cached(Remembered),
-    /// A cached page that must not replace the answer. It only shows whether the sitemap tells the truth.
-    Doubted(Remembered),
-    /// An answer of this visit, in which a price has fallen by more than half.
-    Fallen(PageContent),
+    Cached(CachedPage),
+    /// A cached page that must not replace the response. It only shows whether the sitemap tells the truth.
+    Doubted(CachedPage),
+    /// A response of this visit, in which a price has fallen by more than half.
+    PriceDrop(PageContent),
 }
 
 /// The requests of a visit.
@@ -110,64 +110,65 @@ struct Cost {
 }
 
 /// Fetches a page unless it is unchanged, and extracts its content. After a steep fall of a price, the page is fetched
-/// once more, and the second answer counts.
-pub(crate) async fn visit(tools: Arc<Tools>, errand: Errand) -> Visit {
-    let stop = errand.stop.clone();
-    let mut known = match recall(&tools, &errand).await.unwrap_or(Known::Nothing) {
-        Known::Cached(page) if is_vouched_for(&stop, &page) && is_trusted(&tools, &stop, &page) => {
-            return Visit { stop, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
+/// once more, and the second response counts.
+pub(crate) async fn visit(context: Arc<VisitContext>, job: VisitRequest) -> Visit {
+    let target = job.target.clone();
+    let mut known = match load(&context, &job).await.unwrap_or(Known::Nothing) {
+        Known::Cached(page) if is_unchanged_by_sitemap(&target, &page) && is_trusted(&context, &target, &page) => {
+            return Visit { target, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
         }
         other => other,
     };
     let mut cost = Cost::default();
     loop {
-        match look(&tools, errand.clone(), known, &mut cost).await {
-            Break(outcome) => return Visit { stop, outcome, retries: cost.retries, bytes: cost.bytes },
-            Continue(content) => known = Known::Fallen(content),
+        match fetch_and_extract(&context, job.clone(), known, &mut cost).await {
+            Break(outcome) => return Visit { target, outcome, retries: cost.retries, bytes: cost.bytes },
+            Continue(content) => known = Known::PriceDrop(content),
         }
     }
 }
 
-/// Requests a page and reads it. Continues with a first answer that needs a second.
-async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost) -> Look {
-    let stop = errand.stop.clone();
+/// Requests a page and reads it. Continues with a first response that needs a second.
+async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known: Known, cost: &mut Cost) -> VisitStep {
+    let target = job.target.clone();
     let validators = match &known {
         Known::Cached(page) => page.validators.clone(),
         _ => Validators::default(),
     };
-    let tab = match &tools.browser {
-        Some(browser) => Some(browser.turn().await),
+
+    let tab = match &context.browser {
+        Some(browser) => Some(browser.reserve_tab().await),
         None => None,
     };
-    let reply = tools.fetcher.get(&stop.url, &validators, Wanted::Page).await;
+    let reply = context.fetcher.get(&target.url, &validators, Resource::Page).await;
     cost.retries += reply.retries;
     cost.bytes += reply.bytes;
-    let asked_at_ms = reply.asked_at_ms;
-    Break(match (reply.answer, known) {
-        (FetchOutcome::NotModified, Known::Cached(page)) if modified_at_ms(&stop).is_none() => {
-            unchanged(page.content, asked_at_ms)
+    let requested_at_ms = reply.requested_at_ms;
+    Break(match (reply.outcome, known) {
+        (FetchOutcome::NotModified, Known::Cached(page)) if modified_at_ms(&target).is_none() => {
+            unchanged(page.content, requested_at_ms)
         }
         (FetchOutcome::NotModified, Known::Cached(page)) => {
-            let page = Remembered { modified_at_ms: modified_at_ms(&stop), fetched_at_ms: asked_at_ms, ..page };
-            let tools = Arc::clone(tools);
-            return in_background(move || Break(unchanged(remember(&tools, &errand.stop, page), asked_at_ms))).await;
+            let page = CachedPage { modified_at_ms: modified_at_ms(&target), fetched_at_ms: requested_at_ms, ..page };
+            let context = Arc::clone(context);
+            return in_background(move || Break(unchanged(store(&context, &job.target, page), requested_at_ms))).await;
         }
         (FetchOutcome::NotModified, _) => VisitOutcome::Failed("304 without having been asked".to_owned()),
-        (FetchOutcome::Page(page), _) if page.cut && !page.is_html() && !tools.plan.reads_json_answers() => {
+        (FetchOutcome::Page(page), _) if page.cut && !page.is_html() && !context.plan.reads_json_responses() => {
             VisitOutcome::NoPage(page.content_type.unwrap_or_default())
         }
         (FetchOutcome::Page(page), _) if page.cut => VisitOutcome::Failed(format!("longer than {PAGE_SIZE_MAX} bytes")),
         (FetchOutcome::Page(page), known) => {
             let rendered = match tab.filter(|_| page.is_html()) {
-                Some(tab) => Box::pin(render(tab, &stop.url, page)).await?,
+                Some(tab) => Box::pin(render(tab, &target.url, page)).await?,
                 None => Rendered { page, warnings: BTreeSet::new(), bytes: 0 },
             };
             cost.bytes += rendered.bytes;
-            let tools = Arc::clone(tools);
-            let turn = memory::for_reading_page(&rendered.page.body).await;
+            let context = Arc::clone(context);
+            let permit = memory::page_parse_permit(&rendered.page.body).await;
             return in_background(move || {
-                let _permit = turn;
-                read(&tools, &errand, rendered, known, asked_at_ms)
+                let _permit = permit;
+                read(&context, &job, rendered, known, requested_at_ms)
             })
             .await;
         }
@@ -183,7 +184,7 @@ async fn look(tools: &Arc<Tools>, errand: Errand, known: Known, cost: &mut Cost)
 }
 
 /// Runs the scripts of a page. Those of a challenge never run, because they would answer it.
-async fn render(tab: Turn<'_>, url: &Url, page: FetchedPage) -> ControlFlow<VisitOutcome, Rendered> {
+async fn render(tab: TabPermit<'_>, url: &Url, page: FetchedPage) -> ControlFlow<VisitOutcome, Rendered> {
     let Some(page) = page.unless_challenge(url).await else {
         return Break(VisitOutcome::Failed(Obstacle::Block.explain().to_owned()));
     };
@@ -196,63 +197,68 @@ async fn render(tab: Turn<'_>, url: &Url, page: FetchedPage) -> ControlFlow<Visi
     }
 }
 
-async fn recall(tools: &Arc<Tools>, errand: &Errand) -> Option<Known> {
-    let &Errand { stop: Stop { place, .. }, explore, uses_cache, .. } = errand;
-    let line = tools.pages.as_ref()?.find(place)?;
-    let tools = Arc::clone(tools);
+async fn load(context: &Arc<VisitContext>, job: &VisitRequest) -> Option<Known> {
+    let &VisitRequest { target: Target { page_id, .. }, explore, uses_cache, .. } = job;
+    let line = context.cache.as_ref()?.find(page_id)?;
+    let context = Arc::clone(context);
     let read = move || {
-        let page: Remembered = tools.pages.as_ref()?.recall(place, line)?;
+        let page: CachedPage = context.cache.as_ref()?.load(page_id, line)?;
         let has_links = page.content.explored || !explore;
-        let is_usable = uses_cache && has_links && tools.agreement.holds_for(place, &page.content);
+        let is_usable = uses_cache && has_links && context.cache_check.allows(page_id, &page.content);
         Some(if is_usable { Known::Cached(page) } else { Known::Doubted(page) })
     };
     task::blocking(read).await.ok()?
 }
 
 /// Extracts the content of a page, and caches it. Blocks.
-fn read(tools: &Tools, errand: &Errand, rendered: Rendered, known: Known, at_ms: i64) -> Look {
-    let Errand { stop, address, explore, .. } = errand;
+fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: Known, at_ms: i64) -> VisitStep {
+    let VisitRequest { target, page_url, explore, .. } = job;
     let Rendered { page, mut warnings, .. } = rendered;
-    let request = Request { plan: &tools.plan, url: &stop.url, address, explore: *explore, scraped_at_ms: at_ms };
+    let request = Request { plan: &context.plan, url: &target.url, page_url, explore: *explore, scraped_at_ms: at_ms };
     let mut content = match extract(&request, &page) {
         Ok(content) => content,
         Err(ExtractError::NoPage(content_type)) => return Break(VisitOutcome::NoPage(content_type)),
         Err(error) => return Break(VisitOutcome::Failed(error.to_string())),
     };
+
     content.doubts.append(&mut warnings);
-    content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || tools.browser.is_none());
-    let values = |content: &PageContent| content.items.iter().map(|found| Values::of(&found.item)).collect::<Vec<_>>();
+    content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || context.browser.is_none());
+    let values = |content: &PageContent| {
+        content.items.iter().map(|found| ValuesHash::from_item(&found.item)).collect::<Vec<_>>()
+    };
     if let Known::Cached(before) | Known::Doubted(before) = &known
-        && is_vouched_for(stop, before)
+        && is_unchanged_by_sitemap(target, before)
         && values(&before.content) != values(&content)
     {
-        tools.sitemap_is_stale.store(true, Ordering::Relaxed);
+        context.sitemap_is_stale.store(true, Ordering::Relaxed);
     }
-    match (&tools.falls, known) {
-        (Some(falls), Known::Nothing | Known::Cached(_) | Known::Doubted(_)) if falls.any(&content) => {
+
+    match (&context.price_drops, known) {
+        (Some(price_drops), Known::Nothing | Known::Cached(_) | Known::Doubted(_)) if price_drops.any(&content) => {
             return Continue(content);
         }
-        (Some(falls), Known::Fallen(first)) if falls.withhold(&first, &mut content) => {
-            tools.pages.iter().for_each(|pages| pages.forget(stop.place));
+        (Some(price_drops), Known::PriceDrop(first)) if price_drops.withhold(&first, &mut content) => {
+            context.cache.iter().for_each(|cache| cache.forget(target.page_id));
             return Break(VisitOutcome::Fetched(content));
         }
         _ => {}
     }
+
     // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
-    let modified_at_ms = modified_at_ms(stop).filter(|_| content.has_items());
-    let evidence = Evidence::new(&page.body, &content);
-    let page = Remembered { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
-    Break(VisitOutcome::Fetched(remember(tools, stop, page)))
+    let modified_at_ms = modified_at_ms(target).filter(|_| content.has_items());
+    let evidence = PageDigest::new(&page.body, &content);
+    let page = CachedPage { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
+    Break(VisitOutcome::Fetched(store(context, target, page)))
 }
 
-fn remember(tools: &Tools, stop: &Stop, page: Remembered) -> PageContent {
-    if let Some(Err(error)) = tools.pages.as_ref().map(|pages| pages.remember(stop.place, &page)) {
-        tracing::warn!(url = %stop.url, %error, "the page is not remembered and will be fetched again");
+fn store(context: &VisitContext, target: &Target, page: CachedPage) -> PageContent {
+    if let Some(Err(error)) = context.cache.as_ref().map(|cache| cache.store(target.page_id, &page)) {
+        tracing::warn!(url = %target.url, %error, "the page is not remembered and will be fetched again");
     }
     page.content
 }
 
-async fn in_background(work: impl FnOnce() -> Look + Send + 'static) -> Look {
+async fn in_background(work: impl FnOnce() -> VisitStep + Send + 'static) -> VisitStep {
     let broke_off = |error| Break(VisitOutcome::Failed(format!("reading the page broke off: {error}")));
     task::blocking(work).await.unwrap_or_else(broke_off)
 }
@@ -264,18 +270,18 @@ fn unchanged(mut content: PageContent, at_ms: i64) -> VisitOutcome {
     VisitOutcome::Unchanged(content)
 }
 
-fn modified_at_ms(stop: &Stop) -> Option<i64> {
-    if let Way::Sitemap(at_ms) = stop.way { at_ms } else { None }
+fn modified_at_ms(target: &Target) -> Option<i64> {
+    if let Via::Sitemap(at_ms) = target.via { at_ms } else { None }
 }
 
 /// Returns whether the sitemap says that the page has not changed since it was fetched.
-fn is_vouched_for(stop: &Stop, page: &Remembered) -> bool {
-    modified_at_ms(stop).is_some_and(|at_ms| page.modified_at_ms == Some(at_ms) && at_ms <= page.fetched_at_ms)
+fn is_unchanged_by_sitemap(target: &Target, page: &CachedPage) -> bool {
+    modified_at_ms(target).is_some_and(|at_ms| page.modified_at_ms == Some(at_ms) && at_ms <= page.fetched_at_ms)
 }
 
-fn is_trusted(tools: &Tools, stop: &Stop, page: &Remembered) -> bool {
-    let minutes = TRUST_MINUTES_MIN + stop.place.lot(TRUST_MINUTES_MAX - TRUST_MINUTES_MIN);
+fn is_trusted(context: &VisitContext, target: &Target, page: &CachedPage) -> bool {
+    let minutes = TRUST_MINUTES_MIN + target.page_id.jitter(TRUST_MINUTES_MAX - TRUST_MINUTES_MIN);
     let age_max_ms = i64::from(minutes) * 60_000;
     let age_ms = now_ms().saturating_sub(page.fetched_at_ms);
-    (0..age_max_ms).contains(&age_ms) && !tools.sitemap_is_stale.load(Ordering::Relaxed)
+    (0..age_max_ms).contains(&age_ms) && !context.sitemap_is_stale.load(Ordering::Relaxed)
 }

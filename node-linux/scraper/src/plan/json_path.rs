@@ -10,7 +10,7 @@ use serde_json_path::JsonPath;
 pub(crate) const JSON_MATCHES_MAX: usize = 1_000_000;
 
 /// Values that a path may look at for each match that it may have.
-const LOOKS_PER_MATCH: usize = 4;
+const VISITS_PER_MATCH: usize = 4;
 
 /// The steps of a path.
 pub(crate) struct Outline {
@@ -33,7 +33,7 @@ enum Selector {
 
 impl Outline {
     /// Returns the outline of a valid JSONPath; none if it matches no value twice, and so needs no check.
-    pub(crate) fn of(mut path: &str) -> Option<Self> {
+    pub(crate) fn from_path(mut path: &str) -> Option<Self> {
         let outline = Self::parse(&mut path);
         let descents = outline.segments.iter().filter(|segment| segment.descends).count();
         (descents > 1 || !outline.segments.iter().all(Segment::is_simple)).then_some(outline)
@@ -41,7 +41,7 @@ impl Outline {
 
     /// Returns whether the path stays within [`JSON_MATCHES_MAX`] on this value.
     pub(crate) fn fits(&self, root: &Value) -> bool {
-        Count { root, looks_left: JSON_MATCHES_MAX * LOOKS_PER_MATCH }.walk(&self.segments, root).is_some()
+        Count { root, visits_left: JSON_MATCHES_MAX * VISITS_PER_MATCH }.walk(&self.segments, root).is_some()
     }
 
     /// Consumes the query with which the text starts.
@@ -132,7 +132,7 @@ fn next(text: &mut &str) -> Option<char> {
 /// Follows a path depth first, and keeps no match.
 struct Count<'a> {
     root: &'a Value,
-    looks_left: usize,
+    visits_left: usize,
 }
 
 impl Count<'_> {
@@ -150,7 +150,7 @@ impl Count<'_> {
                 Selector::Plain(path) => (path.query(value).all(), [].as_slice()),
                 Selector::Filter(queries) => (children().collect(), queries.as_slice()),
             };
-            self.spend(matches.len() * LOOKS_PER_MATCH)?;
+            self.spend(matches.len() * VISITS_PER_MATCH)?;
             for child in matches {
                 for query in queries {
                     self.walk(&query.segments, if query.is_absolute { self.root } else { child })?;
@@ -161,8 +161,8 @@ impl Count<'_> {
         if segment.descends { children().try_for_each(|child| self.walk(segments, child)) } else { Some(()) }
     }
 
-    fn spend(&mut self, looks: usize) -> Option<()> {
-        self.looks_left = self.looks_left.checked_sub(looks)?;
+    fn spend(&mut self, visits: usize) -> Option<()> {
+        self.visits_left = self.visits_left.checked_sub(visits)?;
         Some(())
     }
 }
@@ -191,7 +191,7 @@ mod tests {
             (&unions, false),
         ] {
             JsonPath::parse(path).unwrap();
-            assert_eq!(Outline::of(path).is_none_or(|outline| outline.fits(&value)), fits, "{path}");
+            assert_eq!(Outline::from_path(path).is_none_or(|outline| outline.fits(&value)), fits, "{path}");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! `POST /v1/previews/site`: reads a site for a manager, with the network, the proxy and the browser that a run will have.
+//! `POST /v1/previews/site`: reads a site for a manager, with the network, the proxy and the browser that a run will
+//! have.
 //!
 //! A scraper has no API token. The leader's orders, which come through the queue, name a token for this route alone.
 

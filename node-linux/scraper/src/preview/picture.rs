@@ -4,7 +4,7 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use url::Url;
 
 use crate::{
-    fetch::client::{FetchOutcome, Fetcher, Wanted},
+    fetch::client::{FetchOutcome, Fetcher, Resource},
     page::{FetchedPage, Validators},
 };
 
@@ -15,10 +15,10 @@ const REDIRECTS_MAX: usize = 3;
 const MEDIA_TYPES: [&str; 6] = ["image/avif", "image/gif", "image/jpeg", "image/png", "image/svg+xml", "image/webp"];
 
 /// Returns the picture as a `data:` URL; none if it is missing, too large or no picture.
-pub(super) async fn fetch(fetcher: &Fetcher, address: &str) -> Option<String> {
-    let mut url = Url::parse(address).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
+pub(super) async fn fetch(fetcher: &Fetcher, link: &str) -> Option<String> {
+    let mut url = Url::parse(link).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
     for _ in 0..=REDIRECTS_MAX {
-        match fetcher.get(&url, &Validators::default(), Wanted::Picture).await.answer {
+        match fetcher.get(&url, &Validators::default(), Resource::Picture).await.outcome {
             FetchOutcome::Page(FetchedPage { body, content_type: Some(stated), cut: false, .. }) => {
                 let stated = stated.split(';').next().unwrap_or_default().trim();
                 let media_type = MEDIA_TYPES.into_iter().find(|known| known.eq_ignore_ascii_case(stated))?;

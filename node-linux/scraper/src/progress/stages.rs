@@ -13,7 +13,7 @@ use crate::{Progress, Totals};
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 const SAMPLES: usize = 60;
 
-/// Most sites whose errors are shown. The page Sites has all.
+/// Most sites whose errors are shown. The Sites page has all.
 const ERRORS_MAX: usize = 20;
 
 const SITE_ADVICE: &str = "Open the site in a browser. If it works, check `start` and the selectors in \
@@ -47,12 +47,14 @@ fn report(progress: &Progress, minute_ago: &Totals) -> PipelineReport {
         backlog: Some(progress.current.values().map(|site| site.pages_waiting).sum()),
         ..Stage::new(StageName::Site)
     };
+
     if !progress.site_errors.is_empty() {
         site = site.failed(
             progress.site_errors.values().take(ERRORS_MAX).cloned().collect::<Vec<_>>().join("; "),
             SITE_ADVICE,
         );
     }
+
     let mut scraper = Stage {
         per_minute: Some(progress.totals.items_published.saturating_sub(minute_ago.items_published)),
         backlog: Some(progress.current.values().map(|site| site.items_waiting).sum()),

@@ -25,7 +25,7 @@ use crate::{
     progress::Meter,
     state::{
         journal::Journal,
-        ledger::{Publication, Settled},
+        ledger::{Confirmation, Publication},
     },
 };
 
@@ -50,7 +50,7 @@ pub(crate) struct Publisher<'a> {
     pub(crate) meter: &'a Meter,
     pub(crate) shutdown: &'a CancellationToken,
     /// Whether the last attempt failed. Only changes are logged.
-    pub(crate) away: AtomicBool,
+    pub(crate) is_failing: AtomicBool,
 }
 
 impl Publisher<'_> {
@@ -60,14 +60,14 @@ impl Publisher<'_> {
         &self,
         journal: &mut Journal,
         mut queue: mpsc::Receiver<Publication>,
-    ) -> io::Result<Vec<Settled>> {
-        let mut settled = Vec::new();
+    ) -> io::Result<Vec<Confirmation>> {
+        let mut confirmations = Vec::new();
         let mut batch = Vec::new();
         while queue.recv_many(&mut batch, QUEUE_MAX).await > 0 {
             let fill = async {
                 while batch.len() < QUEUE_MAX {
-                    let room = QUEUE_MAX - batch.len();
-                    if queue.recv_many(&mut batch, room).await == 0 {
+                    let free = QUEUE_MAX - batch.len();
+                    if queue.recv_many(&mut batch, free).await == 0 {
                         break;
                     }
                 }
@@ -75,13 +75,13 @@ impl Publisher<'_> {
             // What has arrived by then is the batch.
             let _ = timeout(LINGER, fill).await;
             journal.sending(&batch).await?;
-            let whole = self.publish(journal, &batch, &mut settled).await?;
+            let whole = self.publish(journal, &batch, &mut confirmations).await?;
             batch.clear();
             if !whole {
                 break;
             }
         }
-        Ok(settled)
+        Ok(confirmations)
     }
 
     /// Publishes a batch that is in the journal. Returns false if the shutdown came first.
@@ -89,11 +89,11 @@ impl Publisher<'_> {
         &self,
         journal: &mut Journal,
         batch: &[Publication],
-        settled: &mut Vec<Settled>,
+        confirmations: &mut Vec<Confirmation>,
     ) -> io::Result<bool> {
         let sending: FuturesUnordered<_> = batch
             .iter()
-            .map(|publication| async move { (publication, self.until_settled(publication).await) })
+            .map(|publication| async move { (publication, self.until_confirmed(publication).await) })
             .collect();
         let mut sending = sending.ready_chunks(QUEUE_MAX);
         let grace = async {
@@ -112,18 +112,18 @@ impl Publisher<'_> {
             };
             let Some(sent) = sent else { return Ok(true) };
             journal.sent(&sent).await?;
-            for (_, one) in sent {
-                self.meter.settled();
-                match one.queued_at_ms {
+            for (_, confirmation) in sent {
+                self.meter.confirmed();
+                match confirmation.queued_at_ms {
                     Ok(_) => self.meter.published(),
                     Err(_) => self.meter.refused(),
                 }
-                settled.push(one);
+                confirmations.push(confirmation);
             }
         }
     }
 
-    async fn until_settled(&self, publication: &Publication) -> Settled {
+    async fn until_confirmed(&self, publication: &Publication) -> Confirmation {
         let id = publication.id();
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let message = Message {
@@ -131,23 +131,24 @@ impl Publisher<'_> {
             content_type: Item::CONTENT_TYPE.to_owned(),
             body: Bytes::from(body(&publication.item, publication.reading).unwrap_or_default()),
         };
+
         loop {
             let reason = match timeout(CONFIRM_TIMEOUT, self.publish_or_bury(&message)).await {
                 Ok(Ok(fault)) => {
-                    if self.away.swap(false, Ordering::Relaxed) {
+                    if self.is_failing.swap(false, Ordering::Relaxed) {
                         tracing::info!("the broker takes messages again");
                     }
-                    let Some(fault) = fault else { return Settled { id, queued_at_ms: Ok(now_ms()) } };
+                    let Some(fault) = fault else { return Confirmation { id, queued_at_ms: Ok(now_ms()) } };
                     let Item { id: item, url, .. } = &publication.item;
                     tracing::error!(item, url, fault, "this item is a dead letter: no queue takes it");
-                    return Settled { id, queued_at_ms: Err(fault.into()) };
+                    return Confirmation { id, queued_at_ms: Err(fault.into()) };
                 }
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no confirmation in time".to_owned(),
             };
             let delay = backoff.next_wait();
             self.meter.publish_failed(&reason);
-            if !self.away.swap(true, Ordering::Relaxed) {
+            if !self.is_failing.swap(true, Ordering::Relaxed) {
                 tracing::warn!(reason, "the broker takes no messages: trying until it does");
             }
             tracing::debug!(message_id = message.id, reason, ?delay, "not published yet");

@@ -68,9 +68,9 @@ impl Sites {
 
     async fn read(&self, site: &str, wanted: impl Fn(Hash128) -> bool + Send + 'static) -> Result<Confirmed, Problem> {
         let folder = self.folder(site)?.path.clone();
-        let turn = Arc::clone(&self.reading).lock_owned().await;
+        let permit = Arc::clone(&self.reading).lock_owned().await;
         let read = move || {
-            let _turn = turn;
+            let _permit = permit;
             journal::read_confirmed(&folder, &wanted, PAGE_LEN_MAX)
         };
         task::blocking(read).await.flatten().map_err(unavailable)

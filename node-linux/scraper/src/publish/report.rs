@@ -89,6 +89,7 @@ impl Report<'_> {
             statistics: &'a Statistics,
             fields: &'a Summary,
         }
+
         let head = serde_json::to_string_pretty(&Head {
             format: FORMAT,
             site: self.site,
@@ -99,6 +100,7 @@ impl Report<'_> {
             statistics: self.statistics,
             fields: self.summary,
         })?;
+
         write!(output, "{},\n  \"items\": [", head.strip_suffix("\n}").unwrap_or_default())?;
         for (index, span) in part.items.iter().enumerate() {
             output.write_all(if index == 0 { b"\n" } else { b",\n" })?;

@@ -25,13 +25,13 @@ use crate::{
     state::{
         folder::{self, Ids},
         ledger::Published,
-        seen::Earlier,
+        seen::EarlierItems,
     },
 };
 
 /// Why items were not published again.
 #[derive(Debug, Error)]
-pub(crate) enum AgainError {
+pub(crate) enum RepublishError {
     #[error("the state folder: {0}")]
     State(#[from] io::Error),
     #[error(transparent)]
@@ -46,9 +46,10 @@ pub(crate) struct SiteFolder {
 }
 
 impl SiteFolder {
-    /// Returns those of the sites of the file.
+    /// Returns the folders of the sites in the configuration file.
     pub(crate) fn all(state: &Path, sites: &[Site], ids: &Ids) -> Vec<Self> {
-        let new = |site: &Site| Self { name: site.name.clone(), path: folder::of_site(state, ids.of(site), true) };
+        let new =
+            |site: &Site| Self { name: site.name.clone(), path: folder::site_path(state, ids.site_id(site), true) };
         sites.iter().map(new).collect()
     }
 }
@@ -58,10 +59,10 @@ pub(crate) async fn publish(
     broker: &dyn Broker,
     site: &SiteFolder,
     items: &[(Hash128, Published)],
-) -> Result<u64, AgainError> {
+) -> Result<u64, RepublishError> {
     let folder = site.path.clone();
     let wanted = items.iter().map(|(id, _)| *id).collect();
-    let seen = Arc::new(task::blocking(move || Earlier::find(&folder, &wanted)).await??);
+    let seen = Arc::new(task::blocking(move || EarlierItems::find(&folder, &wanted)).await??);
     let mut published = 0;
     for batch in items.chunks(QUEUE_MAX) {
         let seen = Arc::clone(&seen);
@@ -80,13 +81,13 @@ pub(crate) async fn publish(
 ///
 /// Its id is that of the last message, extended by the content. The same id would be refused for an item that has moved
 /// to another page since.
-fn message(seen: &Earlier, id: Hash128, last: &Published) -> Option<Message> {
+fn message(seen: &EarlierItems, id: Hash128, last: &Published) -> Option<Message> {
     let mut item = seen.get(id, last.content)?;
     // The journals of release 0.0 have no times.
     if last.scraped_at_ms != 0 {
         item.scraped_at_ms = last.scraped_at_ms;
     }
-    let may_move = last.trail.as_ref().is_some_and(|trail| trail.listed);
+    let may_move = last.sighting.as_ref().is_some_and(|sighting| sighting.listed);
     let message = Message {
         id: format!("{}-{}", last.message_id, last.content),
         content_type: Item::CONTENT_TYPE.to_owned(),

@@ -2,7 +2,7 @@
 //!
 //! These messages are in no journal, and the wait for the broker has a limit. Instead, every complete run lists all
 //! items that are known as gone, so the next one makes up for a crash, a lost queue or a leader of an earlier release.
-//! An item that is back by then is [`Untold`].
+//! An item that is back by then is covered by [`PendingRemovals`].
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ use crate::{
     ScrapeError,
     hash::Hash128,
     progress::findings::{Finding, Severity},
-    state::pending_removals::Untold,
+    state::pending_removals::PendingRemovals,
 };
 
 /// Longest wait for the broker before a crawl begins.
@@ -51,10 +51,10 @@ pub(crate) struct RunReporter<'a> {
     pub(crate) started_at_ms: i64,
     /// Set when the broker has confirmed the start.
     start: OnceCell<()>,
-    /// What earlier runs have not reported.
-    pub(crate) untold: Untold,
-    /// Set when the broker has confirmed that.
-    told: OnceCell<()>,
+    /// The gone items that earlier runs could not report.
+    pub(crate) removals: PendingRemovals,
+    /// Set when the broker has confirmed the removals.
+    removals_confirmed: OnceCell<()>,
 }
 
 /// What a run leaves behind.
@@ -68,7 +68,14 @@ pub(crate) struct RunEnd {
 
 impl<'a> RunReporter<'a> {
     pub(crate) fn new(broker: &'a dyn Broker, site: &'a str, started_at_ms: i64) -> Self {
-        Self { broker, site, started_at_ms, start: OnceCell::new(), untold: Vec::new(), told: OnceCell::new() }
+        Self {
+            broker,
+            site,
+            started_at_ms,
+            start: OnceCell::new(),
+            removals: Vec::new(),
+            removals_confirmed: OnceCell::new(),
+        }
     }
 
     /// Gives the run another start, which is not published yet.
@@ -77,11 +84,11 @@ impl<'a> RunReporter<'a> {
         self.start = OnceCell::new();
     }
 
-    /// Publishes what must precede the items of the run, unless the broker has confirmed it: the untold gone items, and
+    /// Publishes what must precede the items of the run, unless the broker has confirmed it: the pending removals, and
     /// the start.
     pub(crate) async fn before_item(&self) -> Result<(), BrokerError> {
-        let tell = || async {
-            for (started_at_ms, ids) in &self.untold {
+        let publish_removals = || async {
+            for (started_at_ms, ids) in &self.removals {
                 let earlier = Self::new(self.broker, self.site, *started_at_ms);
                 for (index, ids) in ids.chunks(RunMessage::GONE_MAX).enumerate() {
                     self.publish_once(&earlier.message(&format!("untold{index}"), ids, None)).await?;
@@ -89,7 +96,7 @@ impl<'a> RunReporter<'a> {
             }
             Ok(())
         };
-        self.told.get_or_try_init::<BrokerError, _, _>(tell).await?;
+        self.removals_confirmed.get_or_try_init::<BrokerError, _, _>(publish_removals).await?;
         self.start().await
     }
 
@@ -100,8 +107,8 @@ impl<'a> RunReporter<'a> {
     }
 
     /// Returns the gone items of earlier runs that the broker has not confirmed.
-    pub(crate) fn still_untold(&self) -> Untold {
-        if self.told.initialized() { Vec::new() } else { self.untold.clone() }
+    pub(crate) fn unconfirmed_removals(&self) -> PendingRemovals {
+        if self.removals_confirmed.initialized() { Vec::new() } else { self.removals.clone() }
     }
 
     /// Makes one attempt to publish the start. The first item makes the next.
@@ -133,6 +140,7 @@ impl<'a> RunReporter<'a> {
             published = publish => published,
             () = async { stop.cancelled().await; sleep(GRACE).await } => Err("the scraper stops".to_owned()),
         };
+
         if let Err(reason) = &published {
             let site = self.site;
             tracing::warn!(
@@ -174,7 +182,7 @@ impl<'a> RunReporter<'a> {
     fn message(&self, part: &str, gone: &[Hash128], result: Option<RunResult>) -> Message {
         let site = self.site.to_owned();
         let started_at_ms = self.started_at_ms;
-        let id = format!("run-{}-{part}", Hash128::of(&(&site, started_at_ms)));
+        let id = format!("run-{}-{part}", Hash128::digest(&(&site, started_at_ms)));
         let run = RunMessage { site, started_at_ms, gone: gone.iter().map(Hash128::to_string).collect(), result };
         let body = Bytes::from(serde_json::to_vec(&run).unwrap_or_default());
         Message { id, content_type: RunMessage::CONTENT_TYPE.to_owned(), body }

@@ -97,6 +97,7 @@ impl Outgoing {
             tracing::debug!(site = report.site, "nothing has changed since the last upload");
             return Ok(Vec::new());
         }
+
         std::fs::create_dir_all(&self.folder)?;
         files::remove_parts(&self.folder)?;
         let waiting = files::list(&self.folder)?;
@@ -108,6 +109,7 @@ impl Outgoing {
             );
             return Ok(Vec::new());
         }
+
         // Two runs within a second need different names.
         let earliest = last.map_or(i64::MIN, |last| last.stamp.saturating_add(1));
         let stamp = report.started_at.unix_timestamp().max(earliest);
@@ -154,15 +156,15 @@ impl WaitingFolders {
 }
 
 /// Uploads the waiting files of all sites.
-pub(crate) struct Delivery {
+pub(crate) struct Uploader {
     pub(crate) waiting: Arc<WaitingFolders>,
     pub(crate) upload: Arc<dyn Upload>,
     pub(crate) progress: Arc<watch::Sender<Progress>>,
 }
 
-impl Delivery {
+impl Uploader {
     /// Uploads until dropped.
-    pub(crate) async fn keep_on(&self) {
+    pub(crate) async fn run_forever(&self) {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         loop {
             let result = self.upload_all().await;

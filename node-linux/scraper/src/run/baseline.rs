@@ -31,8 +31,8 @@ use crate::{
     },
 };
 
-/// Longest wait for one answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Longest wait for one response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Backoff between requests.
 const BACKOFF_FIRST: Duration = Duration::from_millis(10);
 const BACKOFF_LONGEST: Duration = Duration::from_millis(500);
@@ -43,8 +43,8 @@ const START_AGAIN_AFTER: Duration = Duration::from_secs(5);
 pub(crate) struct Comparison {
     pub(crate) leader: Leader,
     /// Longest wait for each step, after which the run compares with its folder; none if the folder may be outdated.
-    pub(crate) patience: Option<Duration>,
-    /// Whether the run answers for all items of the site. A single run answers only for those behind its start pages,
+    pub(crate) timeout: Option<Duration>,
+    /// Whether the run covers all items of the site. A single run covers only those behind its start pages,
     /// because another may read other pages under the same name.
     pub(crate) owns_site: bool,
 }
@@ -74,7 +74,7 @@ impl Baseline<'_> {
         let mut differing = Vec::new();
         loop {
             if items.len() > SMALL_ITEMS_MAX {
-                self.runner.job.room.enlarge().await;
+                self.runner.job.budget.enlarge().await;
             }
             // Other programs may store items of this site, with ids of their own.
             for (id, at_ms) in items.iter().filter_map(|(id, at_ms)| Some((id.parse().ok()?, *at_ms))) {
@@ -90,8 +90,9 @@ impl Baseline<'_> {
             items = page.items;
             next = page.next;
         }
+
         // Another scraper of this version may have read the outdated items.
-        let mut is_current = differing.is_empty() && !opened.rereading.has_outdated_items();
+        let mut is_current = differing.is_empty() && !opened.upgrade.has_outdated_items();
         let lacking = opened.ledger.published.iter_mut().filter(|(id, it)| !it.gone && !offered.contains(*id));
         for (_, published) in lacking.filter(|(_, published)| published.refused.is_none()) {
             published.gone = true;
@@ -104,7 +105,7 @@ impl Baseline<'_> {
 
     /// Retires the items that the start pages no longer lead to, and leaves the notes for the next scraper. If either
     /// fails, the next run repeats it.
-    pub(super) async fn leave(&self, compared: Compared, notes: Notes, dropped: &[Hash128], at_ms: i64) {
+    pub(super) async fn hand_over(&self, compared: Compared, notes: Notes, dropped: &[Hash128], at_ms: i64) {
         let retire = |ids: &[Hash128]| WorkRequest::Retire {
             site: self.site(),
             ids: ids.iter().map(Hash128::to_string).collect(),
@@ -116,7 +117,7 @@ impl Baseline<'_> {
         let keep = notes.map(|(hash, notes)| WorkRequest::KeepNotes { site: self.site(), hash, notes });
         let requests: Vec<_> = keep.into_iter().chain(dropped.chunks(IDS_MAX).map(retire)).collect();
         for request in requests {
-            if let Err(error) = self.comparison.leader.ask(&request, ANSWER_TIMEOUT).await {
+            if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
                 return tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the notes");
             }
         }
@@ -125,7 +126,7 @@ impl Baseline<'_> {
     /// Publishes the start of the run, and waits until it is stored.
     async fn first_page(&self, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<BaselinePage> {
         // Requests that come too early only add to the load that has made the queue slow.
-        let queue_time = &self.runner.around.queue_time;
+        let queue_time = &self.runner.shared.queue_time;
         let first_wait = queue_time.borrow().mul_f32(0.7).clamp(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut backoff = Backoff::new(first_wait, BACKOFF_LONGEST);
         let mut published_at = None::<Instant>;
@@ -138,7 +139,7 @@ impl Baseline<'_> {
             let waited = published_at.map(|at| at.elapsed()).unwrap_or_default();
             let request =
                 WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
-            match self.comparison.leader.ask(&request, ANSWER_TIMEOUT).await {
+            match self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
                 Ok(WorkAnswer::Baseline(page)) => {
                     queue_time.send_replace(waited);
                     if !self.runner.adopt_database_clock(page.now_ms, &mut opened.ledger, reporter).await? {
@@ -160,13 +161,14 @@ impl Baseline<'_> {
         let Some(WorkAnswer::Notes(notes)) = self.ask(&WorkRequest::Notes { site: self.site() }).await else {
             return Ok(false);
         };
-        let Opened { ledger, past, rereading, .. } = opened;
+        let Opened { ledger, history, upgrade, .. } = opened;
         let plan = &self.runner.plan;
-        let Notes { items: mut hints, ways, reader, .. } = notes.as_deref().and_then(Notes::parse).unwrap_or_default();
-        past.adopt(ways);
+        let Notes { items: mut hints, stored_routes, reader, .. } =
+            notes.as_deref().and_then(Notes::parse).unwrap_or_default();
+        history.adopt(stored_routes);
         // Without notes, the folder knows better which version has read the items that agree.
         let agreeing = ledger.present().map(|(id, _)| *id).filter(|_| notes.is_some());
-        rereading.adopt(&reader, ids.iter().filter_map(|id| id.parse().ok()).chain(agreeing));
+        upgrade.adopt(&reader, ids.iter().filter_map(|id| id.parse().ok()).chain(agreeing));
         ids.sort_unstable();
         let mut rest = ids.as_slice();
         while !rest.is_empty() {
@@ -178,16 +180,16 @@ impl Baseline<'_> {
             let mut adopted = Vec::new();
             for (id, item) in items.into_iter().filter_map(|item| Some((item.id.parse().ok()?, item))) {
                 let own = ledger.published.get(&id);
-                let hint = hints.remove(&id).or_else(|| own?.trail.as_ref().map(Hint::of));
-                let trail = hint.unwrap_or_else(|| Hint::usual(plan)).trail(&item);
-                if self.comparison.owns_site || own.is_some() || past.leads_to(trail.place, &plan.start) {
+                let hint = hints.remove(&id).or_else(|| own?.sighting.as_ref().map(Hint::from_sighting));
+                let sighting = hint.unwrap_or_else(|| Hint::usual(plan)).sighting(&item);
+                if self.comparison.owns_site || own.is_some() || history.leads_to(sighting.page_id, &plan.start) {
                     // A run without a leader has taken this item for a new one, and the leader has known better.
-                    if let Some(alias) = trail.alias.as_deref()
+                    if let Some(alias) = sighting.alias.as_deref()
                         && ledger.published.get(alias).is_some_and(|published| published.gone)
                     {
                         ledger.published.remove(alias);
                     }
-                    ledger.insert(id, Published { trail: Some(trail), ..self.published(&item, now_ms) });
+                    ledger.insert(id, Published { sighting: Some(sighting), ..self.published(&item, now_ms) });
                     adopted.push(item);
                 }
             }
@@ -211,7 +213,7 @@ impl Baseline<'_> {
                     scraped_at_ms: now_ms,
                 };
                 let published =
-                    Published { trail: Some(hint.trail(&item)), gone: true, ..self.published(&item, now_ms) };
+                    Published { sighting: Some(hint.sighting(&item)), gone: true, ..self.published(&item, now_ms) };
                 ledger.insert(id, Published { scraped_at_ms: 0, ..published });
             }
         }
@@ -220,28 +222,28 @@ impl Baseline<'_> {
     /// Returns the state of a stored item. A time from a clock that was ahead is not passed on to later messages.
     fn published(&self, item: &Item, now_ms: i64) -> Published {
         Published {
-            content: Hash128::of_content(item),
+            content: Hash128::from_content(item),
             message_id: self.predecessor(Some(item.scraped_at_ms)),
             scraped_at_ms: if is_ahead(item.scraped_at_ms, now_ms) { now_ms } else { item.scraped_at_ms },
             queued_at_ms: None,
             refused: None,
             seen_at_ms: now_ms.min(symphony_protocols::unix_time::now_ms() - 1),
             gone: false,
-            trail: None,
+            sighting: None,
         }
     }
 
     /// Returns what stands for the id of the stored message. An item that cannot be stored then keeps one message id.
     fn predecessor(&self, scraped_at_ms: Option<i64>) -> Hash128 {
-        Hash128::of(&(&self.runner.plan.name, scraped_at_ms))
+        Hash128::digest(&(&self.runner.plan.name, scraped_at_ms))
     }
 
     async fn ask(&self, request: &WorkRequest) -> Option<WorkAnswer> {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let attempts = async {
             loop {
-                match self.comparison.leader.ask(request, ANSWER_TIMEOUT).await {
-                    Ok(answer) => return answer,
+                match self.comparison.leader.ask(request, RESPONSE_TIMEOUT).await {
+                    Ok(response) => return response,
                     Err(_) => sleep(backoff.next_wait()).await,
                 }
             }
@@ -250,7 +252,7 @@ impl Baseline<'_> {
     }
 
     async fn in_time<T>(&self, step: impl Future<Output = T>) -> Option<T> {
-        let result = timeout(self.comparison.patience.unwrap_or(Duration::MAX), step).await.ok();
+        let result = timeout(self.comparison.timeout.unwrap_or(Duration::MAX), step).await.ok();
         if result.is_none() {
             tracing::info!(site = self.runner.plan.name, "the database is behind or away: comparing with the folder");
         }

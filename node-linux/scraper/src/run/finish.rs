@@ -16,11 +16,11 @@ use crate::{
     },
     publish::{report::Report, run_messages::RunEnd, upload::Outgoing},
     state::{
-        diff::Sorted,
+        diff::RunDiff,
         gone::{self, Unseen},
         handover::Notes,
         journal,
-        pending_removals::{self, Untold},
+        pending_removals::{self, PendingRemovals},
         seen::ItemFile,
     },
 };
@@ -46,61 +46,64 @@ impl StartTime {
 }
 
 impl SiteRunner {
-    /// Adds the items that are newly gone to `untold`, if the run is reported. Blocks.
-    pub(super) fn settle(
+    /// Writes the results of a crawl. Adds the newly gone items to `removals`, if the run is reported. Blocks.
+    pub(super) fn finish(
         &self,
         crawled: Crawled,
         started: StartTime,
-        untold: Option<Untold>,
+        removals: Option<PendingRemovals>,
     ) -> io::Result<(Finished, Notes)> {
-        let Crawled { mut sorted, tools, past, routes, mut statistics, absent, failure } = crawled;
+        let Crawled { mut diff, context, history, routes, mut statistics, absent, failure } = crawled;
         let plan = &*self.plan;
         let folder = &self.folder;
         let complete = statistics.complete && failure.is_none();
         let has_cut = !statistics.limits_reached.is_empty();
         let unread =
-            if failure.is_none() { gone::unread(&sorted, plan, &past, &routes, &absent, has_cut) } else { Vec::new() };
-        let Unseen { unconfirmed: items_unconfirmed, gone } =
-            gone::mark(&mut sorted, plan, &absent, complete, now_ms());
+            if failure.is_none() { gone::unread(&diff, plan, &history, &routes, &absent, has_cut) } else { Vec::new() };
+        let Unseen { unconfirmed: items_unconfirmed, gone } = gone::mark(&mut diff, plan, &absent, complete, now_ms());
 
         statistics = Statistics {
             complete: complete && items_unconfirmed == 0,
             duration_ms: u64::try_from(started.monotonic.elapsed().as_millis()).unwrap_or(u64::MAX),
             items_gone: absent.gone.len() as u64,
             items_unconfirmed,
-            ..with_item_counts(statistics, &sorted)
+            ..with_item_counts(statistics, &diff)
         };
         statistics.log(&plan.name);
 
-        let Sorted { ledger, seen, rereading, mut findings, .. } = sorted;
-        let sitemap_is_stale = tools.sitemap_is_stale.load(Ordering::Relaxed);
-        if sitemap_is_stale && !past.sitemap_is_stale {
+        let RunDiff { ledger, seen, upgrade, mut findings, .. } = diff;
+        let sitemap_is_stale = context.sitemap_is_stale.load(Ordering::Relaxed);
+        if sitemap_is_stale && !history.sitemap_is_stale {
             let sentence =
                 "a page has changed although its `lastmod` has not: from now on, every run asks for every page";
             findings.add(Severity::Warning, sentence);
         }
-        let ways = past.write(folder, &routes, &ledger, sitemap_is_stale)?;
+
+        let stored_routes = history.write(folder, &routes, &ledger, sitemap_is_stale)?;
         journal::compact(folder, &ledger)?;
-        if let Some(mut untold) = untold {
-            untold.extend((!absent.gone.is_empty()).then(|| (ledger.run_start_ms, absent.gone.into_iter().collect())));
-            pending_removals::write(folder, &untold)?;
+        if let Some(mut removals) = removals {
+            removals
+                .extend((!absent.gone.is_empty()).then(|| (ledger.run_start_ms, absent.gone.into_iter().collect())));
+            pending_removals::write(folder, &removals)?;
         }
-        let reader = rereading.finish(&ledger, &seen)?;
-        tools.pages.iter().try_for_each(|pages| pages.tidy(|place| routes.contains_key(&place), complete))?;
+
+        let reader = upgrade.finish(&ledger, &seen)?;
+        context.cache.iter().try_for_each(|cache| cache.tidy(|page_id| routes.contains_key(&page_id), complete))?;
 
         let published = seen.ids().filter_map(|id| ledger.published.get(&id));
-        let data = Hash128::of_members(["[", "]"], published.map(|published| format!("\"{}\"", published.content)));
+        let data = Hash128::from_members(["[", "]"], published.map(|published| format!("\"{}\"", published.content)));
         let item_file = seen.finish(&ledger)?;
         let mut reports = Vec::new();
         if failure.is_none() && self.job.is_from_file {
             let report = self.report(started, &statistics, &item_file);
             reports = Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?;
         }
+
         if !reports.is_empty() {
-            self.around.waiting.add(folder.clone());
+            self.shared.waiting.add(folder.clone());
         }
         let end = RunEnd { result: RunResult { reports, unread, ..statistics.result() }, gone };
-        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, ways, reader)))
+        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, stored_routes, reader)))
     }
 
     fn report<'a>(&'a self, started: StartTime, statistics: &'a Statistics, item_file: &'a ItemFile) -> Report<'a> {
@@ -112,15 +115,15 @@ impl SiteRunner {
             summary: &item_file.summary,
             file: &item_file.file,
             items: &item_file.items,
-            has_byte_order_mark: self.around.settings.csv_byte_order_mark,
+            has_byte_order_mark: self.shared.settings.csv_byte_order_mark,
         }
     }
 }
 
 /// Adds the figures about the items that were seen to those of the crawl.
-fn with_item_counts(crawl: Statistics, sorted: &Sorted) -> Statistics {
-    let items = &sorted.statistics;
-    let published = sorted.seen.ids().filter_map(|id| sorted.ledger.published.get(&id));
+fn with_item_counts(crawl: Statistics, diff: &RunDiff) -> Statistics {
+    let items = &diff.statistics;
+    let published = diff.seen.ids().filter_map(|id| diff.ledger.published.get(&id));
     Statistics {
         items_seen: items.items_seen,
         items_new: items.items_new,

@@ -14,14 +14,14 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    poller::{Contact, News},
+    poller::{PollOutcome, Poller},
     slots::{Slot, Slots, Start},
 };
 use crate::{
     ScrapeError,
     leader::Leader,
     preview::api::PreviewPolicy,
-    run::{Comparison, Surroundings},
+    run::{Comparison, Shared},
     state::folder::Ids,
 };
 
@@ -42,12 +42,12 @@ struct OwnSite {
 }
 
 pub(super) struct Dispatcher {
-    around: Arc<Surroundings>,
+    shared: Arc<Shared>,
     shutdown: CancellationToken,
     own: BTreeMap<String, OwnSite>,
     ids: Ids,
     slots: Slots,
-    contact: Option<Contact>,
+    poller: Option<Poller>,
     /// Whether no site has an interval. The scraper ends when each has had its run.
     is_single: bool,
     /// Whether the scraper decides by itself which sites of its file run.
@@ -65,21 +65,21 @@ impl Dispatcher {
         sites: Vec<Site>,
         ids: Ids,
         leader: Option<Leader>,
-        around: Arc<Surroundings>,
+        shared: Arc<Shared>,
         shutdown: CancellationToken,
     ) -> Self {
-        let is_single = around.settings.every.is_none() && sites.iter().all(|site| site.every.is_none());
+        let is_single = shared.settings.every.is_none() && sites.iter().all(|site| site.every.is_none());
         let due = Some(Instant::now());
         let own = sites.into_iter().map(|site| (site.name.clone(), OwnSite { hosts: site.hosts(), site, due }));
         Self {
             own: own.collect(),
             is_alone: leader.is_none(),
-            contact: leader.map(|leader| Contact::new(leader, ids.scraper.clone(), &around.settings, is_single)),
-            slots: Slots::new(Arc::clone(&around), shutdown.clone()),
+            poller: leader.map(|leader| Poller::new(leader, ids.scraper.clone(), &shared.settings, is_single)),
+            slots: Slots::new(Arc::clone(&shared), shutdown.clone()),
             leader_of_single_run: None,
             round: HashSet::new(),
             result: Ok(()),
-            around,
+            shared,
             shutdown,
             ids,
             is_single,
@@ -93,24 +93,25 @@ impl Dispatcher {
             if self.is_single && self.is_alone && self.slots.all().next().is_none() {
                 return self.result;
             }
-            let contact = self.contact.as_mut().map(|contact| {
-                contact.send_if_due(self.own.values().map(|own| &own.site), &self.slots);
-                contact.next()
+            let poller = self.poller.as_mut().map(|poller| {
+                poller.send_if_due(self.own.values().map(|own| &own.site), &self.slots);
+                poller.next()
             });
             tokio::select! {
                 biased;
                 () = self.shutdown.cancelled() => break,
                 Some((slot, result)) = self.slots.next_end() => self.ended(&slot, result),
-                news = or_never(contact) => self.hear(news).await,
-                () = self.around.run_all.notified() => self.contact.iter_mut().for_each(Contact::start_again),
+                outcome = or_never(poller) => self.apply_poll(outcome).await,
+                () = self.shared.run_all.notified() => self.poller.iter_mut().for_each(Poller::start_again),
                 () = or_never(next_due.map(sleep_until)) => {}
             }
         }
+
         while let Some((slot, result)) = self.slots.next_end().await {
             self.ended(&slot, result);
         }
-        if let Some(contact) = self.contact {
-            contact.leave(&self.slots).await;
+        if let Some(poller) = self.poller {
+            poller.leave(&self.slots).await;
         }
         self.result
     }
@@ -122,10 +123,10 @@ impl Dispatcher {
         let (mut due, later): (Vec<_>, Vec<_>) = sites.partition(|(due, _)| *due <= now);
         due.sort_by_key(|(due, _)| *due);
         for (_, own) in due {
-            if self.slots.has_room(&own.hosts) {
+            if self.slots.has_capacity(&own.hosts) {
                 let compare =
-                    |leader| Comparison { leader, patience: Some(SINGLE_RUN_DATABASE_TIMEOUT), owns_site: false };
-                let start = self.start_of(own, self.ids.of(&own.site));
+                    |leader| Comparison { leader, timeout: Some(SINGLE_RUN_DATABASE_TIMEOUT), owns_site: false };
+                let start = self.start_of(own, self.ids.site_id(&own.site));
                 self.slots.start(Start { comparison: self.leader_of_single_run.clone().map(compare), ..start }, None);
             }
         }
@@ -136,42 +137,43 @@ impl Dispatcher {
         Start {
             site: SiteRef { id: id.to_owned(), name: site.name.clone() },
             settings: Ok(site.clone()),
-            every: site.every.or(self.around.settings.every),
+            every: site.every.or(self.shared.settings.every),
             is_from_file: true,
             comparison: None,
             grant: None,
         }
     }
 
-    async fn hear(&mut self, news: Option<News>) {
-        match news {
+    async fn apply_poll(&mut self, outcome: Option<PollOutcome>) {
+        match outcome {
             None => return,
-            Some(News::Sites(sites)) => self.learn(sites).await,
-            Some(News::Orders { orders, lease_end }) => self.obey(orders, lease_end),
-            Some(News::Alone { lease_end }) => {
+            Some(PollOutcome::Sites(sites)) => self.adopt_site_ids(sites).await,
+            Some(PollOutcome::Orders { orders, lease_end }) => self.apply_orders(orders, lease_end),
+            Some(PollOutcome::Alone { lease_end }) => {
                 self.is_alone = true;
                 let own = self.slots.all().filter(|slot| slot.job.is_from_file);
                 own.for_each(|slot| slot.job.pace.lease(Some(lease_end)));
             }
-            Some(News::Nothing) => self.is_alone = false,
+            Some(PollOutcome::Nothing) => self.is_alone = false,
         }
         if self.is_single && self.is_alone {
-            self.contact = None;
+            self.poller = None;
         }
     }
 
     /// Takes the ids of the file's sites from the leader.
-    async fn learn(&mut self, sites: Vec<KnownSite>) {
-        let is_first = self.around.resting.send_if_modified(|it| !std::mem::replace(&mut it.has_leader, true));
+    async fn adopt_site_ids(&mut self, sites: Vec<KnownSite>) {
+        let is_first = self.shared.idle_sites.send_if_modified(|it| !std::mem::replace(&mut it.has_leader, true));
         self.is_alone = self.is_single;
         if self.is_single {
-            self.leader_of_single_run = self.contact.as_ref().map(|contact| contact.leader.clone());
+            self.leader_of_single_run = self.poller.as_ref().map(|poller| poller.leader.clone());
         } else if is_first {
             // A site that has had no run here may be another scraper's.
-            let had_run = &self.around.findings.borrow();
+            let had_run = &self.shared.findings.borrow();
             self.own.iter_mut().filter(|(name, _)| !had_run.contains_key(*name)).for_each(|(_, own)| own.due = None);
         }
-        let mut ids = Ids { scraper: self.contact.as_ref().map(|contact| contact.id.clone()), sites: BTreeMap::new() };
+
+        let mut ids = Ids { scraper: self.poller.as_ref().map(|poller| poller.id.clone()), sites: BTreeMap::new() };
         for KnownSite { site: SiteRef { id, name }, is_paused } in sites {
             if let Some(own) = self.own.get_mut(&name).filter(|_| is_paused) {
                 tracing::info!(site = name, "the site is paused, and is not read");
@@ -179,26 +181,27 @@ impl Dispatcher {
             }
             ids.sites.extend((id != name).then_some((name, id)));
         }
+
         if ids != self.ids {
             self.ids = ids.clone();
-            let state = self.around.settings.state.clone();
+            let state = self.shared.settings.state.clone();
             if let Err(error) = task::blocking(move || ids.write(&state)).await.flatten() {
                 tracing::warn!(%error, "cannot keep the ids of this scraper and its sites in the state folder");
             }
         }
     }
 
-    fn obey(&mut self, orders: Orders, lease_end: Instant) {
-        self.around.preview_policy.send_replace(PreviewPolicy::from_orders(&orders));
+    fn apply_orders(&mut self, orders: Orders, lease_end: Instant) {
+        self.shared.preview_policy.send_replace(PreviewPolicy::from_orders(&orders));
         let Orders { stop, start, reach, .. } = orders;
         self.is_alone = false;
         self.slots.all().for_each(|slot| slot.job.pace.lease(Some(lease_end)));
         for SiteRef { id, name } in stop {
             self.slots.all().filter(|slot| slot.site.id == id).for_each(|slot| slot.job.stop.cancel());
             self.own.get_mut(&name).into_iter().for_each(|own| own.due = None);
-            self.around.progress.send_modify(|progress| progress.forget(&name));
+            self.shared.progress.send_modify(|progress| progress.forget(&name));
         }
-        let Some(leader) = self.contact.as_ref().map(|contact| contact.leader.clone()) else { return };
+        let Some(leader) = self.poller.as_ref().map(|poller| poller.leader.clone()) else { return };
         for mut grant in start {
             let own = self.own_site(&grant.site);
             let start = match (grant.settings.take(), own) {
@@ -206,15 +209,15 @@ impl Dispatcher {
                 (None, Some(own)) => self.start_of(own, &grant.site.id),
                 (None, None) => continue,
             };
-            let patience = own.filter(|own| start.is_from_file && own.due.is_some()).map(|_| DATABASE_TIMEOUT);
-            let comparison = Some(Comparison { leader: leader.clone(), patience, owns_site: true });
+            let timeout = own.filter(|own| start.is_from_file && own.due.is_some()).map(|_| DATABASE_TIMEOUT);
+            let comparison = Some(Comparison { leader: leader.clone(), timeout, owns_site: true });
             self.slots.start(Start { comparison, grant: Some(grant), ..start }, Some(lease_end));
         }
     }
 
     /// Finds a site of the file. Another scraper's file may have given it a new name.
     fn own_site(&self, site: &SiteRef) -> Option<&OwnSite> {
-        let has_id = |own: &&OwnSite| self.ids.of(&own.site) == site.id;
+        let has_id = |own: &&OwnSite| self.ids.site_id(&own.site) == site.id;
         self.own.get(&site.name).filter(has_id).or_else(|| self.own.values().find(has_id))
     }
 
@@ -223,7 +226,7 @@ impl Dispatcher {
             site.name.clone_from(&grant.site.name);
             site.limited_to(reach)
         });
-        let usual = self.around.settings.every.unwrap_or(API_EVERY);
+        let usual = self.shared.settings.every.unwrap_or(API_EVERY);
         let every = match &settings {
             Ok(Site { every: Some(every), .. }) => *every,
             Ok(site) if is_public_without_fields(site) => usual.max(API_EVERY),
@@ -240,7 +243,7 @@ impl Dispatcher {
     }
 
     fn ended(&mut self, slot: &Slot, result: Result<(), ScrapeError>) {
-        self.contact.iter_mut().for_each(|contact| contact.ended(slot));
+        self.poller.iter_mut().for_each(|poller| poller.ended(slot));
         let name = &slot.site.name;
         let every = slot.job.every;
         let mut ends_round = true;
@@ -256,7 +259,8 @@ impl Dispatcher {
                 ends_round = self.round.is_empty();
             }
         }
-        self.around.progress.send_modify(|progress| progress.runs_finished += u64::from(ends_round));
+
+        self.shared.progress.send_modify(|progress| progress.runs_finished += u64::from(ends_round));
         if let Err(error) = result {
             tracing::warn!(%error, "site failed");
             match every {

@@ -1,4 +1,4 @@
-//! The scraper's side of the talk with the leader: declares the sites of the file, and then polls.
+//! Polls the leader for runs, after declaring the sites of the configuration file.
 
 use std::{collections::HashMap, fs, time::Duration};
 
@@ -14,15 +14,15 @@ use tokio::time::{Instant, sleep_until};
 use super::slots::{Slot, Slots, millis};
 use crate::{hash::Hash128, leader::Leader};
 
-/// Longest wait for an answer. A declaration gets a millisecond more for each site.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Longest wait for a response. A declaration gets a millisecond more for each site.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for the last poll of a scraper that stops.
-const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+const LAST_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Shortest and longest time between polls, unless a run ends.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
-/// Time before a request that is urgent: after the end of a run, or while a scraper waits for its first answer. Runs that
-/// end meanwhile share a poll.
+/// Time before a request that is urgent: after the end of a run, or while a scraper waits for its first response. Runs
+/// that end meanwhile share a poll.
 const SOON: Duration = Duration::from_millis(50);
 /// Longest wait for the first response while the broker is not connected.
 const FIRST_WAIT_DISCONNECTED: Duration = Duration::from_secs(3);
@@ -32,46 +32,47 @@ const FIRST_WAIT_CONNECTED: Duration = Duration::from_secs(10);
 const ENDED_MAX: usize = 1000;
 
 /// What a request has brought.
-pub(super) enum News {
+pub(super) enum PollOutcome {
     /// The ids of the file's sites.
     Sites(Vec<KnownSite>),
     /// The runs to start and to stop. The leases of all runs are renewed.
     Orders { orders: Orders, lease_end: Instant },
     /// Nobody answers any scraper, so each goes on with the sites of its file.
     Alone { lease_end: Instant },
-    /// The scraper must wait: for its first answer, or for its connection.
+    /// The scraper must wait: for its first response, or for its connection.
     Nothing,
 }
 
-pub(super) struct Contact {
+/// Sends one request at a time to the leader, and decides what a missing response means.
+pub(super) struct Poller {
     pub(super) leader: Leader,
     /// The id of this scraper.
     pub(super) id: String,
     label: String,
     process: u32,
-    /// A single run asks only for the ids of its sites. Its file is no wish for the future.
+    /// A single run asks only for the ids of its sites. It declares none, so the leader schedules none.
     is_single: bool,
     is_declared: bool,
     is_start: bool,
     polls: u64,
     began: Instant,
     has_answered: bool,
-    has_complained: bool,
-    /// When the latest request has ended, with or without an answer.
+    has_warned: bool,
+    /// When the latest request has ended, with or without a response.
     asked_at: Instant,
-    /// Whether this process has stood still for a lease since the latest answer.
+    /// Whether this process has stood still for a lease since the latest response.
     has_stalled: bool,
     next_at: Instant,
     /// The runs that the leader does not know to have ended, with the time of their end.
     ended: HashMap<String, (Ended, Instant)>,
-    asking: Option<Asking>,
+    pending: Option<PendingRequest>,
 }
 
-struct Asking {
-    answer: BoxFuture<'static, Result<WorkAnswer, AskError>>,
+struct PendingRequest {
+    response: BoxFuture<'static, Result<WorkAnswer, AskError>>,
     sent_at: Instant,
-    /// The ends that it tells.
-    told: Vec<ReportedEnd>,
+    /// The ended runs that the request reports.
+    reported: Vec<ReportedEnd>,
 }
 
 /// The end of a run that a poll reports.
@@ -80,7 +81,7 @@ struct ReportedEnd {
     at: Instant,
 }
 
-impl Contact {
+impl Poller {
     /// Without an `id`, it derives one that stays the same if the folder is lost.
     pub(super) fn new(leader: Leader, id: Option<String>, settings: &Scraper, is_single: bool) -> Self {
         let read = |path| fs::read_to_string(path).unwrap_or_default().trim().to_owned();
@@ -90,6 +91,7 @@ impl Contact {
             Leader::InProcess(_) => (id_of(&()), "the scraper of this process".to_owned()),
             Leader::Queue(_) => (id.unwrap_or_else(|| id_of(&(read("/etc/machine-id"), &label))), label),
         };
+
         Self {
             leader,
             id,
@@ -101,19 +103,19 @@ impl Contact {
             polls: 0,
             began: Instant::now(),
             has_answered: false,
-            has_complained: false,
+            has_warned: false,
             asked_at: Instant::now(),
             has_stalled: false,
             next_at: Instant::now(),
             ended: HashMap::new(),
-            asking: None,
+            pending: None,
         }
     }
 
     /// Notes the end of a run, and tells the leader soon.
     pub(super) fn ended(&mut self, slot: &Slot) {
         self.ended.insert(slot.site.id.clone(), (slot.ended(), Instant::now()));
-        if !self.has_complained {
+        if !self.has_warned {
             self.next_at = self.next_at.min(Instant::now() + SOON);
         }
     }
@@ -127,15 +129,15 @@ impl Contact {
     /// Sends the next request if it is time for that.
     pub(super) fn send_if_due<'a>(&mut self, sites: impl Iterator<Item = &'a Site>, slots: &Slots) {
         let sent_at = Instant::now();
-        if self.asking.is_some() || sent_at < self.next_at {
+        if self.pending.is_some() || sent_at < self.next_at {
             return;
         }
-        let mut told = Vec::new();
-        let mut limit = ANSWER_TIMEOUT;
+        let mut reported = Vec::new();
+        let mut limit = RESPONSE_TIMEOUT;
         let request = if self.is_single {
             WorkRequest::Identify { names: sites.map(|site| site.name.clone()).collect() }
         } else if self.is_declared {
-            WorkRequest::Poll(self.poll(slots, &mut told))
+            WorkRequest::Poll(self.poll(slots, &mut reported))
         } else {
             let source =
                 Source { id: self.id.clone(), label: self.label.clone(), entries: sites.map(Site::entry).collect() };
@@ -143,53 +145,54 @@ impl Contact {
             WorkRequest::Declare { source, process: self.process, is_start: self.is_start }
         };
         let leader = self.leader.clone();
-        let answer = Box::pin(async move { leader.ask(&request, limit).await });
+        let response = Box::pin(async move { leader.ask(&request, limit).await });
         self.next_at = sent_at + POLL_INTERVAL_MAX;
-        self.asking = Some(Asking { answer, sent_at, told });
+        self.pending = Some(PendingRequest { response, sent_at, reported });
     }
 
-    /// Waits for an answer, or for the time of the next request. Cancel safe.
-    pub(super) async fn next(&mut self) -> Option<News> {
-        let Some(asking) = &mut self.asking else {
+    /// Waits for a response, or for the time of the next request. Cancel safe.
+    pub(super) async fn next(&mut self) -> Option<PollOutcome> {
+        let Some(pending) = &mut self.pending else {
             sleep_until(self.next_at).await;
             return None;
         };
-        let answer = asking.answer.as_mut().await;
-        let Asking { sent_at, told, .. } = self.asking.take()?;
+        let response = pending.response.as_mut().await;
+        let PendingRequest { sent_at, reported, .. } = self.pending.take()?;
         let now = Instant::now();
         let lease = Duration::from_millis(LEASE_MS);
         self.has_stalled |= now - std::mem::replace(&mut self.asked_at, now) > lease;
-        let answer = match answer {
-            Ok(answer) => answer,
+        let response = match response {
+            Ok(response) => response,
             Err(error) => {
                 return Some(if self.goes_on_alone(&error) {
-                    News::Alone { lease_end: now + lease }
+                    PollOutcome::Alone { lease_end: now + lease }
                 } else {
-                    News::Nothing
+                    PollOutcome::Nothing
                 });
             }
         };
+
         self.has_answered = true;
         self.has_stalled = false;
-        if std::mem::take(&mut self.has_complained) {
+        if std::mem::take(&mut self.has_warned) {
             tracing::info!("a leader hands out the runs");
         }
-        match answer {
+        match response {
             WorkAnswer::Sites(sites) => {
                 self.is_declared = true;
                 self.is_start = false;
                 self.next_at = now;
-                return Some(News::Sites(sites));
+                return Some(PollOutcome::Sites(sites));
             }
             WorkAnswer::Orders(orders) => {
-                for ReportedEnd { site, at } in told {
+                for ReportedEnd { site, at } in reported {
                     if self.ended.get(&site).is_some_and(|(_, ended_at)| *ended_at == at) {
                         self.ended.remove(&site);
                     }
                 }
                 let pause = orders.next_in_ms.map_or(POLL_INTERVAL_MAX, Duration::from_millis).max(POLL_INTERVAL_MIN);
                 self.next_at = self.next_at.min(now + if self.ended.is_empty() { pause } else { SOON });
-                return Some(News::Orders { orders, lease_end: sent_at + lease });
+                return Some(PollOutcome::Orders { orders, lease_end: sent_at + lease });
             }
             WorkAnswer::Duplicate => {
                 tracing::warn!("another scraper has a copy of this state folder: taking a new id");
@@ -199,22 +202,22 @@ impl Contact {
         }
         self.is_declared = false;
         self.next_at = now + SOON;
-        Some(News::Nothing)
+        Some(PollOutcome::Nothing)
     }
 
     /// Tells the leader that other scrapers can have this one's sites at once.
     pub(super) async fn leave(mut self, slots: &Slots) {
-        if self.is_declared && !self.is_single && !self.has_complained {
+        if self.is_declared && !self.is_single && !self.has_warned {
             let poll = Poll { slots: 0, is_leaving: true, ..self.poll(slots, &mut Vec::new()) };
             // Otherwise the leases run out.
-            let _ = self.leader.ask(&WorkRequest::Poll(poll), FAREWELL_TIMEOUT).await;
+            let _ = self.leader.ask(&WorkRequest::Poll(poll), LAST_POLL_TIMEOUT).await;
         }
     }
 
-    fn poll(&mut self, slots: &Slots, told: &mut Vec<ReportedEnd>) -> Poll {
+    fn poll(&mut self, slots: &Slots, reported: &mut Vec<ReportedEnd>) -> Poll {
         self.polls += 1;
         let ended = self.ended.iter().take(ENDED_MAX).map(|(site, (ended, at))| {
-            told.push(ReportedEnd { site: site.clone(), at: *at });
+            reported.push(ReportedEnd { site: site.clone(), at: *at });
             let mut ended = ended.clone();
             let age_ms = millis(at.elapsed());
             ended.run.rest_ms = ended.run.rest_ms.saturating_sub(age_ms);
@@ -242,6 +245,7 @@ impl Contact {
             AskError::Disconnected(_) => FIRST_WAIT_DISCONNECTED,
             AskError::Unanswered(_) => FIRST_WAIT_CONNECTED,
         };
+
         if !self.has_answered && self.began.elapsed() < first_wait {
             self.next_at = Instant::now() + SOON;
             return false;
@@ -252,10 +256,11 @@ impl Contact {
                 AskError::Disconnected(_) => true,
                 AskError::Unanswered(_) => self.has_stalled,
             };
+
         if self.is_single && matches!(error, AskError::Nobody(_)) {
             // A single run often fills a queue that is read later.
             tracing::info!(%error, "no leader answers, so the run compares with its folder");
-        } else if !std::mem::replace(&mut self.has_complained, true) {
+        } else if !std::mem::replace(&mut self.has_warned, true) {
             let effect = if is_cut_off { "runs wait" } else { "only the sites of the file are read" };
             tracing::warn!(%error, "no leader hands out runs, so {effect}");
         }
@@ -264,7 +269,7 @@ impl Contact {
 }
 
 fn id_of(origin: &impl serde::Serialize) -> String {
-    format!("scraper-{:.16}", Hash128::of(origin).to_string())
+    format!("scraper-{:.16}", Hash128::digest(origin).to_string())
 }
 
 #[cfg(test)]
@@ -272,10 +277,10 @@ mod tests {
     use super::*;
 
     /// Returns whether the scraper goes on alone after this result of a request.
-    async fn is_alone_after(contact: &mut Contact, result: Result<WorkAnswer, AskError>) -> bool {
-        let answer = Box::pin(async { result });
-        contact.asking = Some(Asking { answer, sent_at: Instant::now(), told: Vec::new() });
-        matches!(contact.next().await, Some(News::Alone { .. }))
+    async fn is_alone_after(poller: &mut Poller, result: Result<WorkAnswer, AskError>) -> bool {
+        let response = Box::pin(async { result });
+        poller.pending = Some(PendingRequest { response, sent_at: Instant::now(), reported: Vec::new() });
+        matches!(poller.next().await, Some(PollOutcome::Alone { .. }))
     }
 
     #[tokio::test]
@@ -283,13 +288,13 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite:{}/queue.db", folder.path().display());
         let leader = Leader::Queue(symphony_protocols::broker::open(&url, "items").await.unwrap());
-        let contact = &mut Contact::new(leader, None, &Scraper::default(), false);
+        let poller = &mut Poller::new(leader, None, &Scraper::default(), false);
         let silence = || Err(AskError::Unanswered(String::new()));
-        let answer = || Ok(WorkAnswer::Sites(Vec::new()));
-        assert!(!is_alone_after(contact, answer()).await && is_alone_after(contact, silence()).await);
+        let response = || Ok(WorkAnswer::Sites(Vec::new()));
+        assert!(!is_alone_after(poller, response()).await && is_alone_after(poller, silence()).await);
 
-        contact.asked_at -= Duration::from_millis(LEASE_MS + 1);
-        assert!(!is_alone_after(contact, silence()).await && !is_alone_after(contact, silence()).await);
-        assert!(!is_alone_after(contact, answer()).await && is_alone_after(contact, silence()).await);
+        poller.asked_at -= Duration::from_millis(LEASE_MS + 1);
+        assert!(!is_alone_after(poller, silence()).await && !is_alone_after(poller, silence()).await);
+        assert!(!is_alone_after(poller, response()).await && is_alone_after(poller, silence()).await);
     }
 }

@@ -17,8 +17,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::{
     hash::Hash128,
-    publish::republish::{self, AgainError, SiteFolder},
-    run::{Resting, Surroundings},
+    publish::republish::{self, RepublishError, SiteFolder},
+    run::{IdleSites, Shared},
     state::{files, journal},
 };
 
@@ -41,7 +41,7 @@ const LOSS: &str = "the queue was deleted or replaced, and the known items are n
 
 /// Watches the queue for all sites.
 pub(crate) struct QueueWatch<'a> {
-    pub(crate) around: &'a Surroundings,
+    pub(crate) shared: &'a Shared,
     pub(crate) sites: &'a [SiteFolder],
     /// Whether the account may not use marks.
     pub(crate) is_refused: bool,
@@ -49,7 +49,7 @@ pub(crate) struct QueueWatch<'a> {
 
 impl<'a> QueueWatch<'a> {
     /// Checks the queue until dropped.
-    pub(crate) async fn keep_on(&mut self) {
+    pub(crate) async fn run_forever(&mut self) {
         let mut backoff = Backoff::new(INTERVAL, INTERVAL_MAX);
         while let Some(server) = self.server() {
             self.connected().await;
@@ -71,11 +71,11 @@ impl<'a> QueueWatch<'a> {
     }
 
     fn server(&self) -> Option<&'a dyn QueueServer> {
-        self.around.broker.server().filter(|_| !self.is_refused)
+        self.shared.broker.server().filter(|_| !self.is_refused)
     }
 
     async fn connected(&self) {
-        while self.around.broker.health().is_err() {
+        while self.shared.broker.health().is_err() {
             sleep(CONNECTED_INTERVAL).await;
         }
     }
@@ -84,15 +84,15 @@ impl<'a> QueueWatch<'a> {
     async fn check(&mut self, server: &dyn QueueServer) -> bool {
         match Box::pin(self.renew_mark(server)).await {
             Ok(()) => {}
-            Err(AgainError::Broker(BrokerError::Configuration(reason))) => {
+            Err(RepublishError::Broker(BrokerError::Configuration(reason))) => {
                 tracing::warn!(
                     reason,
                     "cannot notice a deleted queue; a manager does if manager.scrapers lists this scraper"
                 );
                 self.is_refused = true;
             }
-            Err(AgainError::Broker(error)) => tracing::debug!(%error, "cannot check the queue; trying again"),
-            Err(AgainError::State(error)) => {
+            Err(RepublishError::Broker(error)) => tracing::debug!(%error, "cannot check the queue; trying again"),
+            Err(RepublishError::State(error)) => {
                 tracing::warn!(%error, "cannot use the state folder to check the queue; trying again");
                 return false;
             }
@@ -100,16 +100,16 @@ impl<'a> QueueWatch<'a> {
         true
     }
 
-    async fn renew_mark(&self, server: &dyn QueueServer) -> Result<(), AgainError> {
-        let path = self.around.settings.state.join(FILE);
+    async fn renew_mark(&self, server: &dyn QueueServer) -> Result<(), RepublishError> {
+        let path = self.shared.settings.state.join(FILE);
         let file = path.clone();
         let content = task::blocking(move || files::read(&file)).await??.unwrap_or_default();
         let known: Option<Hash128> = String::from_utf8_lossy(&content).trim().parse().ok();
         let next = match known {
             Some(mark) if server.has_mark(&mark.to_string()).await? => return Ok(()),
-            Some(mark) => Hash128::of(&mark),
+            Some(mark) => Hash128::digest(&mark),
             // A scraper that begins each time without a state uses the same mark each time.
-            None => Hash128::of(&self.sites.iter().map(|site| &site.name).collect::<Vec<_>>()),
+            None => Hash128::digest(&self.sites.iter().map(|site| &site.name).collect::<Vec<_>>()),
         };
         server.set_mark(&next.to_string()).await?;
         if known.is_some() {
@@ -118,15 +118,16 @@ impl<'a> QueueWatch<'a> {
         Ok(task::blocking(move || files::replace(&path, |file| writeln!(file, "{next}"))).await??)
     }
 
-    async fn publish_all(&self) -> Result<(), AgainError> {
+    async fn publish_all(&self) -> Result<(), RepublishError> {
         tracing::error!("the queue was deleted or replaced: publishing the lost items again");
-        let progress = &self.around.progress;
+        let progress = &self.shared.progress;
         progress.send_modify(|progress| progress.publish_error = Some(LOSS.to_owned()));
         for site in self.sites {
             // Only the end of a run writes the content of its items.
-            let is_ready = |resting: &Resting| resting.has_leader || resting.sites.contains(&site.name);
-            if self.around.resting.subscribe().wait_for(is_ready).await.is_ok_and(|resting| resting.has_leader) {
-                self.around.run_all.notify_one();
+            let is_ready = |idle_sites: &IdleSites| idle_sites.has_leader || idle_sites.sites.contains(&site.name);
+            if self.shared.idle_sites.subscribe().wait_for(is_ready).await.is_ok_and(|idle_sites| idle_sites.has_leader)
+            {
+                self.shared.run_all.notify_one();
                 break;
             }
             self.publish_site(site).await?;
@@ -136,7 +137,7 @@ impl<'a> QueueWatch<'a> {
     }
 
     /// Publishes the items of a site, and waits for the broker if it must.
-    async fn publish_site(&self, site: &SiteFolder) -> Result<(), AgainError> {
+    async fn publish_site(&self, site: &SiteFolder) -> Result<(), RepublishError> {
         let mut after = None;
         let mut known = 0;
         let mut published = 0;
@@ -145,13 +146,13 @@ impl<'a> QueueWatch<'a> {
             let folder = site.path.clone();
             let page = task::blocking(move || journal::read_confirmed(&folder, &|id| Some(id) > after, PAGE_LEN_MAX));
             let page = page.await??;
-            match republish::publish(&*self.around.broker, site, &page.items).await {
+            match republish::publish(&*self.shared.broker, site, &page.items).await {
                 Ok(count) => {
                     after = page.next;
                     known += page.items.len();
                     published += count;
                 }
-                Err(AgainError::Broker(error)) => {
+                Err(RepublishError::Broker(error)) => {
                     tracing::debug!(site = site.name, %error, "not published again yet");
                     sleep(backoff.next_wait()).await;
                     continue;

@@ -1,4 +1,4 @@
-//! The runs in progress.
+//! Starts and tracks the runs in progress: at most `scraper.runs_max`, and one on each host.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -18,8 +18,8 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     ScrapeError, SiteProgress,
     fetch::pace::Pace,
-    memory::Room,
-    run::{self, Comparison, Job, Surroundings},
+    memory::MemoryBudget,
+    run::{self, Comparison, Job, Shared},
     state::folder,
 };
 
@@ -51,26 +51,26 @@ pub(super) struct Slot {
 
 /// Runs sites, one at a time on each host.
 pub(super) struct Slots {
-    around: Arc<Surroundings>,
+    shared: Arc<Shared>,
     shutdown: CancellationToken,
     tasks: JoinSet<Result<(), ScrapeError>>,
     slots: HashMap<Id, Slot>,
     large_runs: Arc<Semaphore>,
     /// Until when each host gets no request.
-    rests: HashMap<String, Instant>,
+    paused_until: HashMap<String, Instant>,
     labels: HashSet<String>,
 }
 
 impl Slots {
-    pub(super) fn new(around: Arc<Surroundings>, shutdown: CancellationToken) -> Self {
-        let large_runs = Arc::new(Semaphore::new(large_runs_max(&around)));
+    pub(super) fn new(shared: Arc<Shared>, shutdown: CancellationToken) -> Self {
+        let large_runs = Arc::new(Semaphore::new(large_runs_max(&shared)));
         Self {
-            around,
+            shared,
             shutdown,
             tasks: JoinSet::new(),
             slots: HashMap::new(),
             large_runs,
-            rests: HashMap::new(),
+            paused_until: HashMap::new(),
             labels: HashSet::new(),
         }
     }
@@ -81,7 +81,7 @@ impl Slots {
 
     /// Describes the runs to the leader.
     pub(super) fn running(&self) -> Vec<Running> {
-        let current = &self.around.progress.borrow().current;
+        let current = &self.shared.progress.borrow().current;
         let describe = |slot: &Slot| {
             let SiteProgress { pages_visited, pages_waiting, items_seen, .. } =
                 current.get(&slot.job.name).copied().unwrap_or_default();
@@ -92,17 +92,17 @@ impl Slots {
 
     /// Returns how many more runs may start.
     pub(super) fn free(&self) -> usize {
-        self.around.settings.runs_max.saturating_sub(self.slots.len())
+        self.shared.settings.runs_max.saturating_sub(self.slots.len())
     }
 
     /// Returns how many of them may be large.
     pub(super) fn free_for_large(&self) -> usize {
-        let is_large = |slot: &&Slot| slot.job.room.is_large() || slot.grant.as_ref().is_some_and(|it| it.is_large);
-        large_runs_max(&self.around).saturating_sub(self.all().filter(is_large).count())
+        let is_large = |slot: &&Slot| slot.job.budget.is_large() || slot.grant.as_ref().is_some_and(|it| it.is_large);
+        large_runs_max(&self.shared).saturating_sub(self.all().filter(is_large).count())
     }
 
     /// Returns whether a run on these hosts may start.
-    pub(super) fn has_room(&self, hosts: &[String]) -> bool {
+    pub(super) fn has_capacity(&self, hosts: &[String]) -> bool {
         self.free() > 0 && !self.all().any(|slot| slot.hosts.iter().any(|host| hosts.contains(host)))
     }
 
@@ -110,28 +110,31 @@ impl Slots {
     pub(super) fn start(&mut self, start: Start, lease_end: Option<Instant>) {
         let Start { site, settings, every, is_from_file, comparison, grant } = start;
         let hosts = settings.as_ref().map(Site::hosts).unwrap_or_default();
-        let folder = folder::of_site(&self.around.settings.state, &site.id, is_from_file);
-        if !self.has_room(&hosts) || self.all().any(|slot| slot.job.folder == folder || slot.site.name == site.name) {
+        let folder = folder::site_path(&self.shared.settings.state, &site.id, is_from_file);
+        if !self.has_capacity(&hosts) || self.all().any(|slot| slot.job.folder == folder || slot.site.name == site.name)
+        {
             return;
         }
+
         let pace = Arc::new(Pace::default());
         pace.lease(lease_end);
-        for until in hosts.iter().filter_map(|host| self.rests.get(host)) {
-            pace.rest(until.saturating_duration_since(Instant::now()));
+        for until in hosts.iter().filter_map(|host| self.paused_until.get(host)) {
+            pace.pause(until.saturating_duration_since(Instant::now()));
         }
         if !is_from_file && self.labels.len() < LABELS_MAX {
             self.labels.insert(site.name.clone());
         }
+
         let label = if is_from_file || self.labels.contains(&site.name) { &site.name } else { ".other" }.to_owned();
-        let room = Arc::new(Room::new(Arc::clone(&self.large_runs)));
+        let budget = Arc::new(MemoryBudget::new(Arc::clone(&self.large_runs)));
         let stop = self.shutdown.child_token();
         let name = site.name.clone();
-        let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, pace, room, stop });
+        let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, pace, budget, stop });
         let settings = settings.map(|mut settings| {
             settings.id = Some(site.id.clone());
             settings
         });
-        let task = self.tasks.spawn(Box::pin(run::run(settings, Arc::clone(&job), Arc::clone(&self.around))));
+        let task = self.tasks.spawn(Box::pin(run::run(settings, Arc::clone(&job), Arc::clone(&self.shared))));
         self.slots.insert(task.id(), Slot { site, job, hosts, grant });
     }
 
@@ -143,8 +146,8 @@ impl Slots {
         };
         let slot = self.slots.remove(&id)?;
         let now = Instant::now();
-        self.rests.retain(|_, until| *until > now);
-        self.rests.extend(slot.hosts.iter().map(|host| (host.clone(), now + slot.job.pace.rest_left())));
+        self.paused_until.retain(|_, until| *until > now);
+        self.paused_until.extend(slot.hosts.iter().map(|host| (host.clone(), now + slot.job.pace.delay_left())));
         Some((slot, result))
     }
 }
@@ -153,7 +156,7 @@ impl Slot {
     /// Describes the run to the leader, without its progress.
     fn running(&self) -> Running {
         let version = self.grant.as_ref().map(|grant| grant.version);
-        let rest_ms = millis(self.job.pace.rest_left());
+        let rest_ms = millis(self.job.pace.delay_left());
         Running {
             site: self.site.id.clone(),
             hosts: self.hosts.clone(),
@@ -170,7 +173,7 @@ impl Slot {
             was_stopped: self.job.stop.is_cancelled(),
             wanted_at_ms: self.grant.as_ref().map(|grant| grant.wanted_at_ms),
             due_in_ms: self.job.every.map(millis),
-            is_large: self.job.room.is_large(),
+            is_large: self.job.budget.is_large(),
         }
     }
 }
@@ -179,6 +182,6 @@ pub(super) fn millis(duration: Duration) -> u64 {
     duration.as_millis().try_into().unwrap_or(u64::MAX)
 }
 
-fn large_runs_max(around: &Surroundings) -> usize {
-    around.settings.runs_max.div_ceil(RUNS_PER_LARGE_RUN)
+fn large_runs_max(shared: &Shared) -> usize {
+    shared.settings.runs_max.div_ceil(RUNS_PER_LARGE_RUN)
 }

@@ -7,19 +7,19 @@ use std::collections::HashSet;
 
 use super::ledger::Ledger;
 use crate::{
-    extract::content::{Found, PageContent, Standing},
-    hash::{Hash128, Place, Values},
+    extract::content::{FoundItem, PageContent, Placement},
+    hash::{Hash128, PageId, ValuesHash},
 };
 
 /// The present items at the start of a run.
 #[derive(Default)]
-pub(crate) struct Agreement {
+pub(crate) struct CacheCheck {
     /// Sorted by `key`.
     items: Vec<StoredItem>,
     /// Their pages.
-    pages: HashSet<Place>,
+    pages: HashSet<PageId>,
     /// Pages that are fetched in any case.
-    doubted: HashSet<Place>,
+    doubted: HashSet<PageId>,
 }
 
 struct StoredItem {
@@ -27,57 +27,59 @@ struct StoredItem {
     key: Hash128,
     id: Hash128,
     content: Hash128,
-    values: Values,
-    place: Place,
+    values: ValuesHash,
+    page_id: PageId,
     is_listed: bool,
 }
 
-impl Agreement {
+impl CacheCheck {
     /// If the ledger `may_be_outdated`, its gone items may be back, and only their pages can tell.
     pub(crate) fn new(ledger: &Ledger, may_be_outdated: bool) -> Self {
-        let mut agreement = Self { items: Vec::with_capacity(ledger.published.len()), ..Self::default() };
+        let mut cache_check = Self { items: Vec::with_capacity(ledger.published.len()), ..Self::default() };
         for (&id, published) in &ledger.published {
-            let Some(trail) = &published.trail else { continue };
+            let Some(sighting) = &published.sighting else { continue };
             if published.gone {
-                agreement.doubted.extend(may_be_outdated.then_some(trail.place));
+                cache_check.doubted.extend(may_be_outdated.then_some(sighting.page_id));
                 continue;
             }
             let item = |key| StoredItem {
                 key,
                 id,
                 content: published.content,
-                values: trail.values,
-                place: trail.place,
-                is_listed: trail.listed,
+                values: sighting.values,
+                page_id: sighting.page_id,
+                is_listed: sighting.listed,
             };
-            agreement.items.extend(trail.alias.as_deref().copied().into_iter().chain([id]).map(item));
-            agreement.pages.insert(trail.place);
+            cache_check.items.extend(sighting.alias.as_deref().copied().into_iter().chain([id]).map(item));
+            cache_check.pages.insert(sighting.page_id);
         }
-        agreement.items.sort_unstable_by_key(|item| item.key);
-        agreement
+        cache_check.items.sort_unstable_by_key(|item| item.key);
+        cache_check
     }
 
-    /// Returns whether a page has nothing to publish. The second look of a run checks the items that it lacks.
-    pub(crate) fn holds_for(&self, place: Place, content: &PageContent) -> bool {
-        let lacks_all_items = content.items.is_empty() && self.pages.contains(&place);
-        !lacks_all_items && !self.doubted.contains(&place) && content.items.iter().all(|found| self.has(found, place))
+    /// Returns whether a page has nothing to publish. The second crawl of a run checks the items that it lacks.
+    pub(crate) fn allows(&self, page_id: PageId, content: &PageContent) -> bool {
+        let lacks_all_items = content.items.is_empty() && self.pages.contains(&page_id);
+        !lacks_all_items
+            && !self.doubted.contains(&page_id)
+            && content.items.iter().all(|found| self.has(found, page_id))
     }
 
-    fn has(&self, found: &Found, place: Place) -> bool {
+    fn has(&self, found: &FoundItem, page_id: PageId) -> bool {
         let item = &found.item;
-        if found.standing == Standing::Mentioned && self.pages.contains(&Place::of_text(&item.url)) {
+        if found.placement == Placement::Mentioned && self.pages.contains(&PageId::from_text(&item.url)) {
             return true;
         }
 
         let mut keys = found.refined.iter().chain([&found.id]).chain(&found.aliases).chain(&found.canonical);
         let Some(stored) = keys.find_map(|key| self.find(*key)) else {
-            return found.translations.iter().any(|place| self.pages.contains(place));
+            return found.translations.iter().any(|page_id| self.pages.contains(page_id));
         };
-        let is_on_other_page = stored.place != place && (stored.is_listed || found.canonical.is_some());
+        let is_on_other_page = stored.page_id != page_id && (stored.is_listed || found.canonical.is_some());
         if is_on_other_page {
-            stored.values == Values::of(item)
+            stored.values == ValuesHash::from_item(item)
         } else {
-            stored.content == Hash128::of_content_under(&stored.id.to_string(), item)
+            stored.content == Hash128::from_content_with_id(&stored.id.to_string(), item)
         }
     }
 

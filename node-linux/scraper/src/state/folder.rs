@@ -59,14 +59,14 @@ impl Ids {
     }
 
     /// Returns the id of a site of the file.
-    pub(crate) fn of<'a>(&'a self, site: &'a Site) -> &'a str {
+    pub(crate) fn site_id<'a>(&'a self, site: &'a Site) -> &'a str {
         self.sites.get(&site.name).unwrap_or(&site.name)
     }
 }
 
 /// Returns the folder of the site with this id.
-pub(crate) fn of_site(state: &Path, id: &str, is_from_file: bool) -> PathBuf {
-    let name = file_name(id).unwrap_or_else(|| Hash128::of(&id).to_string());
+pub(crate) fn site_path(state: &Path, id: &str, is_from_file: bool) -> PathBuf {
+    let name = file_name(id).unwrap_or_else(|| Hash128::digest(&id).to_string());
     if is_from_file { state.join(name) } else { state.join(API_SITES).join(name) }
 }
 
@@ -92,25 +92,26 @@ pub(crate) fn lock(state: &Path) -> Result<Lock, ScrapeError> {
     }
 }
 
-/// Refuses a state folder in which any site, also a removed one, has a later format. Then it deletes the cached pages of
-/// sites that are not `in_use`, and the unused folders of sites from the API. Returns the folders that may have reports.
+/// Refuses a state folder in which any site, also a removed one, has a later format. Then it deletes the cached pages
+/// of sites that are not `in_use`, and the unused folders of sites from the API. Returns the folders that may have
+/// reports.
 pub(crate) fn tidy(state: &Path, in_use: &HashSet<PathBuf>) -> Result<Vec<PathBuf>, ScrapeError> {
     let failed = |error| ScrapeError::State { folder: state.to_owned(), error };
-    let of_file = below(state).map_err(failed)?;
-    let of_api = below(&state.join(API_SITES)).map_err(failed)?;
-    for folder in of_file.iter().chain(&of_api) {
+    let file_folders = below(state).map_err(failed)?;
+    let api_folders = below(&state.join(API_SITES)).map_err(failed)?;
+    for folder in file_folders.iter().chain(&api_folders) {
         let later = |format| ScrapeError::LaterFormat { folder: folder.clone(), format };
         journal::check_format(folder).map_err(|error| later(error.found))?;
     }
     let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
-    let pages = of_file.iter().filter(|folder| !in_use.contains(*folder)).map(|folder| folder.join("pages"));
-    for folder in pages.chain(of_api.into_iter().filter(|folder| age(folder) > Some(UNUSED_AGE_MAX))) {
+    let pages = file_folders.iter().filter(|folder| !in_use.contains(*folder)).map(|folder| folder.join("pages"));
+    for folder in pages.chain(api_folders.into_iter().filter(|folder| age(folder) > Some(UNUSED_AGE_MAX))) {
         match fs::remove_dir_all(folder) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
     }
-    Ok(of_file)
+    Ok(file_folders)
 }
 
 /// Returns the folders of sites in a folder.

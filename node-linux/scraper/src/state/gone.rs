@@ -5,12 +5,12 @@ use std::collections::{BTreeSet, HashSet};
 use symphony_model::run::{RunMessage, UnreadItem};
 
 use super::{
-    diff::Sorted,
-    routes::{Absence, Past, Reading, Route, Routes, has_blank_page},
+    diff::RunDiff,
+    routes::{Absence, PageStatus, Route, RouteHistory, Routes, has_blank_page},
 };
 use crate::{
     extract::tracking::without_tracking,
-    hash::{Hash128, Place},
+    hash::{Hash128, PageId},
     plan::{FieldPlan, SitePlan},
     progress::findings::Severity,
 };
@@ -45,16 +45,17 @@ struct RankedItem {
 }
 
 /// Returns what a complete crawl has missed. Dropped items count as gone unless the run `may_retire` them.
-pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: bool) -> Absent {
-    let Sorted { ledger, seen, unreadable, .. } = sorted;
+pub(crate) fn absent(diff: &RunDiff, history: &RouteHistory, routes: &Routes, may_retire: bool) -> Absent {
+    let RunDiff { ledger, seen, unreadable, .. } = diff;
     let unseen = ledger.present().filter(|(id, _)| seen.values(**id).is_none()).map(|(id, published)| {
-        let trail = published.trail.as_ref();
-        let absence = trail.map_or(Absence::Unknown, |trail| past.absence(routes, trail));
-        (*id, published, trail.is_some_and(|trail| trail.listed), absence)
+        let sighting = published.sighting.as_ref();
+        let absence = sighting.map_or(Absence::Unknown, |sighting| history.absence(routes, sighting));
+        (*id, published, sighting.is_some_and(|sighting| sighting.listed), absence)
     });
+
     let unseen: Vec<_> = unseen.collect();
     let list_is_in_doubt = unseen.iter().any(|(_, published, is_listed, absence)| {
-        let is_recent = past.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
+        let is_recent = history.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
         *is_listed && is_recent && *absence == Absence::Doubtful
     });
     let all_pages_are_read = !has_blank_page(routes);
@@ -74,61 +75,69 @@ pub(crate) fn absent(sorted: &Sorted, past: &Past, routes: &Routes, may_retire: 
 /// Returns the known items that a run has tried to read in vain, those of start pages first. Call it before [`mark`].
 /// If a limit `has_cut` the run, a page that is not read may not have been tried.
 pub(crate) fn unread(
-    Sorted { ledger, seen, .. }: &Sorted,
+    RunDiff { ledger, seen, .. }: &RunDiff,
     plan: &SitePlan,
-    past: &Past,
+    history: &RouteHistory,
     routes: &Routes,
     absent: &Absent,
     has_cut: bool,
 ) -> Vec<UnreadItem> {
-    let trail = |id: &Hash128| ledger.published.get(id)?.trail.as_ref();
-    let with_items: HashSet<_> = seen.ids().filter_map(|id| Some(trail(&id)?.place)).collect();
-    let starts: HashSet<_> = plan.start.iter().map(|url| Place::of(&without_tracking(url))).collect();
+    let sighting = |id: &Hash128| ledger.published.get(id)?.sighting.as_ref();
+    let with_items: HashSet<_> = seen.ids().filter_map(|id| Some(sighting(&id)?.page_id)).collect();
+    let starts: HashSet<_> = plan.start.iter().map(|url| PageId::from_url(&without_tracking(url))).collect();
     // A start page that redirects or fails stands for the product that it has led to.
-    let has_no_links = |place: &Place| !matches!(routes.get(place), Some(Route { reading: Reading::Read { .. }, .. }));
-    let of_item = |id: &Hash128| {
-        let trail = trail(id).filter(|_| seen.values(*id).is_none())?;
-        let is_unread = match past.absence(routes, trail) {
+    let has_no_links =
+        |page_id: &PageId| !matches!(routes.get(page_id), Some(Route { status: PageStatus::Read { .. }, .. }));
+    let rank = |id: &Hash128| {
+        let sighting = sighting(id).filter(|_| seen.values(*id).is_none())?;
+        let is_unread = match history.absence(routes, sighting) {
             _ if absent.gone.contains(id) => true,
             Absence::Doubtful => !has_cut,
-            Absence::Confirmed => !trail.listed && routes.contains_key(&trail.place),
+            Absence::Confirmed => !sighting.listed && routes.contains_key(&sighting.page_id),
             Absence::Dropped | Absence::Unknown => false,
         };
-        let parent = past.way(trail.place).nth(1).filter(has_no_links);
-        let is_start = !trail.listed
-            && !with_items.contains(&trail.place)
-            && [trail.place].iter().chain(&parent).any(|place| starts.contains(place));
+        let parent = history.ancestors(sighting.page_id).nth(1).filter(has_no_links);
+        let is_start = !sighting.listed
+            && !with_items.contains(&sighting.page_id)
+            && [sighting.page_id].iter().chain(&parent).any(|page_id| starts.contains(page_id));
         is_unread.then_some(RankedItem { is_linked: !is_start, is_gone: absent.gone.contains(id), id: *id })
     };
-    let unread: BTreeSet<_> = ledger.present().filter_map(|(id, _)| of_item(id)).collect();
+    let unread: BTreeSet<_> = ledger.present().filter_map(|(id, _)| rank(id)).collect();
     let item = |RankedItem { is_linked, id, .. }| UnreadItem { id: id.to_string(), is_start: !is_linked };
     unread.into_iter().take(RunMessage::GONE_MAX).map(item).collect()
 }
 
-/// Returns the pages that a second look for the `missing` items need not visit: all but the lists, the places of those
+/// Returns the pages that a second crawl for the `missing` items need not visit: all but the lists, the pages of those
 /// items, and the ways there.
-pub(crate) fn settled_pages(sorted: &Sorted, past: &Past, routes: &Routes, missing: &HashSet<Hash128>) -> Routes {
-    let trail = |id: Hash128| sorted.ledger.published.get(&id)?.trail.as_ref();
+pub(crate) fn skippable_pages(
+    diff: &RunDiff,
+    history: &RouteHistory,
+    routes: &Routes,
+    missing: &HashSet<Hash128>,
+) -> Routes {
+    let sighting = |id: Hash128| diff.ledger.published.get(&id)?.sighting.as_ref();
     let item_pages: HashSet<_> =
-        sorted.seen.ids().filter_map(trail).filter(|it| !it.listed).map(|it| it.place).collect();
-    let is_list = |place, route: &Route| matches!(route.reading, Reading::Read { .. }) && !item_pages.contains(place);
-    let lists = routes.iter().filter(|(place, route)| route.parent.is_none() || is_list(*place, route));
-    let ways = missing.iter().copied().filter_map(trail).flat_map(|trail| past.way(trail.place));
-    let mut again: Vec<_> = lists.map(|(place, _)| *place).chain(ways).collect();
-    let mut settled = routes.clone();
-    while let Some(place) = again.pop() {
-        let Some(route) = settled.remove(&place) else { continue };
-        again.extend(route.parent);
-        if let Reading::Moved { to, .. } = route.reading {
-            again.push(to);
+        diff.seen.ids().filter_map(sighting).filter(|it| !it.listed).map(|it| it.page_id).collect();
+    let is_list =
+        |page_id, route: &Route| matches!(route.status, PageStatus::Read { .. }) && !item_pages.contains(page_id);
+    let lists = routes.iter().filter(|(page_id, route)| route.parent.is_none() || is_list(*page_id, route));
+    let ancestors =
+        missing.iter().copied().filter_map(sighting).flat_map(|sighting| history.ancestors(sighting.page_id));
+    let mut revisit: Vec<_> = lists.map(|(page_id, _)| *page_id).chain(ancestors).collect();
+    let mut skippable = routes.clone();
+    while let Some(page_id) = revisit.pop() {
+        let Some(route) = skippable.remove(&page_id) else { continue };
+        revisit.extend(route.parent);
+        if let PageStatus::Moved { to, .. } = route.status {
+            revisit.push(to);
         }
     }
-    settled
+    skippable
 }
 
 /// Records what a run at `now_ms` has seen, and what is gone. Dropped items stay until the database has retired them.
-pub(crate) fn mark(sorted: &mut Sorted, plan: &SitePlan, absent: &Absent, complete: bool, now_ms: i64) -> Unseen {
-    let Sorted { ledger, seen, findings, .. } = sorted;
+pub(crate) fn mark(diff: &mut RunDiff, plan: &SitePlan, absent: &Absent, complete: bool, now_ms: i64) -> Unseen {
+    let RunDiff { ledger, seen, findings, .. } = diff;
     let mut unconfirmed = 0;
     for (id, published) in &mut ledger.published {
         // A time from a clock that was ahead would pass for that of the latest run.
@@ -141,6 +150,7 @@ pub(crate) fn mark(sorted: &mut Sorted, plan: &SitePlan, absent: &Absent, comple
             unconfirmed += u64::from(!published.gone && !absent.dropped.contains(id));
         }
     }
+
     let all_gone = ledger.published.iter().filter(|(_, published)| complete && published.gone).map(|(id, _)| *id);
     let unseen = Unseen { unconfirmed, gone: all_gone.collect() };
     ledger.forget(complete, now_ms);

@@ -1,4 +1,5 @@
-//! What the database keeps for the next scraper of a site, because the stored items do not show it.
+//! Notes that a run leaves in the database for the next scraper of its site: routes, aliases and the version of the
+//! reader. The stored items do not show these.
 
 use std::collections::BTreeMap;
 
@@ -6,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use symphony_model::item::Item;
 
 use super::{
-    ledger::{Ledger, Trail},
+    ledger::{Ledger, Sighting},
     reader_upgrade::ReaderRecord,
-    routes::Ways,
+    routes::StoredRoutes,
 };
 use crate::{
-    hash::{Hash128, Place},
+    hash::{Hash128, PageId},
     plan::SitePlan,
 };
 
@@ -23,17 +24,18 @@ pub(crate) struct Notes {
     format: u64,
     /// The items whose hint is not the usual one. Of those that are gone, only the ones with an alias.
     pub(crate) items: BTreeMap<Hash128, Hint>,
-    pub(crate) ways: Ways,
+    #[serde(rename = "ways")]
+    pub(crate) stored_routes: StoredRoutes,
     #[serde(default)]
     pub(crate) reader: ReaderRecord,
 }
 
-/// The part of a [`Trail`] that its item does not show.
+/// The part of a [`Sighting`] that its item does not show.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Hint {
-    /// The page that has shown the item, if that is not the item's own address.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    place: Option<Place>,
+    /// The page that has shown the item, if that is not the item's own URL.
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "place")]
+    page_id: Option<PageId>,
     listed: bool,
     /// The leader reads this, too: see [`symphony_model::change::reading::stored_ids`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,12 +43,12 @@ pub(crate) struct Hint {
 }
 
 impl Notes {
-    pub(crate) fn new(plan: &SitePlan, ledger: &Ledger, ways: Ways, reader: ReaderRecord) -> Self {
+    pub(crate) fn new(plan: &SitePlan, ledger: &Ledger, stored_routes: StoredRoutes, reader: ReaderRecord) -> Self {
         let hints = ledger.published.iter().filter_map(|(id, published)| {
-            let hint = Hint::of(published.trail.as_ref()?);
+            let hint = Hint::from_sighting(published.sighting.as_ref()?);
             (hint != Hint::usual(plan) && (!published.gone || hint.alias.is_some())).then_some((*id, hint))
         });
-        Self { format: FORMAT, items: hints.collect(), ways, reader }
+        Self { format: FORMAT, items: hints.collect(), stored_routes, reader }
     }
 
     /// Reads notes. Those of another format count as none, which only makes a run more careful.
@@ -54,25 +56,25 @@ impl Notes {
         serde_json::from_str(text).ok().filter(|notes: &Self| notes.format == FORMAT)
     }
 
-    /// Returns a hash without the parents of pages, which vary with the order of a site's answers.
+    /// Returns a hash without the parents of pages, which vary with the order of a site's responses.
     pub(crate) fn hash(&self) -> String {
-        let pages: Vec<_> = self.ways.pages.keys().collect();
-        Hash128::of(&(&self.items, pages, self.ways.sitemap_is_stale, &self.reader)).to_string()
+        let pages: Vec<_> = self.stored_routes.pages.keys().collect();
+        Hash128::digest(&(&self.items, pages, self.stored_routes.sitemap_is_stale, &self.reader)).to_string()
     }
 }
 
 impl Hint {
-    pub(crate) fn of(trail: &Trail) -> Self {
-        let place = trail.is_elsewhere.then_some(trail.place);
-        Self { place, listed: trail.listed, alias: trail.alias.as_deref().copied() }
+    pub(crate) fn from_sighting(sighting: &Sighting) -> Self {
+        let page_id = sighting.is_elsewhere.then_some(sighting.page_id);
+        Self { page_id, listed: sighting.listed, alias: sighting.alias.as_deref().copied() }
     }
 
     pub(crate) fn usual(plan: &SitePlan) -> Self {
-        Self { place: None, listed: plan.item.is_some(), alias: None }
+        Self { page_id: None, listed: plan.item.is_some(), alias: None }
     }
 
-    /// Returns the trail that a stored item had when it was published.
-    pub(crate) fn trail(self, item: &Item) -> Trail {
-        Trail::new(item, self.place.unwrap_or_else(|| Place::of_text(&item.url)), self.listed, self.alias)
+    /// Returns the sighting that a stored item had when it was published.
+    pub(crate) fn sighting(self, item: &Item) -> Sighting {
+        Sighting::new(item, self.page_id.unwrap_or_else(|| PageId::from_text(&item.url)), self.listed, self.alias)
     }
 }

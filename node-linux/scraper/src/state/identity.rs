@@ -1,4 +1,4 @@
-//! Recognises a known product at another address: after it has moved, and in another language.
+//! Recognises a known product at another URL: after it has moved, and in another language.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -15,12 +15,12 @@ use symphony_model::{
 
 use super::{
     ledger::Ledger,
-    routes::{Reading, Routes},
-    seen::{self, Seen},
+    routes::{PageStatus, Routes},
+    seen::{self, SeenItems},
 };
 use crate::{
-    extract::content::Found,
-    hash::{Hash128, Place},
+    extract::content::FoundItem,
+    hash::{Hash128, PageId},
 };
 
 /// What a run knows about the identity of products. All functions block.
@@ -30,43 +30,43 @@ pub(crate) struct Identities {
     /// It is read when the first new item needs it.
     stored: Option<Stored>,
     /// The offers of this run on pages that exist in other languages.
-    offers: HashSet<(Place, u64)>,
+    offers: HashSet<(PageId, u64)>,
 }
 
 /// The items of earlier runs.
 #[derive(Default)]
 struct Stored {
-    /// The item with each [`mark`]; none if several have it.
-    by_mark: HashMap<u64, Option<Hash128>>,
+    /// The item with each [`stable_key`]; none if several have it.
+    by_key: HashMap<u64, Option<Hash128>>,
     /// The pages with items that are not gone.
-    pages: HashSet<Place>,
+    pages: HashSet<PageId>,
 }
 
 /// What a crawl has learnt about pages, when it ends.
 #[derive(Default)]
-pub(crate) struct Whereabouts {
+pub(crate) struct PageStates {
     /// The pages that show items, or could not be read.
-    occupied: HashSet<Place>,
+    occupied: HashSet<PageId>,
     /// The pages that are missing or show nothing, and those that redirect, with their target.
-    vacant: HashMap<Place, Option<Place>>,
+    vacant: HashMap<PageId, Option<PageId>>,
     is_complete: bool,
 }
 
-impl Whereabouts {
-    pub(crate) fn of(routes: &Routes, is_complete: bool) -> Self {
-        let mut it = Self { is_complete, ..Self::default() };
-        for (&place, route) in routes {
-            match route.reading {
-                Reading::Unread | Reading::Read { has_items: true, .. } => drop(it.occupied.insert(place)),
-                Reading::Read { .. } | Reading::Missing => drop(it.vacant.insert(place, None)),
-                Reading::Moved { to, .. } => drop(it.vacant.insert(place, Some(to))),
+impl PageStates {
+    pub(crate) fn from_routes(routes: &Routes, is_complete: bool) -> Self {
+        let mut states = Self { is_complete, ..Self::default() };
+        for (&page_id, route) in routes {
+            match route.status {
+                PageStatus::Unread | PageStatus::Read { has_items: true, .. } => drop(states.occupied.insert(page_id)),
+                PageStatus::Read { .. } | PageStatus::Missing => drop(states.vacant.insert(page_id, None)),
+                PageStatus::Moved { to, .. } => drop(states.vacant.insert(page_id, Some(to))),
             }
         }
-        it
+        states
     }
 
-    fn is_vacant(&self, place: Place) -> bool {
-        self.vacant.contains_key(&place) || (self.is_complete && !self.occupied.contains(&place))
+    fn is_vacant(&self, page_id: PageId) -> bool {
+        self.vacant.contains_key(&page_id) || (self.is_complete && !self.occupied.contains(&page_id))
     }
 }
 
@@ -76,62 +76,62 @@ impl Identities {
     }
 
     /// Returns whether an item with an unknown id may be a known one, which only the end of the crawl tells.
-    pub(crate) fn may_be_known(&mut self, found: &Found, ledger: &Ledger) -> io::Result<bool> {
+    pub(crate) fn may_be_known(&mut self, found: &FoundItem, ledger: &Ledger) -> io::Result<bool> {
         let stored = match &mut self.stored {
             Some(stored) => stored,
             empty => empty.insert(Stored::read(&self.folder, ledger)?),
         };
         Ok(found.is_translation
-            || found.translations.iter().any(|place| stored.pages.contains(place))
-            || stored.by_mark.get(&mark(&found.item).hash).is_some_and(Option::is_some))
+            || found.translations.iter().any(|page_id| stored.pages.contains(page_id))
+            || stored.by_key.get(&stable_key(&found.item).hash).is_some_and(Option::is_some))
     }
 
     /// Notes an item that the run has taken.
-    pub(crate) fn note(&mut self, found: &Found, place: Place) {
+    pub(crate) fn note(&mut self, found: &FoundItem, page_id: PageId) {
         if !found.translations.is_empty() {
-            self.offers.insert((place, offer(&found.item)));
+            self.offers.insert((page_id, offer(&found.item)));
         }
     }
 
     /// Returns whether the page in another language has the same offer, or has a known item but could not be read.
-    pub(crate) fn is_translated(&self, found: &Found, pages: &Whereabouts, read: &HashSet<Place>) -> bool {
+    pub(crate) fn is_translated(&self, found: &FoundItem, pages: &PageStates, read: &HashSet<PageId>) -> bool {
         let offer = offer(&found.item);
-        let is_known = |place| self.stored.as_ref().is_some_and(|stored| stored.pages.contains(&place));
-        found.translations.iter().any(|&place| {
-            self.offers.contains(&(place, offer))
-                || (is_known(place) && !read.contains(&place) && !pages.is_vacant(place))
+        let is_known = |page_id| self.stored.as_ref().is_some_and(|stored| stored.pages.contains(&page_id));
+        found.translations.iter().any(|&page_id| {
+            self.offers.contains(&(page_id, offer))
+                || (is_known(page_id) && !read.contains(&page_id) && !pages.is_vacant(page_id))
         })
     }
 
-    /// Returns the known item that has moved to `place`: it has the same mark, and has left its own page.
+    /// Returns the known item that has moved to `page_id`: it has the same stable key, and has left its own page.
     pub(crate) fn predecessor(
         &self,
         item: &Item,
-        place: Place,
-        pages: &Whereabouts,
+        page_id: PageId,
+        pages: &PageStates,
         ledger: &Ledger,
-        seen: &Seen,
+        seen: &SeenItems,
     ) -> Option<Hash128> {
-        let StableKey { hash, is_proof } = mark(item);
-        let id = (*self.stored.as_ref()?.by_mark.get(&hash)?).filter(|id| seen.values(*id).is_none())?;
-        let before = ledger.published.get(&id)?.trail.as_ref().filter(|trail| !trail.listed)?.place;
+        let StableKey { hash, is_proof } = stable_key(item);
+        let id = (*self.stored.as_ref()?.by_key.get(&hash)?).filter(|id| seen.values(*id).is_none())?;
+        let before = ledger.published.get(&id)?.sighting.as_ref().filter(|sighting| !sighting.listed)?.page_id;
         let has_moved =
-            if is_proof { pages.is_vacant(before) } else { pages.vacant.get(&before) == Some(&Some(place)) };
+            if is_proof { pages.is_vacant(before) } else { pages.vacant.get(&before) == Some(&Some(page_id)) };
         has_moved.then_some(id)
     }
 }
 
 impl Stored {
     fn read(folder: &Path, ledger: &Ledger) -> io::Result<Self> {
-        let trails = ledger.present().filter_map(|(_, published)| published.trail.as_ref());
-        let pages = trails.filter(|trail| !trail.listed).map(|trail| trail.place).collect();
-        let mut by_mark = HashMap::new();
+        let sightings = ledger.present().filter_map(|(_, published)| published.sighting.as_ref());
+        let pages = sightings.filter(|sighting| !sighting.listed).map(|sighting| sighting.page_id).collect();
+        let mut by_key = HashMap::new();
         seen::each_earlier(folder, |item| {
             if let Some(id) = item.id.parse().ok().filter(|id| ledger.published.contains_key(id)) {
-                by_mark.entry(mark(&item).hash).or_insert(Some(id)).take_if(|other| *other != id);
+                by_key.entry(stable_key(&item).hash).or_insert(Some(id)).take_if(|other| *other != id);
             }
         })?;
-        Ok(Self { by_mark, pages })
+        Ok(Self { by_key, pages })
     }
 }
 
@@ -143,8 +143,8 @@ pub(crate) struct StableKey {
 }
 
 /// Returns the best key that an item has.
-pub(crate) fn mark(item: &Item) -> StableKey {
-    // Some engines end an address in `_ID`, after a slug that follows the title.
+pub(crate) fn stable_key(item: &Item) -> StableKey {
+    // Some engines end a URL in `_ID`, after a slug that follows the title.
     let number = || {
         let (_, number) = item.url.trim_end_matches('/').rsplit_once('_')?;
         number.parse::<u64>().ok().map(|number| format!("number {number}"))

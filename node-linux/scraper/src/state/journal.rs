@@ -20,10 +20,10 @@ use symphony_service::format::{self, LaterFormat, unknown::Parsed};
 
 use super::{
     files,
-    ledger::{Ledger, Publication, Published, Settled, Trail},
+    ledger::{Confirmation, Ledger, Publication, Published, Sighting},
     seen::id_of,
     spool,
-    unknown_lines::ForeignLines,
+    unknown_lines::UnknownLines,
 };
 use crate::hash::Hash128;
 
@@ -43,7 +43,7 @@ impl Journal {
     /// Errors of the file system, and [`io::ErrorKind::InvalidData`] for a later format.
     pub(crate) fn open(folder: &Path) -> io::Result<(Self, Ledger)> {
         let mut ledger = Ledger::default();
-        ledger.foreign = ForeignLines::scan(&folder.join(FILE), |line| apply(&mut ledger, line))?;
+        ledger.unknown_lines = UnknownLines::scan(&folder.join(FILE), |line| apply(&mut ledger, line))?;
         compact(folder, &ledger)?;
         Ok((Self { file: Arc::new(File::options().append(true).open(folder.join(FILE))?) }, ledger))
     }
@@ -61,12 +61,12 @@ impl Journal {
     }
 
     /// Marks items as confirmed or as dead letters. This is not synced: if a line is lost, its item is published twice.
-    pub(crate) async fn sent(&mut self, batch: &[(&Publication, Settled)]) -> io::Result<()> {
+    pub(crate) async fn sent(&mut self, batch: &[(&Publication, Confirmation)]) -> io::Result<()> {
         let mut lines = Vec::new();
-        for (publication, settled) in batch {
-            let mut published = Published::of(publication);
-            published.settle(settled.queued_at_ms.clone());
-            push(&mut lines, &Line::Sent(Sent::new(settled.id, &published)))?;
+        for (publication, confirmation) in batch {
+            let mut published = Published::from_publication(publication);
+            published.confirm(confirmation.queued_at_ms.clone());
+            push(&mut lines, &Line::Sent(Sent::new(confirmation.id, &published)))?;
         }
         files::append(&self.file, lines, false).await
     }
@@ -86,7 +86,7 @@ pub(crate) fn check_format(folder: &Path) -> Result<(), LaterFormat> {
 pub(crate) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
     files::replace(&folder.join(FILE), |file| {
         push(file, &Line::Format(FORMAT))?;
-        ledger.foreign.write(file)?;
+        ledger.unknown_lines.write(file)?;
         let forgot = ledger.forgot_at_ms.map(Line::Forgot);
         let sent = ledger.published.iter().map(|(id, published)| Line::Sent(Sent::new(*id, published)));
         let sending = ledger.pending.values().map(Line::Sending);
@@ -122,8 +122,9 @@ pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Hash128) -> bool, li
     let mut lines = BTreeMap::new();
     spool::scan(&folder.join(FILE), |_, line| {
         let id = line.strip_prefix(b"{\"sent\":").and_then(id_of).filter(|id| wanted(*id));
-        let has_room = |id: &Hash128| lines.len() < limit || lines.last_key_value().is_some_and(|(last, _)| id <= last);
-        if let Some(id) = id.filter(has_room) {
+        let has_capacity =
+            |id: &Hash128| lines.len() < limit || lines.last_key_value().is_some_and(|(last, _)| id <= last);
+        if let Some(id) = id.filter(has_capacity) {
             lines.insert(id, line.to_vec());
         }
         if lines.len() > limit {
@@ -145,7 +146,7 @@ pub(crate) async fn size(folder: &Path) -> u64 {
 /// Returns a text that changes with the journal. Blocks.
 pub(crate) fn version(folder: &Path) -> String {
     let metadata = folder.join(FILE).metadata().ok();
-    Hash128::of(&metadata.map(|metadata| (metadata.len(), metadata.modified().ok()))).to_string()
+    Hash128::digest(&metadata.map(|metadata| (metadata.len(), metadata.modified().ok()))).to_string()
 }
 
 /// A line of the journal.
@@ -175,13 +176,13 @@ struct Sent {
     seen_at_ms: Option<i64>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     gone: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    trail: Option<Trail>,
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "trail")]
+    sighting: Option<Sighting>,
 }
 
 impl Sent {
     fn new(id: Hash128, published: &Published) -> Self {
-        let Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail } =
+        let Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, sighting } =
             published.clone();
         Self {
             id,
@@ -192,7 +193,7 @@ impl Sent {
             refused,
             seen_at_ms: Some(seen_at_ms),
             gone,
-            trail,
+            sighting,
         }
     }
 }
@@ -213,14 +214,25 @@ fn apply(ledger: &mut Ledger, line: &[u8]) -> io::Result<bool> {
             ledger.pending.insert(id, publication);
             id
         }
-        Line::Sent(Sent { id, content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail }) => {
+        Line::Sent(Sent {
+            id,
+            content,
+            message_id,
+            scraped_at_ms,
+            queued_at_ms,
+            refused,
+            seen_at_ms,
+            gone,
+            sighting,
+        }) => {
             let seen_at_ms = seen_at_ms.unwrap_or(scraped_at_ms);
             let published =
-                Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, trail };
+                Published { content, message_id, scraped_at_ms, queued_at_ms, refused, seen_at_ms, gone, sighting };
             ledger.insert(id, published);
             id
         }
     };
+
     if !unknown.is_empty() {
         ledger.pinned.insert(id);
     }
@@ -246,12 +258,12 @@ fn push(output: &mut dyn Write, line: &Line<&Publication>) -> io::Result<()> {
 mod tests {
     use super::*;
     use crate::state::ledger::{
-        News,
-        tests::{id, item, news, publication},
+        ItemDiff,
+        tests::{diff, id, item, publication},
     };
 
-    fn confirmed(publication: &Publication) -> [(&Publication, Settled); 1] {
-        [(publication, Settled { id: publication.id(), queued_at_ms: Ok(1) })]
+    fn confirmed(publication: &Publication) -> [(&Publication, Confirmation); 1] {
+        [(publication, Confirmation { id: publication.id(), queued_at_ms: Ok(1) })]
     }
 
     #[test]
@@ -269,7 +281,8 @@ mod tests {
     #[tokio::test]
     async fn what_was_about_to_be_sent_survives_and_a_torn_line_does_no_harm() {
         let folder = tempfile::tempdir().unwrap();
-        let (folder, path) = (folder.path(), folder.path().join(FILE));
+        let folder = folder.path();
+        let path = folder.join(FILE);
         let (mut journal, mut ledger) = Journal::open(folder).unwrap();
         let [first, second] = ["a", "b"].map(|key| publication(&mut ledger, item(key, "1", 0)));
         journal.sending(&[first.clone(), second.clone()]).await.unwrap();
@@ -280,7 +293,7 @@ mod tests {
 
         for _ in 0..2 {
             let (_, mut ledger) = Journal::open(folder).unwrap();
-            assert_eq!(news(&mut ledger, first.item.clone()), News::Unchanged);
+            assert_eq!(diff(&mut ledger, first.item.clone()), ItemDiff::Unchanged);
             assert_eq!(ledger.pending.values().cloned().collect::<Vec<_>>(), vec![second.clone()]);
         }
 
@@ -304,7 +317,7 @@ mod tests {
         }
         let [waiting, large] = ["waiting", "large"].map(|key| publication(&mut ledger, item(key, "1", 0)));
         journal.sending(&[waiting]).await.unwrap();
-        journal.sent(&[(&large, Settled { id: large.id(), queued_at_ms: Err("too long".into()) })]).await.unwrap();
+        journal.sent(&[(&large, Confirmation { id: large.id(), queued_at_ms: Err("too long".into()) })]).await.unwrap();
         let page = |after| read_confirmed(folder.path(), &|id| Some(id) > after, 3).unwrap();
         let pages = std::iter::successors(Some(page(None)), |before| Some(page(Some(before.next?))));
         let read: Vec<_> = pages.flat_map(|page| page.items).map(|(id, it)| (id, it.message_id)).collect();

@@ -1,4 +1,4 @@
-//! What is known of each published item, and whether an item is news.
+//! The last published state of each item, in memory. It decides whether an item needs a message, and with which id.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -8,10 +8,10 @@ use std::{
 use serde::{Deserialize, Serialize};
 use symphony_model::{change::reading::ItemReading, clock::is_far_ahead, item::Item};
 
-use super::unknown_lines::ForeignLines;
+use super::unknown_lines::UnknownLines;
 use crate::{
-    extract::content::Found,
-    hash::{Hash128, Place, Values},
+    extract::content::FoundItem,
+    hash::{Hash128, PageId, ValuesHash},
 };
 
 /// Items that a site has not shown for this long are forgotten.
@@ -34,10 +34,10 @@ pub(crate) struct Ledger {
     /// How far the database's clock is ahead of this machine's, if the run goes by the former.
     pub(crate) clock_offset_ms: Option<i64>,
     /// The lines that are not understood, or only in part.
-    pub(crate) foreign: ForeignLines,
+    pub(crate) unknown_lines: UnknownLines,
     /// The items of those lines. They are never forgotten, because such a line would bring an old state back.
     pub(crate) pinned: HashSet<Hash128>,
-    /// Ids by [`Trail::alias`].
+    /// Ids by [`Sighting::alias`].
     aliases: HashMap<Hash128, Hash128>,
     /// The lists of field names, which most items share.
     names: HashSet<Arc<Vec<String>>>,
@@ -46,7 +46,7 @@ pub(crate) struct Ledger {
 /// The last published state of an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Published {
-    /// [`Hash128::of_content`] when it was last seen.
+    /// [`Hash128::from_content`] when it was last seen.
     pub(crate) content: Hash128,
     pub(crate) message_id: Hash128,
     /// Time of scraping in the last message, in milliseconds since the Unix epoch.
@@ -57,22 +57,23 @@ pub(crate) struct Published {
     pub(crate) refused: Option<Box<str>>,
     /// When a run last saw the item, in milliseconds since the Unix epoch.
     pub(crate) seen_at_ms: i64,
-    /// Whether it is missing from the place where it was found.
+    /// Whether it is missing from the page where it was found.
     pub(crate) gone: bool,
     /// None in journals of release 0.1, until the item is seen again.
-    pub(crate) trail: Option<Trail>,
+    pub(crate) sighting: Option<Sighting>,
 }
 
 /// Where and how an item was last seen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Trail {
-    pub(crate) place: Place,
-    /// Whether the address of the item is that of another page.
+pub(crate) struct Sighting {
+    #[serde(rename = "place")]
+    pub(crate) page_id: PageId,
+    /// Whether the URL of the item is that of another page.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_elsewhere: bool,
     /// Whether the page is a list.
     pub(crate) listed: bool,
-    pub(crate) values: Values,
+    pub(crate) values: ValuesHash,
     /// The names of its fields.
     pub(crate) fields: Arc<Vec<String>>,
     /// The id that its key gives, if it is published under another.
@@ -83,19 +84,19 @@ pub(crate) struct Trail {
 /// A message to publish.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Publication {
-    /// [`Hash128::of_content`]
+    /// [`Hash128::from_content`]
     pub(crate) content: Hash128,
     pub(crate) message_id: Hash128,
     pub(crate) item: Item,
-    #[serde(default)]
-    pub(crate) trail: Option<Trail>,
+    #[serde(default, rename = "trail")]
+    pub(crate) sighting: Option<Sighting>,
     #[serde(default, skip_serializing_if = "ItemReading::is_plain")]
     pub(crate) reading: ItemReading,
 }
 
-/// The broker's answer to a publication.
+/// The broker's response to a publication.
 #[derive(Debug)]
-pub(crate) struct Settled {
+pub(crate) struct Confirmation {
     pub(crate) id: Hash128,
     /// When it was confirmed, or why it is a dead letter.
     pub(crate) queued_at_ms: Result<i64, Box<str>>,
@@ -103,7 +104,7 @@ pub(crate) struct Settled {
 
 /// Difference between an item and its last published state.
 #[derive(Debug, PartialEq)]
-pub(crate) enum News {
+pub(crate) enum ItemDiff {
     /// The same content is published.
     Unchanged,
     /// The item is new.
@@ -114,9 +115,9 @@ pub(crate) enum News {
 
 impl Ledger {
     /// Returns the id under which an item is published, with its state; none for a new item.
-    pub(crate) fn find(&self, found: &Found) -> Option<(Hash128, &Published)> {
+    pub(crate) fn find(&self, found: &FoundItem) -> Option<(Hash128, &Published)> {
         let entry = |id: &Hash128| Some((*id, self.published.get(id)?));
-        let alias_of = |published: &Published| published.trail.as_ref()?.alias.as_deref().copied();
+        let alias_of = |published: &Published| published.sighting.as_ref()?.alias.as_deref().copied();
         let aliased = || self.aliases.get(&found.id).and_then(entry).filter(|(_, it)| alias_of(it) == Some(found.id));
         let former = || found.aliases.iter().filter_map(entry).find(|(_, published)| alias_of(published).is_none());
         entry(&found.id).or_else(aliased).or_else(former)
@@ -128,59 +129,63 @@ impl Ledger {
     }
 
     /// Compares an item with its last published state, and records it. The journal must not be compacted until every
-    /// publication is settled. If the item `may_move`, the same values on another page are no change.
+    /// publication is confirmed. If the item `may_move`, the same values on another page are no change.
     ///
     /// The message id depends on the item, its content and the previous message. A retry has the same id, while a price
     /// that rises and falls back gives three messages. So does an item that returns after it was forgotten. The time is
-    /// later than that of the previous message, unless that is far ahead of the database's clock, because the database keeps the
-    /// latest state. For the same reason, an item that may have been gone is later than the start of every run.
-    pub(crate) fn record(&mut self, id: Hash128, mut item: Item, trail: Trail, may_move: bool) -> News {
-        let content = Hash128::of_content(&item);
+    /// later than that of the previous message, unless that is far ahead of the database's clock, because the database
+    /// keeps the latest state. For the same reason, an item that may have been gone is later than the start of every
+    /// run.
+    pub(crate) fn record(&mut self, id: Hash128, mut item: Item, sighting: Sighting, may_move: bool) -> ItemDiff {
+        let content = Hash128::from_content(&item);
         let before = self.published.get(&id);
         item.scraped_at_ms = item.scraped_at_ms.saturating_add(self.clock_offset_ms.unwrap_or(0));
         if self.clock_offset_ms.is_some() || before.is_none_or(|before| before.gone) {
             item.scraped_at_ms = item.scraped_at_ms.max(self.run_start_ms.saturating_add(1));
         }
+
         if let Some(before) = before {
-            let has_moved = |old: &Trail| may_move && old.place != trail.place && old.values == trail.values;
-            if !before.gone && (before.content == content || before.trail.as_ref().is_some_and(has_moved)) {
-                self.insert(id, Published { content, trail: Some(trail), ..before.clone() });
-                return News::Unchanged;
+            let has_moved =
+                |old: &Sighting| may_move && old.page_id != sighting.page_id && old.values == sighting.values;
+            if !before.gone && (before.content == content || before.sighting.as_ref().is_some_and(has_moved)) {
+                self.insert(id, Published { content, sighting: Some(sighting), ..before.clone() });
+                return ItemDiff::Unchanged;
             }
             if self.clock_offset_ms.is_none() || !is_far_ahead(before.scraped_at_ms, item.scraped_at_ms) {
                 item.scraped_at_ms = item.scraped_at_ms.max(before.scraped_at_ms.saturating_add(1));
             }
         }
+
         let predecessor = before.map(|before| before.message_id.to_string());
         let predecessor = predecessor.or_else(|| self.forgot_at_ms.map(|at| at.to_string()));
-        let news = if before.is_some() { News::Changed } else { News::New };
-        let message_id = Hash128::of(&(id, content, predecessor));
+        let diff = if before.is_some() { ItemDiff::Changed } else { ItemDiff::New };
+        let message_id = Hash128::digest(&(id, content, predecessor));
         let publication =
-            Publication { content, message_id, item, trail: Some(trail), reading: ItemReading::default() };
-        self.insert(id, Published::of(&publication));
-        news(publication)
+            Publication { content, message_id, item, sighting: Some(sighting), reading: ItemReading::default() };
+        self.insert(id, Published::from_publication(&publication));
+        diff(publication)
     }
 
     /// Sets the state of an item, which is no longer pending then.
     pub(crate) fn insert(&mut self, id: Hash128, mut published: Published) {
-        if let Some(trail) = &mut published.trail {
-            match self.names.get(&trail.fields) {
-                Some(shared) => trail.fields = Arc::clone(shared),
-                None => drop(self.names.insert(Arc::clone(&trail.fields))),
+        if let Some(sighting) = &mut published.sighting {
+            match self.names.get(&sighting.fields) {
+                Some(shared) => sighting.fields = Arc::clone(shared),
+                None => drop(self.names.insert(Arc::clone(&sighting.fields))),
             }
-            self.aliases.extend(trail.alias.as_deref().map(|alias| (*alias, id)));
+            self.aliases.extend(sighting.alias.as_deref().map(|alias| (*alias, id)));
         }
         self.pending.remove(&id);
         self.published.insert(id, published);
     }
 
-    /// Records the broker's answer.
-    pub(crate) fn settle(&mut self, Settled { id, queued_at_ms }: Settled) {
+    /// Records the broker's response.
+    pub(crate) fn confirm(&mut self, Confirmation { id, queued_at_ms }: Confirmation) {
         if let Some(pending) = self.pending.get(&id) {
-            self.insert(id, Published::of(pending));
+            self.insert(id, Published::from_publication(pending));
         }
         if let Some(published) = self.published.get_mut(&id) {
-            published.settle(queued_at_ms);
+            published.confirm(queued_at_ms);
         }
     }
 
@@ -206,7 +211,7 @@ impl Ledger {
 
     /// Returns a hash of all items that are not gone.
     pub(crate) fn hash(&self) -> Hash128 {
-        Hash128::of_members(
+        Hash128::from_members(
             ["{", "}"],
             self.present().map(|(id, published)| format!("\"{id}\":\"{}\"", published.content)),
         )
@@ -214,8 +219,8 @@ impl Ledger {
 }
 
 impl Published {
-    /// Returns the state after a publication that is not settled yet.
-    pub(crate) fn of(publication: &Publication) -> Self {
+    /// Returns the state after a publication that is not confirmed yet.
+    pub(crate) fn from_publication(publication: &Publication) -> Self {
         Self {
             content: publication.content,
             message_id: publication.message_id,
@@ -224,28 +229,28 @@ impl Published {
             refused: None,
             seen_at_ms: publication.item.scraped_at_ms,
             gone: false,
-            trail: publication.trail.clone(),
+            sighting: publication.sighting.clone(),
         }
     }
 
-    pub(crate) fn settle(&mut self, queued_at_ms: Result<i64, Box<str>>) {
+    pub(crate) fn confirm(&mut self, queued_at_ms: Result<i64, Box<str>>) {
         self.queued_at_ms = queued_at_ms.as_ref().ok().copied();
         self.refused = queued_at_ms.err();
     }
 }
 
-impl Trail {
-    pub(crate) fn new(item: &Item, place: Place, listed: bool, alias: Option<Hash128>) -> Self {
+impl Sighting {
+    pub(crate) fn new(item: &Item, page_id: PageId, listed: bool, alias: Option<Hash128>) -> Self {
         let fields = Arc::new(item.fields.keys().cloned().collect());
-        let is_elsewhere = place != Place::of_text(&item.url);
-        Self { place, is_elsewhere, listed, values: Values::of(item), fields, alias: alias.map(Box::new) }
+        let is_elsewhere = page_id != PageId::from_text(&item.url);
+        Self { page_id, is_elsewhere, listed, values: ValuesHash::from_item(item), fields, alias: alias.map(Box::new) }
     }
 }
 
 impl Publication {
     pub(crate) fn id(&self) -> Hash128 {
         // Only a journal that was edited has other ids.
-        self.item.id.parse().unwrap_or_else(|_| Hash128::of(&self.item.id))
+        self.item.id.parse().unwrap_or_else(|_| Hash128::digest(&self.item.id))
     }
 }
 
@@ -254,7 +259,7 @@ pub(crate) mod tests {
     use super::*;
 
     pub(crate) fn id(key: &str) -> Hash128 {
-        Hash128::of_key("s", key)
+        Hash128::from_key("s", key)
     }
 
     pub(crate) fn item(key: &str, title: &str, scraped_at_ms: i64) -> Item {
@@ -263,15 +268,15 @@ pub(crate) mod tests {
         Item { id, site: "s".to_owned(), url, title: title.to_owned(), fields: BTreeMap::new(), scraped_at_ms }
     }
 
-    pub(crate) fn news(ledger: &mut Ledger, item: Item) -> News {
-        let trail = Trail::new(&item, Place::of(&item.url.parse().unwrap()), false, None);
-        ledger.record(item.id.parse().unwrap(), item, trail, false)
+    pub(crate) fn diff(ledger: &mut Ledger, item: Item) -> ItemDiff {
+        let sighting = Sighting::new(&item, PageId::from_url(&item.url.parse().unwrap()), false, None);
+        ledger.record(item.id.parse().unwrap(), item, sighting, false)
     }
 
     pub(crate) fn publication(ledger: &mut Ledger, item: Item) -> Publication {
-        match news(ledger, item) {
-            News::New(publication) | News::Changed(publication) => publication,
-            News::Unchanged => panic!("unchanged"),
+        match diff(ledger, item) {
+            ItemDiff::New(publication) | ItemDiff::Changed(publication) => publication,
+            ItemDiff::Unchanged => panic!("unchanged"),
         }
     }
 
@@ -284,14 +289,14 @@ pub(crate) mod tests {
             let first = publication(&mut ledger, item("a", title, 0));
             let retry = publication(&mut retrying, item("a", title, 99));
             assert_eq!(retry.message_id, first.message_id, "the time changes nothing");
-            assert_eq!(news(&mut ledger, item("a", title, 99)), News::Unchanged);
+            assert_eq!(diff(&mut ledger, item("a", title, 99)), ItemDiff::Unchanged);
             ids.insert(first.message_id);
         }
         assert_eq!(ids.len(), 4);
     }
 
     #[test]
-    fn an_item_that_is_back_is_news_and_later_than_the_run_that_missed_it() {
+    fn an_item_that_is_back_is_published_and_later_than_the_run_that_missed_it() {
         let mut ledger = Ledger::default();
         let first = publication(&mut ledger, item("a", "1", 100));
         ledger.published.get_mut(&id("a")).unwrap().gone = true;
@@ -299,7 +304,7 @@ pub(crate) mod tests {
         let back = publication(&mut ledger, item("a", "1", 200));
         assert_ne!(back.message_id, first.message_id);
         assert_eq!(back.item.scraped_at_ms, 901);
-        assert_eq!(news(&mut ledger, item("a", "1", 300)), News::Unchanged);
+        assert_eq!(diff(&mut ledger, item("a", "1", 300)), ItemDiff::Unchanged);
 
         ledger.forget(true, i64::MAX);
         ledger.run_start_ms = 2000;
@@ -321,7 +326,7 @@ pub(crate) mod tests {
     #[test]
     fn of_many_unseen_items_the_oldest_are_forgotten() {
         let mut ledger = Ledger::default();
-        let published = Published::of(&publication(&mut Ledger::default(), item("a", "1", 0)));
+        let published = Published::from_publication(&publication(&mut Ledger::default(), item("a", "1", 0)));
         let id = |number: usize| format!("{number:032x}").parse().unwrap();
         for number in 0..UNSEEN_MAX + 10 {
             ledger.insert(id(number), Published { seen_at_ms: number.try_into().unwrap(), ..published.clone() });

@@ -1,4 +1,5 @@
-//! Tells a changed layout from changed values, so that a broken selector erases nothing.
+//! Detects fields that vanish because a site's layout has changed, and restores their stored values. So a broken
+//! selector erases nothing.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use symphony_model::item::{Item, Money};
 
 use super::ledger::Published;
 use crate::{
-    extract::content::{Found, Standing},
+    extract::content::{FoundItem, Placement},
     hash::Hash128,
     plan::{FieldPlan, SitePlan},
     progress::findings::{Findings, Severity},
@@ -15,15 +16,15 @@ use crate::{
 
 /// Counts the known items of a run that have lost a field.
 #[derive(Default)]
-pub(crate) struct Losses {
+pub(crate) struct LostFields {
     /// Known items that the run has found.
     known: u64,
     by_field: BTreeMap<String, u64>,
 }
 
-impl Losses {
+impl LostFields {
     /// Counts a known item. Returns whether it has lost a field.
-    pub(crate) fn count(&mut self, plan: &SitePlan, id: Hash128, found: &Found, before: &Published) -> bool {
+    pub(crate) fn count(&mut self, plan: &SitePlan, id: Hash128, found: &FoundItem, before: &Published) -> bool {
         self.known += 1;
         let lost = lost(plan, id, found, before);
         for name in &lost {
@@ -34,12 +35,12 @@ impl Losses {
 
     /// Gives an item the stored values of the fields that have vanished from most items. Returns false if the item must
     /// stay as it is stored: its page shows something else, or the stored values are not at hand.
-    pub(crate) fn mend(
+    pub(crate) fn restore_fields(
         &self,
         plan: &SitePlan,
         id: Hash128,
         before: &Published,
-        found: &mut Found,
+        found: &mut FoundItem,
         stored: Option<Item>,
         findings: &mut Findings,
     ) -> bool {
@@ -53,8 +54,10 @@ impl Losses {
             let differs = |name: &str| item.fields.get(name).is_some_and(|now| stored.fields.get(name) != Some(now));
             differs("name") || (stored.title != item.title && !lost.contains(&title_field(plan)))
         });
+
         // Only a key proves that a page still shows the same item, and not a notice of maintenance.
-        let is_other_page = found.standing == Standing::Page && (item.fields.is_empty() || (lost_price && is_renamed));
+        let is_other_page =
+            found.placement == Placement::Page && (item.fields.is_empty() || (lost_price && is_renamed));
         let mut is_whole = !is_other_page;
         for name in lost {
             let setting = plan.field(name).map_or_else(|| format!("the automatic field {name}"), FieldPlan::setting);
@@ -79,7 +82,7 @@ impl Losses {
 }
 
 /// Returns the fields that an item had and lacks now, except for those that come and go.
-fn lost<'a>(plan: &'a SitePlan, id: Hash128, found: &Found, before: &'a Published) -> Vec<&'a str> {
+fn lost<'a>(plan: &'a SitePlan, id: Hash128, found: &FoundItem, before: &'a Published) -> Vec<&'a str> {
     let is_sold_out = found.item.fields.get("availability").is_some_and(|value| value == "out_of_stock");
     let is_lasting = |name: &&str| match plan.field(name) {
         _ if *name == "price" && is_sold_out => false,
@@ -90,12 +93,12 @@ fn lost<'a>(plan: &'a SitePlan, id: Hash128, found: &Found, before: &'a Publishe
         None => plan.is_automatic() && ["name", "price", "sku", "gtin", "brand", "image"].contains(name),
     };
     let is_lost = |name: &&str| !found.item.fields.contains_key(*name) && is_lasting(name);
-    match &before.trail {
-        Some(trail) => trail.fields.iter().map(String::as_str).filter(is_lost).collect(),
+    match &before.sighting {
+        Some(sighting) => sighting.fields.iter().map(String::as_str).filter(is_lost).collect(),
         // Release 0.1 has not recorded the fields. An item that has changed is taken to have had its price.
         None => {
             let has_changed =
-                |_: &&str| Hash128::of_content(&Item { id: id.to_string(), ..found.item.clone() }) != before.content;
+                |_: &&str| Hash128::from_content(&Item { id: id.to_string(), ..found.item.clone() }) != before.content;
             price_field(plan).filter(is_lost).filter(has_changed).into_iter().collect()
         }
     }

@@ -10,20 +10,20 @@ use crate::hash::Hash128;
 const FILE: &str = "untold.json";
 
 /// The start of each run, and the items that it has found gone.
-pub(crate) type Untold = Vec<(i64, Vec<Hash128>)>;
+pub(crate) type PendingRemovals = Vec<(i64, Vec<Hash128>)>;
 
 /// Reads the file in a site's folder. Blocks.
-pub(crate) fn read(folder: &Path) -> io::Result<Untold> {
+pub(crate) fn read(folder: &Path) -> io::Result<PendingRemovals> {
     let content = files::read(&folder.join(FILE))?;
     Ok(content.and_then(|content| serde_json::from_slice(&content).ok()).unwrap_or_default())
 }
 
-/// Replaces it. Blocks.
-pub(crate) fn write(folder: &Path, untold: &Untold) -> io::Result<()> {
+/// Replaces the file, or removes it if nothing is pending. Blocks.
+pub(crate) fn write(folder: &Path, removals: &PendingRemovals) -> io::Result<()> {
     let path = folder.join(FILE);
-    if untold.is_empty() {
+    if removals.is_empty() {
         spool::remove(&path)
     } else {
-        files::replace(&path, |file| Ok(serde_json::to_writer(file, untold)?))
+        files::replace(&path, |file| Ok(serde_json::to_writer(file, removals)?))
     }
 }

@@ -1,7 +1,8 @@
-//! Tells which news of a run come from another version of the reader, and not from the site. All functions block.
+//! Tells which changes of a run come from another version of the page reader, and not from the site. All functions
+//! block.
 //!
-//! The version is recorded among the cached pages. Releases up to 0.2.1 delete what they do not know there, so the record
-//! is missing whenever one of them has had the last run. The site's notes in the database have a copy.
+//! The version is recorded among the cached pages. Releases up to 0.2.1 delete what they do not know there, so the
+//! record is missing whenever one of them has had the last run. The site's notes in the database have a copy.
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -19,14 +20,14 @@ use symphony_model::{
 use super::{
     files,
     ledger::Ledger,
-    page_cache::{Evidence, FORMER_FILE, Pages, RECORD_FILE},
-    routes::{Reading, Routes},
-    seen::Seen,
+    page_cache::{FORMER_FILE, PageCache, PageDigest, RECORD_FILE},
+    routes::{PageStatus, Routes},
+    seen::SeenItems,
     spool,
 };
 use crate::{
-    extract::content::{Found, Standing},
-    hash::{Hash128, Place, Values},
+    extract::content::{FoundItem, Placement},
+    hash::{Hash128, PageId, ValuesHash},
     page::Validators,
 };
 
@@ -39,19 +40,19 @@ pub(crate) struct ReaderRecord {
 }
 
 /// The first reading of a site's items by this version.
-pub(crate) struct Rereading {
+pub(crate) struct ReaderUpgrade {
     folder: PathBuf,
     record: ReaderRecord,
     /// Whether the folder has more than a record without outdated items.
     is_unfinished: bool,
-    pages: Arc<Pages>,
-    former: Option<Pages>,
+    cache: Arc<PageCache>,
+    former: Option<PageCache>,
     /// The number of outdated items on each page. The pages of their variants have 0.
-    outdated_pages: HashMap<Place, usize>,
+    outdated_pages: HashMap<PageId, usize>,
     /// The pages on which this run has recognised variants.
-    split_pages: HashSet<Place>,
+    split_pages: HashSet<PageId>,
     /// The page that was compared last, because the items of a page come together.
-    compared: Option<Place>,
+    compared: Option<PageId>,
     /// What the other version has read there, if the page is unchanged.
     unchanged: Option<FormerItems>,
 }
@@ -61,7 +62,7 @@ pub(crate) struct Rereading {
 struct AnyPage {
     #[serde(default)]
     validators: Validators,
-    evidence: Option<Evidence>,
+    evidence: Option<PageDigest>,
 }
 
 /// The items in a line of the releases 0.2 and 0.2.1, which has no evidence.
@@ -83,10 +84,10 @@ struct ReleasedItem {
 
 struct FormerItems {
     ids: HashSet<Hash128>,
-    values: HashSet<Values>,
+    values: HashSet<ValuesHash>,
 }
 
-impl Rereading {
+impl ReaderUpgrade {
     /// Opens the folder of a site's pages. If another version has filled it, all present items are outdated.
     pub(crate) fn open(folder: PathBuf, fingerprint: Hash128, ledger: &Ledger) -> io::Result<Self> {
         fs::create_dir_all(&folder)?;
@@ -98,9 +99,10 @@ impl Rereading {
             record.write(&folder)?;
         }
 
-        let former = Some(folder.join(FORMER_FILE)).filter(|path| path.exists()).map(Pages::open_file).transpose()?;
+        let former =
+            Some(folder.join(FORMER_FILE)).filter(|path| path.exists()).map(PageCache::open_file).transpose()?;
         Ok(Self {
-            pages: Arc::new(Pages::open(&folder, fingerprint)?),
+            cache: Arc::new(PageCache::open(&folder, fingerprint)?),
             is_unfinished: former.is_some() || !record.outdated.is_empty(),
             folder,
             record,
@@ -113,8 +115,8 @@ impl Rereading {
     }
 
     /// Returns the cache of this version.
-    pub(crate) fn pages(&self) -> Arc<Pages> {
-        Arc::clone(&self.pages)
+    pub(crate) fn cache(&self) -> Arc<PageCache> {
+        Arc::clone(&self.cache)
     }
 
     pub(crate) fn has_outdated_items(&self) -> bool {
@@ -131,14 +133,15 @@ impl Rereading {
     /// Finds the pages of the outdated items, when the ledger agrees with the database.
     pub(crate) fn begin(&mut self, ledger: &Ledger) {
         let outdated = self.record.outdated.iter().filter_map(|id| ledger.published.get(id));
-        for trail in outdated.filter(|published| !published.gone).filter_map(|published| published.trail.as_ref()) {
-            *self.outdated_pages.entry(trail.place).or_default() += 1;
+        for sighting in outdated.filter(|published| !published.gone).filter_map(|published| published.sighting.as_ref())
+        {
+            *self.outdated_pages.entry(sighting.page_id).or_default() += 1;
         }
     }
 
     /// Notes the pages that a page names as those of its `variants`.
-    pub(crate) fn note_variants(&mut self, place: Place, variants: &[Place]) {
-        if self.outdated_pages.contains_key(&place) {
+    pub(crate) fn note_variants(&mut self, page_id: PageId, variants: &[PageId]) {
+        if self.outdated_pages.contains_key(&page_id) {
             for variant in variants {
                 self.outdated_pages.entry(*variant).or_default();
             }
@@ -146,36 +149,38 @@ impl Rereading {
     }
 
     /// Returns why an item may differ from what is published under `id`; none if no other version has a part in that.
-    pub(crate) fn cause(&mut self, id: Hash128, found: &Found, place: Place, ledger: &Ledger) -> Option<Cause> {
+    pub(crate) fn cause(&mut self, id: Hash128, found: &FoundItem, page_id: PageId, ledger: &Ledger) -> Option<Cause> {
         let before = ledger.published.get(&id);
         if let Some(before) = before.filter(|before| !before.gone) {
             if !self.record.outdated.contains(&id) {
                 return None;
             }
-            let is_same = before.trail.as_ref().is_some_and(|trail| self.has_given(place, trail.values));
+            let is_same = before.sighting.as_ref().is_some_and(|sighting| self.has_given(page_id, sighting.values));
             return Some(if is_same { Cause::Reader } else { Cause::Unknown });
         }
 
-        let is_outdated_page = self.outdated_pages.contains_key(&place);
-        if is_outdated_page && before.is_none() && found.standing == Standing::Page {
-            self.split_pages.insert(place);
+        let is_outdated_page = self.outdated_pages.contains_key(&page_id);
+        if is_outdated_page && before.is_none() && found.placement == Placement::Page {
+            self.split_pages.insert(page_id);
             return Some(Cause::Reader);
         }
-        let was_overlooked = self.unchanged(place).is_some_and(|former| !former.ids.contains(&found.id));
+        let was_overlooked = self.unchanged(page_id).is_some_and(|former| !former.ids.contains(&found.id));
         if was_overlooked { Some(Cause::Reader) } else { is_outdated_page.then_some(Cause::Unknown) }
     }
 
     /// Returns whether an item is missing only because of this version: its page is the same, or variants replace it.
     pub(crate) fn has_dropped(&mut self, id: Hash128, ledger: &Ledger, routes: &Routes) -> bool {
-        let trail = ledger.published.get(&id).and_then(|published| published.trail.as_ref());
-        let Some(trail) = trail.filter(|_| self.record.outdated.contains(&id)) else { return false };
-        let is_split = self.split_pages.contains(&trail.place) && self.outdated_pages.get(&trail.place) == Some(&1);
-        let is_read = routes.get(&trail.place).is_some_and(|route| matches!(route.reading, Reading::Read { .. }));
-        is_split || (is_read && self.has_given(trail.place, trail.values))
+        let sighting = ledger.published.get(&id).and_then(|published| published.sighting.as_ref());
+        let Some(sighting) = sighting.filter(|_| self.record.outdated.contains(&id)) else { return false };
+        let is_split =
+            self.split_pages.contains(&sighting.page_id) && self.outdated_pages.get(&sighting.page_id) == Some(&1);
+        let is_read =
+            routes.get(&sighting.page_id).is_some_and(|route| matches!(route.status, PageStatus::Read { .. }));
+        is_split || (is_read && self.has_given(sighting.page_id, sighting.values))
     }
 
     /// Records what a run has read. Returns the record for the database.
-    pub(crate) fn finish(mut self, ledger: &Ledger, seen: &Seen) -> io::Result<ReaderRecord> {
+    pub(crate) fn finish(mut self, ledger: &Ledger, seen: &SeenItems) -> io::Result<ReaderRecord> {
         let is_present = |id: &Hash128| ledger.published.get(id).is_some_and(|published| !published.gone);
         self.record.outdated.retain(|id| is_present(id) && seen.values(*id).is_none());
         if self.is_unfinished || self.has_outdated_items() {
@@ -188,29 +193,29 @@ impl Rereading {
     }
 
     /// Returns whether the other version has read these values from the page as it is now.
-    fn has_given(&mut self, place: Place, values: Values) -> bool {
-        self.unchanged(place).is_some_and(|former| former.values.contains(&values))
+    fn has_given(&mut self, page_id: PageId, values: ValuesHash) -> bool {
+        self.unchanged(page_id).is_some_and(|former| former.values.contains(&values))
     }
 
-    fn unchanged(&mut self, place: Place) -> Option<&FormerItems> {
-        if self.compared.replace(place) != Some(place) {
-            self.unchanged = self.compare(place);
+    fn unchanged(&mut self, page_id: PageId) -> Option<&FormerItems> {
+        if self.compared.replace(page_id) != Some(page_id) {
+            self.unchanged = self.compare(page_id);
         }
         self.unchanged.as_ref()
     }
 
     /// Returns what the other version has read on a page, if that is known to be unchanged.
-    fn compare(&self, place: Place) -> Option<FormerItems> {
+    fn compare(&self, page_id: PageId) -> Option<FormerItems> {
         let former = self.former.as_ref()?;
-        let line = former.find(place)?;
-        let before: AnyPage = former.recall(place, line)?;
-        let now: AnyPage = self.pages.recall(place, self.pages.find(place)?)?;
+        let line = former.find(page_id)?;
+        let before: AnyPage = former.load(page_id, line)?;
+        let now: AnyPage = self.cache.load(page_id, self.cache.find(page_id)?)?;
         let items = match before.evidence {
             Some(evidence) => (evidence.body == now.evidence?.body).then_some(evidence.items)?,
             // Many shops send the date of their template as `Last-Modified`, so that alone proves nothing.
             None if now.validators.etag.is_some() && now.validators == before.validators => {
-                let page: ReleasedPage = former.recall(place, line)?;
-                page.content.items.iter().map(|found| (found.id, Values::of(&found.item))).collect()
+                let page: ReleasedPage = former.load(page_id, line)?;
+                page.content.items.iter().map(|found| (found.id, ValuesHash::from_item(&found.item))).collect()
             }
             None => return None,
         };

@@ -11,11 +11,11 @@ use url::Url;
 
 use super::{
     files,
-    ledger::{Ledger, Trail},
-    seen::Earlier,
-    unknown_lines::ForeignLines,
+    ledger::{Ledger, Sighting},
+    seen::EarlierItems,
+    unknown_lines::UnknownLines,
 };
-use crate::{extract::tracking::without_tracking, hash::Place};
+use crate::{extract::tracking::without_tracking, hash::PageId};
 
 const FILE: &str = "routes.jsonl";
 
@@ -26,15 +26,15 @@ pub(crate) const HOPS_MAX: u8 = 5;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Route {
     /// The first page that linked to it; none for a start page.
-    pub(crate) parent: Option<Place>,
+    pub(crate) parent: Option<PageId>,
     /// Whether it continues a list.
     pub(crate) is_next: bool,
-    pub(crate) reading: Reading,
+    pub(crate) status: PageStatus,
 }
 
 /// What a visit has shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reading {
+pub(crate) enum PageStatus {
     /// The page is not visited yet, or could not be read.
     Unread,
     Read {
@@ -47,61 +47,61 @@ pub(crate) enum Reading {
     /// 404 or 410.
     Missing,
     Moved {
-        to: Place,
+        to: PageId,
         permanent: bool,
     },
 }
 
 /// The pages of the current run.
-pub(crate) type Routes = HashMap<Place, Route>;
+pub(crate) type Routes = HashMap<PageId, Route>;
 
 /// What earlier runs have learnt about the pages of a site.
 #[derive(Debug, Default)]
-pub(crate) struct Past {
-    pages: HashMap<Place, PastPage>,
+pub(crate) struct RouteHistory {
+    pages: HashMap<PageId, PastPage>,
     /// The pages that have shown an item of their own, not in a list.
-    pub(crate) item_pages: HashSet<Place>,
+    pub(crate) item_pages: HashSet<PageId>,
     /// For each of those, the others of them to which it has led.
-    pub(crate) children: HashMap<Place, Vec<Url>>,
+    pub(crate) children: HashMap<PageId, Vec<Url>>,
     /// Whether a page has changed although the sitemap said that it had not.
     pub(crate) sitemap_is_stale: bool,
     /// When an item was last seen, in milliseconds since the Unix epoch.
     pub(crate) last_run_ms: i64,
-    foreign: ForeignLines,
+    unknown_lines: UnknownLines,
 }
 
-/// The part of the [`Past`] that the items do not show.
+/// The part of the [`RouteHistory`] that the items do not show.
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Ways {
-    pub(crate) pages: BTreeMap<Place, PastPage>,
+pub(crate) struct StoredRoutes {
+    pub(crate) pages: BTreeMap<PageId, PastPage>,
     pub(crate) sitemap_is_stale: bool,
 }
 
 /// A page as an earlier run has found it. Its JSON is the pair `[parent, keyless]`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-#[serde(from = "(Option<Place>, u32)", into = "(Option<Place>, u32)")]
+#[serde(from = "(Option<PageId>, u32)", into = "(Option<PageId>, u32)")]
 pub(crate) struct PastPage {
-    parent: Option<Place>,
+    parent: Option<PageId>,
     /// Number of items without their key.
     keyless: u32,
 }
 
-impl From<(Option<Place>, u32)> for PastPage {
-    fn from((parent, keyless): (Option<Place>, u32)) -> Self {
+impl From<(Option<PageId>, u32)> for PastPage {
+    fn from((parent, keyless): (Option<PageId>, u32)) -> Self {
         Self { parent, keyless }
     }
 }
 
-impl From<PastPage> for (Option<Place>, u32) {
+impl From<PastPage> for (Option<PageId>, u32) {
     fn from(page: PastPage) -> Self {
         (page.parent, page.keyless)
     }
 }
 
-/// What a run shows about the place of an item that it has not seen.
+/// What a run shows about the page of an item that it has not seen.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Absence {
-    /// The place was read properly.
+    /// The page was read properly.
     Confirmed,
     /// It was not.
     Doubtful,
@@ -114,47 +114,47 @@ pub(crate) enum Absence {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Line {
-    Page(Place, PastPage),
+    Page(PageId, PastPage),
     SitemapIsStale,
 }
 
-impl Past {
+impl RouteHistory {
     /// Reads the file in a site's folder. Blocks.
     pub(crate) fn read(folder: &Path) -> io::Result<Self> {
-        let mut past = Self::default();
-        past.foreign = ForeignLines::scan(&folder.join(FILE), |line| {
+        let mut history = Self::default();
+        history.unknown_lines = UnknownLines::scan(&folder.join(FILE), |line| {
             match serde_json::from_slice(line) {
-                Ok(Line::Page(place, page)) => drop(past.pages.insert(place, page)),
-                Ok(Line::SitemapIsStale) => past.sitemap_is_stale = true,
+                Ok(Line::Page(page_id, page)) => drop(history.pages.insert(page_id, page)),
+                Ok(Line::SitemapIsStale) => history.sitemap_is_stale = true,
                 Err(_) => return Ok(false),
             }
             Ok(true)
         })?;
-        Ok(past)
+        Ok(history)
     }
 
     /// Adds what another scraper has found.
-    pub(crate) fn adopt(&mut self, ways: Ways) {
-        self.pages.extend(ways.pages);
-        self.sitemap_is_stale |= ways.sitemap_is_stale;
+    pub(crate) fn adopt(&mut self, stored_routes: StoredRoutes) {
+        self.pages.extend(stored_routes.pages);
+        self.sitemap_is_stale |= stored_routes.sitemap_is_stale;
     }
 
     /// Adds what the known items tell.
     pub(crate) fn learn(&mut self, ledger: &Ledger) {
-        let trails = ledger.published.values().filter_map(|published| published.trail.as_ref());
-        self.item_pages = trails.filter(|trail| !trail.listed).map(|trail| trail.place).collect();
+        let sightings = ledger.published.values().filter_map(|published| published.sighting.as_ref());
+        self.item_pages = sightings.filter(|sighting| !sighting.listed).map(|sighting| sighting.page_id).collect();
         self.last_run_ms = ledger.published.values().map(|published| published.seen_at_ms).max().unwrap_or_default();
     }
 
-    /// Finds the addresses of the [`Past::children`], after [`Past::learn`]. Blocks.
+    /// Finds the URLs of the [`RouteHistory::children`], after [`RouteHistory::learn`]. Blocks.
     pub(crate) fn find_children(&mut self, folder: &Path, ledger: &Ledger) -> io::Result<()> {
         let children = ledger.present().filter_map(|(id, published)| {
-            let trail = published.trail.as_ref().filter(|trail| !trail.listed)?;
-            let parent = self.pages.get(&trail.place)?.parent.filter(|parent| self.item_pages.contains(parent))?;
+            let sighting = published.sighting.as_ref().filter(|sighting| !sighting.listed)?;
+            let parent = self.pages.get(&sighting.page_id)?.parent.filter(|parent| self.item_pages.contains(parent))?;
             Some((*id, published.content, parent))
         });
         let children: Vec<_> = children.collect();
-        let earlier = Earlier::find(folder, &children.iter().map(|(id, ..)| *id).collect())?;
+        let earlier = EarlierItems::find(folder, &children.iter().map(|(id, ..)| *id).collect())?;
         for (id, content, parent) in children {
             self.children
                 .entry(parent)
@@ -171,64 +171,68 @@ impl Past {
         routes: &Routes,
         ledger: &Ledger,
         sitemap_is_stale: bool,
-    ) -> io::Result<Ways> {
+    ) -> io::Result<StoredRoutes> {
         let mut pages = BTreeMap::new();
-        for trail in ledger.present().filter_map(|(_, published)| published.trail.as_ref()) {
-            let mut next = Some(trail.place);
-            while let Some(place) = next.filter(|place| !pages.contains_key(place)) {
-                let Some(page) = self.updated(place, routes) else { break };
-                pages.insert(place, page);
+        for sighting in ledger.present().filter_map(|(_, published)| published.sighting.as_ref()) {
+            let mut next = Some(sighting.page_id);
+            while let Some(page_id) = next.filter(|page_id| !pages.contains_key(page_id)) {
+                let Some(page) = self.updated(page_id, routes) else { break };
+                pages.insert(page_id, page);
                 next = page.parent;
             }
         }
+
         files::replace(&folder.join(FILE), |file| {
-            self.foreign.write(file)?;
-            let lines = pages.iter().map(|(place, page)| Line::Page(*place, *page));
+            self.unknown_lines.write(file)?;
+            let lines = pages.iter().map(|(page_id, page)| Line::Page(*page_id, *page));
             let mut lines = sitemap_is_stale.then_some(Line::SitemapIsStale).into_iter().chain(lines);
             lines.try_for_each(|line| writeln!(file, "{}", serde_json::to_string(&line)?))
         })?;
-        Ok(Ways { pages, sitemap_is_stale })
+        Ok(StoredRoutes { pages, sitemap_is_stale })
     }
 
     /// Returns a page and those that have led to it, up to a start page if the whole way is known.
-    pub(crate) fn way(&self, place: Place) -> impl Iterator<Item = Place> {
-        std::iter::successors(Some(place), |place| self.pages.get(place)?.parent).take(self.pages.len() + 1)
+    pub(crate) fn ancestors(&self, page_id: PageId) -> impl Iterator<Item = PageId> {
+        std::iter::successors(Some(page_id), |page_id| self.pages.get(page_id)?.parent).take(self.pages.len() + 1)
     }
 
     /// Returns whether one of these start pages has led to a page.
-    pub(crate) fn leads_to(&self, place: Place, start: &[Url]) -> bool {
-        let root = self.way(place).last();
-        start.iter().any(|url| Some(Place::of(&without_tracking(url))) == root)
+    pub(crate) fn leads_to(&self, page_id: PageId, start: &[Url]) -> bool {
+        let root = self.ancestors(page_id).last();
+        start.iter().any(|url| Some(PageId::from_url(&without_tracking(url))) == root)
     }
 
-    /// Returns what this run shows about the place of an item that it has not seen.
+    /// Returns what this run shows about the page of an item that it has not seen.
     ///
-    /// If nothing links to the place any more, the last page on the way to it must have done the work of a list.
-    pub(crate) fn absence(&self, routes: &Routes, trail: &Trail) -> Absence {
-        let is_confirmed = if routes.contains_key(&trail.place) {
-            match destination(routes, trail.place) {
-                Some((Reading::Read { has_items: true, keyless, .. }, _)) => {
-                    self.pages.get(&trail.place).is_none_or(|page| keyless <= page.keyless)
+    /// If nothing links to the page any more, the last page on the way to it must have done the work of a list.
+    pub(crate) fn absence(&self, routes: &Routes, sighting: &Sighting) -> Absence {
+        let is_confirmed = if routes.contains_key(&sighting.page_id) {
+            match destination(routes, sighting.page_id) {
+                Some((PageStatus::Read { has_items: true, keyless, .. }, _)) => {
+                    self.pages.get(&sighting.page_id).is_none_or(|page| keyless <= page.keyless)
                 }
                 // Shops redirect from a product that they have dropped to its category.
-                Some((Reading::Read { leads_on, .. }, is_for_good)) => leads_on && is_for_good,
+                Some((PageStatus::Read { leads_on, .. }, is_permanent)) => leads_on && is_permanent,
                 other => other.is_some(),
             }
-        } else if let Some(last) = self.way(trail.place).find(|place| routes.contains_key(place)) {
-            matches!(destination(routes, last), Some((Reading::Read { leads_on: true, .. } | Reading::Missing, _)))
+        } else if let Some(last) = self.ancestors(sighting.page_id).find(|page_id| routes.contains_key(page_id)) {
+            matches!(
+                destination(routes, last),
+                Some((PageStatus::Read { leads_on: true, .. } | PageStatus::Missing, _))
+            )
         } else {
-            let has_root = self.way(trail.place).last().is_some_and(|root| self.pages.contains_key(&root));
+            let has_root = self.ancestors(sighting.page_id).last().is_some_and(|root| self.pages.contains_key(&root));
             return if has_root { Absence::Dropped } else { Absence::Unknown };
         };
         if is_confirmed { Absence::Confirmed } else { Absence::Doubtful }
     }
 
-    fn updated(&self, place: Place, routes: &Routes) -> Option<PastPage> {
-        let before = self.pages.get(&place).copied();
-        let Some(route) = routes.get(&place) else { return before };
-        let keyless = match route.reading {
+    fn updated(&self, page_id: PageId, routes: &Routes) -> Option<PastPage> {
+        let before = self.pages.get(&page_id).copied();
+        let Some(route) = routes.get(&page_id) else { return before };
+        let keyless = match route.status {
             // More items without a key than before may be known items whose key has vanished.
-            Reading::Read { keyless, .. } => before.map_or(keyless, |before| keyless.min(before.keyless)),
+            PageStatus::Read { keyless, .. } => before.map_or(keyless, |before| keyless.min(before.keyless)),
             _ => before.map_or(0, |before| before.keyless),
         };
         Some(PastPage { parent: route.parent, keyless })
@@ -237,27 +241,27 @@ impl Past {
 
 /// Returns whether a page of this run shows nothing, or a list continues on one that was not read.
 pub(crate) fn has_blank_page(routes: &Routes) -> bool {
-    let is_blank = |reading| matches!(reading, Reading::Read { has_items: false, leads_on: false, .. });
-    routes.iter().any(|(place, route)| match destination(routes, *place) {
-        Some((reading, _)) => is_blank(reading),
+    let is_blank = |status| matches!(status, PageStatus::Read { has_items: false, leads_on: false, .. });
+    routes.iter().any(|(page_id, route)| match destination(routes, *page_id) {
+        Some((status, _)) => is_blank(status),
         None => route.is_next,
     })
 }
 
 /// Follows redirects. Returns the page at their end if it is read or missing, and whether only permanent redirects lead
 /// there. A missing page counts only if no list continues there, and no temporary redirect leads there.
-fn destination(routes: &Routes, mut place: Place) -> Option<(Reading, bool)> {
-    let mut is_for_good = None;
+fn destination(routes: &Routes, mut page_id: PageId) -> Option<(PageStatus, bool)> {
+    let mut is_permanent = None;
     for _ in 0..=HOPS_MAX {
-        let route = routes.get(&place)?;
-        match route.reading {
-            Reading::Moved { to, permanent } => {
-                place = to;
-                is_for_good = Some(permanent && is_for_good != Some(false));
+        let route = routes.get(&page_id)?;
+        match route.status {
+            PageStatus::Moved { to, permanent } => {
+                page_id = to;
+                is_permanent = Some(permanent && is_permanent != Some(false));
             }
-            Reading::Unread => return None,
-            Reading::Missing if route.is_next || is_for_good == Some(false) => return None,
-            reading => return Some((reading, is_for_good == Some(true))),
+            PageStatus::Unread => return None,
+            PageStatus::Missing if route.is_next || is_permanent == Some(false) => return None,
+            status => return Some((status, is_permanent == Some(true))),
         }
     }
     None

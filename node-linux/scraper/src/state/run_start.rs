@@ -22,7 +22,8 @@ pub(crate) fn advance(folder: &Path, ledger: &Ledger, earliest_ms: i64) -> io::R
     Ok(at_ms)
 }
 
-/// Returns whether a run must go by the database's clock. An old start alone is no reason: it may have waited in the queue.
+/// Returns whether a run must go by the database's clock. An old start alone is no reason: it may have waited in the
+/// queue.
 pub(crate) fn needs_database_clock(start_ms: i64, own_now_ms: i64, database_now_ms: i64) -> bool {
     is_far_ahead(start_ms.max(own_now_ms), database_now_ms) || is_far_ahead(database_now_ms, own_now_ms)
 }

@@ -14,16 +14,16 @@ use super::{
     spool::{self, Span, Spool},
     summary::Summary,
 };
-use crate::hash::{Hash128, Values};
+use crate::hash::{Hash128, ValuesHash};
 
 /// The last seen state of each known item, one on each line.
 const FILE: &str = "items.jsonl";
 
 /// The items of the current run. All functions block.
-pub(crate) struct Seen {
+pub(crate) struct SeenItems {
     path: PathBuf,
     spool: Spool,
-    items: BTreeMap<Hash128, (Span, Values)>,
+    items: BTreeMap<Hash128, (Span, ValuesHash)>,
     pub(crate) summary: Summary,
 }
 
@@ -35,7 +35,7 @@ pub(crate) struct ItemFile {
     pub(crate) summary: Summary,
 }
 
-impl Seen {
+impl SeenItems {
     pub(crate) fn create(folder: &Path) -> io::Result<Self> {
         let path = folder.join(FILE);
         let spool = Spool::create(&path.with_added_extension("part"))?;
@@ -43,11 +43,11 @@ impl Seen {
     }
 
     /// Returns the values of an item that was seen.
-    pub(crate) fn values(&self, id: Hash128) -> Option<Values> {
+    pub(crate) fn values(&self, id: Hash128) -> Option<ValuesHash> {
         self.items.get(&id).map(|(_, values)| *values)
     }
 
-    pub(crate) fn add(&mut self, id: Hash128, item: &Item, values: Values) -> io::Result<()> {
+    pub(crate) fn add(&mut self, id: Hash128, item: &Item, values: ValuesHash) -> io::Result<()> {
         let span = self.spool.push(&item.to_message()?)?;
         self.items.insert(id, (span, values));
         self.summary.add(item);
@@ -60,8 +60,8 @@ impl Seen {
     }
 
     /// Finds items as earlier runs have seen them.
-    pub(crate) fn earlier(&self, wanted: &HashSet<Hash128>) -> io::Result<Earlier> {
-        Earlier::scan(&self.path, wanted)
+    pub(crate) fn earlier(&self, wanted: &HashSet<Hash128>) -> io::Result<EarlierItems> {
+        EarlierItems::scan(&self.path, wanted)
     }
 
     /// Replaces the file of earlier runs, and keeps its items that are still known.
@@ -88,12 +88,12 @@ impl Seen {
 }
 
 /// Items as earlier runs have seen them.
-pub(crate) struct Earlier {
+pub(crate) struct EarlierItems {
     file: Option<File>,
     lines: HashMap<Hash128, Span>,
 }
 
-impl Earlier {
+impl EarlierItems {
     /// Finds items in a site's folder. Blocks.
     pub(crate) fn find(folder: &Path, wanted: &HashSet<Hash128>) -> io::Result<Self> {
         Self::scan(&folder.join(FILE), wanted)
@@ -115,7 +115,7 @@ impl Earlier {
     /// Returns an item if it has the published `content`. After a crash, the file may be older than the journal.
     pub(crate) fn get(&self, id: Hash128, content: Hash128) -> Option<Item> {
         let line = self.lines.get(&id)?.read(self.file.as_ref()?).ok()?;
-        serde_json::from_slice(&line).ok().filter(|item| Hash128::of_content(item) == content)
+        serde_json::from_slice(&line).ok().filter(|item| Hash128::from_content(item) == content)
     }
 }
 

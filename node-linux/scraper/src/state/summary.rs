@@ -1,4 +1,4 @@
-//! A summary of the values of each field.
+//! Counts the values of each field for the report of a run, with minimum, mean and maximum.
 
 use std::collections::BTreeMap;
 

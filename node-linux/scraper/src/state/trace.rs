@@ -57,15 +57,15 @@ async fn steps(state: &Path, item: &str) -> io::Result<Vec<TraceStep>> {
     task::blocking(move || {
         for site in [folder::below(&state)?, folder::below(&state.join(API_SITES))?].concat() {
             let ledger = journal::read_item(&site, id)?;
-            steps.extend(ledger.published.get(&id).into_iter().flat_map(of_published));
-            steps.extend(ledger.pending.get(&id).into_iter().flat_map(of_pending));
+            steps.extend(ledger.published.get(&id).into_iter().flat_map(published_steps));
+            steps.extend(ledger.pending.get(&id).into_iter().flat_map(pending_steps));
         }
         Ok(steps)
     })
     .await?
 }
 
-fn of_published(published: &Published) -> [TraceStep; 2] {
+fn published_steps(published: &Published) -> [TraceStep; 2] {
     let detail = format!("message {}", published.message_id);
     let scraped_at_ms = Some(published.scraped_at_ms);
     let end = match &published.refused {
@@ -79,7 +79,7 @@ fn of_published(published: &Published) -> [TraceStep; 2] {
     [TraceStep { step: TraceStepKind::Scraped, at_ms: scraped_at_ms, detail }, end]
 }
 
-fn of_pending(publication: &Publication) -> [TraceStep; 2] {
+fn pending_steps(publication: &Publication) -> [TraceStep; 2] {
     let detail = format!("message {}", publication.message_id);
     let waiting = format!("{detail}: the queue has not confirmed it");
     [
@@ -94,7 +94,7 @@ mod tests {
     use crate::state::{
         journal::Journal,
         ledger::{
-            Settled,
+            Confirmation,
             tests::{id, item, publication},
         },
     };
@@ -108,8 +108,8 @@ mod tests {
         let (mut journal, mut ledger) = Journal::open(&folder).unwrap();
         let publications = ["sent", "waiting", "large"].map(|key| publication(&mut ledger, item(key, "Title", 7)));
         journal.sending(&publications).await.unwrap();
-        let confirmed = Settled { id: id("sent"), queued_at_ms: Ok(8) };
-        let refused = Settled { id: id("large"), queued_at_ms: Err("too long".into()) };
+        let confirmed = Confirmation { id: id("sent"), queued_at_ms: Ok(8) };
+        let refused = Confirmation { id: id("large"), queued_at_ms: Err("too long".into()) };
         journal.sent(&[(&publications[0], confirmed), (&publications[2], refused)]).await.unwrap();
         let steps = async |state, key| steps(state, &id(key).to_string()).await;
 

@@ -12,9 +12,9 @@ use super::spool;
 
 /// Lines that are damaged, or that a later version has written, in their order.
 #[derive(Debug, Default)]
-pub(crate) struct ForeignLines(Vec<Box<[u8]>>);
+pub(crate) struct UnknownLines(Vec<Box<[u8]>>);
 
-impl ForeignLines {
+impl UnknownLines {
     /// Offers each line of a file to `read`, which returns whether the line can be forgotten. Returns the other lines,
     /// except a torn last one. Blocks.
     pub(crate) fn scan(path: &Path, mut read: impl FnMut(&[u8]) -> io::Result<bool>) -> io::Result<Self> {
@@ -33,6 +33,7 @@ impl ForeignLines {
             }
             Ok(())
         })?;
+
         if !lines.is_empty() {
             tracing::warn!(
                 path = %path.display(),

@@ -58,14 +58,14 @@ pub(super) struct Incoming {
 }
 
 impl DevTools {
-    pub(super) fn of_pipes(input: ChildStdin, output: ChildStdout) -> Self {
+    pub(super) fn from_pipes(input: ChildStdin, output: ChildStdout) -> Self {
         Self { wire: Wire::Pipes { input, output: BufReader::new(output), partial: Vec::new() }, last_id: 0 }
     }
 
-    /// Connects to `http://HOST:PORT`, or to the `ws://` address of a browser.
-    pub(super) async fn connect(address: &str) -> Result<Self, RenderError> {
-        let url = Url::parse(address).map_err(RenderError::failed)?;
-        // The rest of the address may be a secret.
+    /// Connects to `http://HOST:PORT`, or to the `ws://` URL of a browser.
+    pub(super) async fn connect(endpoint: &str) -> Result<Self, RenderError> {
+        let url = Url::parse(endpoint).map_err(RenderError::failed)?;
+        // The rest of the URL may be a secret.
         let origin = url.origin().ascii_serialization();
         let upgraded = timeout(BROWSER_TIME_MAX, upgrade(url)).await.unwrap_or_else(|late| Err(late.to_string()));
         let upgraded = upgraded.map_err(|reason| RenderError::Unreachable(format!("{origin} ({reason})")))?;
@@ -100,8 +100,8 @@ impl DevTools {
         let too_large = RenderError::Limit(MESSAGE_SIZE_MAX as u64, "bytes for one message");
         let message = match &mut self.wire {
             Wire::Pipes { output, partial, .. } => {
-                let room = MESSAGE_SIZE_MAX - partial.len();
-                output.take(room as u64).read_until(0, partial).await.map_err(RenderError::failed)?;
+                let bytes_left = MESSAGE_SIZE_MAX - partial.len();
+                output.take(bytes_left as u64).read_until(0, partial).await.map_err(RenderError::failed)?;
                 match partial.pop_if(|last| *last == 0) {
                     Some(_) => std::mem::take(partial).into(),
                     None if partial.len() == MESSAGE_SIZE_MAX => return Err(too_large),

@@ -78,7 +78,7 @@ impl Process {
     }
 
     /// Returns when the browser takes too much memory.
-    pub(super) async fn outgrown(&self) -> RenderError {
+    pub(super) async fn memory_exceeded(&self) -> RenderError {
         let group = self.child.id();
         while task::blocking(move || memory_of(group?)).await.ok().flatten().unwrap_or_default() <= BROWSER_MEMORY_MAX {
             sleep(MEASURE_EVERY).await;
@@ -115,7 +115,7 @@ impl Process {
         let mut process = Self { child: command.process_group(0).spawn()?, profile };
         let (input, output) =
             process.child.stdin.take().zip(process.child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
-        Ok((process, DevTools::of_pipes(input, output)))
+        Ok((process, DevTools::from_pipes(input, output)))
     }
 }
 
@@ -144,7 +144,7 @@ impl Drop for Profile {
 
 /// Returns the memory of a process group in bytes. Blocks.
 fn memory_of(group: u32) -> Option<u64> {
-    let of_member = |folder: &Path| {
+    let member_memory = |folder: &Path| {
         // proc_pid_stat(5): the name in brackets, the state, the parent and the group.
         let stat = fs::read_to_string(folder.join("stat")).ok()?;
         stat.rsplit_once(") ")?.1.split(' ').nth(2).filter(|id| id.parse() == Ok(group))?;
@@ -153,5 +153,5 @@ fn memory_of(group: u32) -> Option<u64> {
         let sizes = lines.filter(|(name, _)| matches!(*name, "RssAnon" | "RssShmem" | "VmSwap"));
         Some(sizes.filter_map(|(_, size)| size.trim_end_matches("kB").trim().parse::<u64>().ok()).sum::<u64>() * 1024)
     };
-    Some(fs::read_dir("/proc").ok()?.flatten().filter_map(|entry| of_member(&entry.path())).sum())
+    Some(fs::read_dir("/proc").ok()?.flatten().filter_map(|entry| member_memory(&entry.path())).sum())
 }

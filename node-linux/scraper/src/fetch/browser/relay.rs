@@ -13,9 +13,9 @@ use crate::{
     fetch::{
         client::{
             Fetcher,
-            script_request::{Answer, Question},
+            script_request::{ScriptRequest, ScriptResponse},
         },
-        robots::gate::Gate,
+        robots::gate::RobotsGate,
     },
     progress::statistics::Statistics,
     urls::{is_same_site, is_within, origin},
@@ -35,59 +35,67 @@ pub(super) struct Relay {
     pub(super) fetcher: Arc<Fetcher>,
     /// Other origins have a pace of their own, so that their pauses do not end the run.
     others: Mutex<HashMap<String, Arc<Fetcher>>>,
-    gate: tokio::sync::Mutex<Gate>,
-    turns: Semaphore,
-    scripts: Mutex<HashMap<Url, (Arc<Answer>, SemaphorePermit<'static>)>>,
+    gate: tokio::sync::Mutex<RobotsGate>,
+    permits: Semaphore,
+    scripts: Mutex<HashMap<Url, (Arc<ScriptResponse>, SemaphorePermit<'static>)>>,
 }
 
-/// Why a request has no answer.
-pub(super) struct Unanswered {
+/// Why a request has no response.
+pub(super) struct RelayError {
     /// The origin and the reason.
     pub(super) reason: String,
     /// Whether the site itself has failed, so that the page may lack items that it has.
-    pub(super) spoils_page: bool,
+    pub(super) fails_page: bool,
 }
 
 impl Relay {
     pub(super) fn new(fetcher: Arc<Fetcher>, concurrency: usize) -> Self {
-        let turns = Semaphore::new(concurrency.clamp(1, CONCURRENCY_MAX));
+        let permits = Semaphore::new(concurrency.clamp(1, CONCURRENCY_MAX));
         Self {
             fetcher,
             others: Mutex::default(),
             gate: tokio::sync::Mutex::default(),
-            turns,
+            permits,
             scripts: Mutex::default(),
         }
     }
 
     /// Answers a request of the page at `page`.
-    pub(super) async fn ask(&self, page: &Url, question: Question, is_script: bool) -> Result<Arc<Answer>, Unanswered> {
-        let url = &question.url;
-        let is_kept = is_script && question.method == Method::GET;
+    pub(super) async fn send(
+        &self,
+        page: &Url,
+        script_request: ScriptRequest,
+        is_script: bool,
+    ) -> Result<Arc<ScriptResponse>, RelayError> {
+        let url = &script_request.url;
+        let is_kept = is_script && script_request.method == Method::GET;
         let scripts = || self.scripts.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((answer, _)) = scripts().get(url).filter(|_| is_kept) {
-            return Ok(Arc::clone(answer));
+        if let Some((response, _)) = scripts().get(url).filter(|_| is_kept) {
+            return Ok(Arc::clone(response));
         }
-        let unanswered = |reason: &str, has_failed: bool| Unanswered {
+
+        let failure = |reason: &str, has_failed: bool| RelayError {
             reason: format!("{}: {reason}", origin(url)),
-            spoils_page: has_failed && is_within(page, url),
+            fails_page: has_failed && is_within(page, url),
         };
-        let fetcher = self.fetcher_for(page, url).ok_or_else(|| unanswered("the site asks too many hosts", false))?;
-        let _turn = self.turns.acquire().await;
+        let fetcher = self.fetcher_for(page, url).ok_or_else(|| failure("the site asks too many hosts", false))?;
+        let _permit = self.permits.acquire().await;
         let mut gate = self.gate.lock().await;
         if let Err(reason) = gate.check(&fetcher, url, &mut Statistics::default()).await {
-            return Err(unanswered(&reason, gate.has_failed(url)));
+            return Err(failure(&reason, gate.has_failed(url)));
         }
+
         drop(gate);
-        let answer = Arc::new(fetcher.exchange(&question).await.map_err(|reason| unanswered(&reason, true))?);
+        let response =
+            Arc::new(fetcher.send_for_script(&script_request).await.map_err(|reason| failure(&reason, true))?);
         if is_kept
-            && answer.status == StatusCode::OK
-            && let Ok(room) =
-                SCRIPTS.try_acquire_many(u32::try_from(url.as_str().len() + answer.size()).unwrap_or(u32::MAX))
+            && response.status == StatusCode::OK
+            && let Ok(reservation) =
+                SCRIPTS.try_acquire_many(u32::try_from(url.as_str().len() + response.size()).unwrap_or(u32::MAX))
         {
-            scripts().insert(url.clone(), (Arc::clone(&answer), room));
+            scripts().insert(url.clone(), (Arc::clone(&response), reservation));
         }
-        Ok(answer)
+        Ok(response)
     }
 
     fn fetcher_for(&self, page: &Url, url: &Url) -> Option<Arc<Fetcher>> {
@@ -95,8 +103,8 @@ impl Relay {
             return Some(Arc::clone(&self.fetcher));
         }
         let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
-        let has_room = others.len() < ORIGINS_MAX || others.contains_key(&origin(url));
-        has_room
+        let has_capacity = others.len() < ORIGINS_MAX || others.contains_key(&origin(url));
+        has_capacity
             .then(|| Arc::clone(others.entry(origin(url)).or_insert_with(|| Arc::new(self.fetcher.with_own_pace()))))
     }
 }

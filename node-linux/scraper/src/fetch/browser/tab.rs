@@ -19,10 +19,10 @@ use url::Url;
 use super::{
     BROWSER_TIME_MAX, NO_BYPASS, NO_PROXY, RenderError, Rendered,
     devtools::{DevTools, Incoming},
-    relay::{Relay, Unanswered},
+    relay::{Relay, RelayError},
 };
 use crate::{
-    fetch::client::script_request::{Answer, Question},
+    fetch::client::script_request::{ScriptRequest, ScriptResponse},
     memory::PAGE_SIZE_MAX,
     page::FetchedPage,
     urls::normalize,
@@ -31,7 +31,7 @@ use crate::{
 /// Most requests of a page that are answered.
 const PAGE_REQUESTS_MAX: usize = 250;
 
-/// Most bytes of these requests and their answers.
+/// Most bytes of these requests and their responses.
 const PAGE_TRAFFIC_MAX: usize = 32 * 1024 * 1024;
 
 /// Steps by which the page's clock advances, in milliseconds, until one changes nothing. That clock skips waits, and
@@ -39,9 +39,9 @@ const PAGE_TRAFFIC_MAX: usize = 32 * 1024 * 1024;
 const CLOCK_STEPS_MS: [u32; 6] = [5000, 500, 500, 500, 500, 500];
 
 /// Real time after each step, for workers and animation frames.
-const REST: Duration = Duration::from_millis(150);
+const IDLE_TIME: Duration = Duration::from_millis(150);
 
-/// Real time without a request after which a step ends anyway. An answer that no script reads can stop the clock.
+/// Real time without a request after which a step ends anyway. A response that no script reads can stop the clock.
 const STEP_TIME_MAX: Duration = Duration::from_secs(4);
 
 /// Tasks after which the page's clock advances although more are due.
@@ -50,7 +50,7 @@ const BUSY_TASKS_MAX: u32 = 1000;
 /// Forbids frames, further windows, dialogs and downloads.
 const POLICY: &str = "sandbox allow-scripts allow-same-origin allow-forms; frame-src 'none'; object-src 'none'";
 
-/// Forbids WebRTC, which ignores proxies. The flags of a browser at an address are unknown.
+/// Forbids WebRTC, which ignores proxies. The flags of a browser at a URL are unknown.
 const CONNECTIONS: &str = r#"("*://*:*");redirects=allow;webrtc=block"#;
 
 /// The same for browsers that do not know the header Connection-Allowlist. It misses frames that have a sandbox.
@@ -72,12 +72,13 @@ pub(super) async fn render(
         document: Some(page),
         session: None,
         frame: String::new(),
-        asking: JoinSet::new(),
+        in_flight: JoinSet::new(),
         requests: 0,
         traffic: 0,
         time_left: BROWSER_TIME_MAX,
         warnings: BTreeSet::new(),
     };
+
     tab.open().await?;
     let mut html = String::new();
     for budget in CLOCK_STEPS_MS {
@@ -85,7 +86,7 @@ pub(super) async fn render(
         let step = json!({"policy": policy, "budget": budget, "maxVirtualTimeTaskStarvationCount": BUSY_TASKS_MAX});
         tab.send("Emulation.setVirtualTimePolicy", step).await?;
         tab.serve(|message| message.method == "Emulation.virtualTimeBudgetExpired", STEP_TIME_MAX).await?;
-        tab.serve(|_| false, REST).await?;
+        tab.serve(|_| false, IDLE_TIME).await?;
         let before = std::mem::replace(&mut html, tab.html().await?);
         if before == html {
             break;
@@ -104,7 +105,7 @@ struct Tab<'a> {
     session: Option<String>,
     frame: String,
     /// The requests on their way, each with the browser's id.
-    asking: JoinSet<(String, Result<Arc<Answer>, Unanswered>)>,
+    in_flight: JoinSet<(String, Result<Arc<ScriptResponse>, RelayError>)>,
     requests: usize,
     traffic: usize,
     /// It runs out only while no request is on its way.
@@ -179,28 +180,28 @@ impl Tab<'_> {
         }
     }
 
-    /// Answers requests until a message is the wanted one, or until there has been none for the time `rest`.
+    /// Answers requests until a message is the wanted one, or until there has been none for the time `idle_time`.
     async fn serve(
         &mut self,
         is_wanted: impl Fn(&Incoming) -> bool,
-        rest: Duration,
+        idle_time: Duration,
     ) -> Result<Option<Incoming>, RenderError> {
-        let mut rest_left = rest;
+        let mut idle_left = idle_time;
         loop {
             let since = Instant::now();
-            let is_idle = self.asking.is_empty();
+            let is_idle = self.in_flight.is_empty();
             let message = tokio::select! {
                 message = self.devtools.receive() => Some(message?),
-                () = sleep(rest_left.min(self.time_left)), if is_idle => None,
-                Some(joined) = self.asking.join_next() => {
-                    let (id, answer) = joined.map_err(RenderError::failed)?;
-                    self.deliver(id, answer).await?;
-                    rest_left = rest;
+                () = sleep(idle_left.min(self.time_left)), if is_idle => None,
+                Some(joined) = self.in_flight.join_next() => {
+                    let (id, response) = joined.map_err(RenderError::failed)?;
+                    self.respond(id, response).await?;
+                    idle_left = idle_time;
                     continue;
                 }
             };
             if is_idle {
-                rest_left = rest_left.saturating_sub(since.elapsed());
+                idle_left = idle_left.saturating_sub(since.elapsed());
                 self.time_left = self.time_left.checked_sub(since.elapsed()).ok_or_else(RenderError::too_slow)?;
             }
             match message {
@@ -231,39 +232,43 @@ impl Tab<'_> {
             "Document" if frame_id == self.frame => match (self.document.take(), normalize(self.url, &request.url)) {
                 (Some(page), _) => {
                     let body = encoding::decode(&page.body, page.content_type.as_deref(), self.url).text.into_owned();
-                    let mut answer = made_up(HTML, body.into_bytes());
-                    answer.headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
-                    answer.headers.insert("connection-allowlist", HeaderValue::from_static(CONNECTIONS));
-                    self.fulfill(request_id, &answer).await
+                    let mut response = local_response(HTML, body.into_bytes());
+                    response.headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+                    response.headers.insert("connection-allowlist", HeaderValue::from_static(CONNECTIONS));
+                    self.fulfill(request_id, &response).await
                 }
                 (None, Some(to)) if to != *self.url && request.method == "GET" => Err(RenderError::Leaves(to)),
                 (None, _) => Err(RenderError::Reloads),
             },
             // Styles do not change the elements, but scripts wait for them.
-            "Stylesheet" => self.fulfill(request_id, &made_up("text/css", Vec::new())).await,
+            "Stylesheet" => self.fulfill(request_id, &local_response("text/css", Vec::new())).await,
             "Script" | "XHR" | "Fetch" | "Preflight" | "Other" => {
                 let size = request.url.len();
-                let Some(question) = request.into_question() else { return self.refuse(request_id).await };
+                let Some(script_request) = request.into_script_request() else { return self.refuse(request_id).await };
                 self.requests += 1;
-                self.count(size + question.body.len())?;
+                self.count(size + script_request.body.len())?;
                 let relay = Arc::clone(self.relay);
                 let page = self.url.clone();
                 let is_script = resource_type == "Script";
-                self.asking.spawn(async move { (request_id, relay.ask(&page, question, is_script).await) });
+                self.in_flight.spawn(async move { (request_id, relay.send(&page, script_request, is_script).await) });
                 Ok(())
             }
             _ => self.refuse(request_id).await,
         }
     }
 
-    async fn deliver(&mut self, id: String, answer: Result<Arc<Answer>, Unanswered>) -> Result<(), RenderError> {
-        match answer {
-            Ok(answer) => {
-                self.count(answer.size())?;
-                self.fulfill(id, &answer).await
+    async fn respond(
+        &mut self,
+        id: String,
+        response: Result<Arc<ScriptResponse>, RelayError>,
+    ) -> Result<(), RenderError> {
+        match response {
+            Ok(response) => {
+                self.count(response.size())?;
+                self.fulfill(id, &response).await
             }
-            Err(Unanswered { reason, spoils_page: true }) => Err(RenderError::Request(reason)),
-            Err(Unanswered { reason, spoils_page: false }) => {
+            Err(RelayError { reason, fails_page: true }) => Err(RenderError::Request(reason)),
+            Err(RelayError { reason, fails_page: false }) => {
                 self.warnings.insert(format!("a page is read without the answer to a script's request to {reason}"));
                 self.refuse(id).await
             }
@@ -281,7 +286,11 @@ impl Tab<'_> {
         Ok(())
     }
 
-    async fn fulfill(&mut self, id: String, Answer { status, headers, body }: &Answer) -> Result<(), RenderError> {
+    async fn fulfill(
+        &mut self,
+        id: String,
+        ScriptResponse { status, headers, body }: &ScriptResponse,
+    ) -> Result<(), RenderError> {
         let headers = headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
         let params = Value::from_iter([
             ("requestId", id.into()),
@@ -300,7 +309,7 @@ impl Tab<'_> {
 
 impl CaughtRequest {
     /// Returns none for an icon, for another scheme than HTTP, and for a method that only changes things.
-    fn into_question(self) -> Option<Question> {
+    fn into_script_request(self) -> Option<ScriptRequest> {
         let mut url = Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
         url.set_fragment(None);
         let methods = [Method::GET, Method::HEAD, Method::OPTIONS, Method::POST];
@@ -311,14 +320,14 @@ impl CaughtRequest {
         let parts = self.post_data_entries.iter().map(|entry| STANDARD.decode(entry.get("bytes")?.as_str()?).ok());
         let body = parts.collect::<Option<Vec<_>>>()?.concat().into();
         let is_image = headers.get("accept").is_some_and(|accept| accept.as_bytes().starts_with(b"image/"));
-        (!is_image).then_some(Question { method, url, headers, body })
+        (!is_image).then_some(ScriptRequest { method, url, headers, body })
     }
 }
 
-fn made_up(content_type: &'static str, body: Vec<u8>) -> Answer {
+fn local_response(content_type: &'static str, body: Vec<u8>) -> ScriptResponse {
     let headers = [("content-type", content_type), ("access-control-allow-origin", "*")];
     let headers = headers.map(|(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value)));
-    Answer { status: StatusCode::OK, headers: HeaderMap::from_iter(headers), body }
+    ScriptResponse { status: StatusCode::OK, headers: HeaderMap::from_iter(headers), body }
 }
 
 /// Returns a text in a reply.

@@ -1,4 +1,4 @@
-//! Reads the body of a response, within the room that all sites share.
+//! Reads and decompresses the body of a response, within the memory limits that all sites share.
 
 use bytes::Bytes;
 use reqwest::{
@@ -19,9 +19,9 @@ use crate::{
 impl FetchedPage {
     /// Returns the page, unless it asks whether the visitor is a person.
     pub(crate) async fn unless_challenge(self, url: &Url) -> Option<Self> {
-        let turn = memory::for_reading(self.body.len()).await;
+        let permit = memory::parse_permit(self.body.len()).await;
         let url = url.clone();
-        memory::run_with_permit(turn, move || (!obstacle::is_challenge(&self, &url)).then_some(self)).await.ok()?
+        memory::run_with_permit(permit, move || (!obstacle::is_challenge(&self, &url)).then_some(self)).await.ok()?
     }
 
     /// Reads at most `size_max` bytes, as they are sent.
@@ -34,11 +34,11 @@ impl FetchedPage {
             ..Self::default()
         };
         while !page.cut
-            && let Some(mut chunk) = response.chunk().await.map_err(Failure::of)?
+            && let Some(mut chunk) = response.chunk().await.map_err(Failure::from_error)?
         {
             page.cut = page.body.len() + chunk.len() > size_max;
             chunk.truncate(size_max - page.body.len());
-            page.room.grow(page.body.len() + chunk.len()).await;
+            page.reservation.grow(page.body.len() + chunk.len()).await;
             page.body.extend_from_slice(&chunk);
         }
         Ok(page)
@@ -48,17 +48,17 @@ impl FetchedPage {
     pub(super) async fn unpack(mut self, size_max: usize) -> Result<Self, Failure> {
         let Some(codings) = self.codings.take() else { return Ok(self) };
         let packed = Bytes::from(std::mem::take(&mut self.body));
-        // Most pages fit into the smaller room, of which there is more.
+        // Most pages fit into a medium reservation, and more of those are available.
         for size in [size_max.min(MEDIUM_BODY_SIZE_MAX), size_max] {
-            self.room.grow(size).await;
-            let turn = memory::for_reading(packed.len()).await;
+            self.reservation.grow(size).await;
+            let permit = memory::parse_permit(packed.len()).await;
             let codings = codings.clone();
             let packed = packed.clone();
-            let plain = memory::run_with_permit(turn, move || decompress(&codings, &packed, size)).await.flatten();
+            let plain = memory::run_with_permit(permit, move || decompress(&codings, &packed, size)).await.flatten();
             let (body, is_longer) = match plain {
                 Ok(plain) => plain,
-                Err(_) if self.cut => return Err(Failure::lasting(format!("longer than {size_max} bytes"))),
-                Err(error) => return Err(Failure::lasting(format!("cannot decompress the answer: {error}"))),
+                Err(_) if self.cut => return Err(Failure::permanent(format!("longer than {size_max} bytes"))),
+                Err(error) => return Err(Failure::permanent(format!("cannot decompress the answer: {error}"))),
             };
             if !is_longer || size == size_max {
                 self.body = body;
@@ -66,7 +66,7 @@ impl FetchedPage {
                 break;
             }
         }
-        self.room.shrink(self.body.len());
+        self.reservation.shrink(self.body.len());
         Ok(self)
     }
 }

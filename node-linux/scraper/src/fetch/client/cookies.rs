@@ -52,8 +52,8 @@ impl Cookies {
         pairs.retain(|pair| !pair.is_empty());
         let is_configured = |name: &str| configured.split(';').any(|pair| pair.trim().split('=').next() == Some(name));
         let store = self.lock();
-        let of_site = store.get_request_values(url).filter(|(name, _)| !is_configured(name));
-        pairs.extend(of_site.map(|(name, value)| format!("{name}={value}")));
+        let site_cookies = store.get_request_values(url).filter(|(name, _)| !is_configured(name));
+        pairs.extend(site_cookies.map(|(name, value)| format!("{name}={value}")));
         let mut header = HeaderValue::try_from(pairs.join("; ")).ok().filter(|header| !header.is_empty())?;
         header.set_sensitive(true);
         Some(header)

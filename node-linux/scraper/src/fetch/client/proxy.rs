@@ -28,7 +28,7 @@ pub(super) struct UnusableProxy(String);
 
 impl Proxies {
     /// Returns the proxies of a site. `NO_PROXY` does not apply to the site's own setting.
-    pub(super) fn of(site: &Site) -> Self {
+    pub(super) fn from_site(site: &Site) -> Self {
         if let Some(proxy) = &site.proxy {
             let proxy = Some(parse("the site's proxy", proxy.expose()));
             return Self::new(proxy.clone(), proxy, "");

@@ -1,4 +1,4 @@
-//! Sends a request that a script has made, and returns the answer with any status that is final.
+//! Sends a request that a script has made, and returns the response with any status that is final.
 
 use std::sync::Arc;
 
@@ -35,22 +35,22 @@ const OWN_HEADERS: &[&str] = &[
 const OTHER_RETRIES_MAX: u32 = 1;
 
 /// A request of a script.
-pub(crate) struct Question {
+pub(crate) struct ScriptRequest {
     pub(crate) method: Method,
     pub(crate) url: Url,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
 }
 
-/// An answer for a script.
-pub(crate) struct Answer {
+/// A response for a script.
+pub(crate) struct ScriptResponse {
     pub(crate) status: StatusCode,
     pub(crate) headers: HeaderMap,
     /// Decompressed.
     pub(crate) body: Vec<u8>,
 }
 
-impl Answer {
+impl ScriptResponse {
     /// Returns the bytes of headers and body.
     pub(crate) fn size(&self) -> usize {
         self.body.len() + self.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum::<usize>()
@@ -59,12 +59,15 @@ impl Answer {
 
 impl Fetcher {
     /// Sends a request like [`Fetcher::get`]. A POST is not repeated. The browser follows redirects with new requests.
-    pub(crate) async fn exchange(&self, question: &Question) -> Result<Answer, String> {
-        let retries = if question.method == Method::POST { 0 } else { self.retries };
-        self.persist(&question.url, retries, || self.ask(question)).await.result.map_err(|gave_up| match gave_up {
-            GaveUp::Failed(reason) => reason,
-            GaveUp::Paused(paused) => paused.to_string(),
-        })
+    pub(crate) async fn send_for_script(&self, script_request: &ScriptRequest) -> Result<ScriptResponse, String> {
+        let retries = if script_request.method == Method::POST { 0 } else { self.retries };
+        self.with_retries(&script_request.url, retries, || self.attempt_for_script(script_request))
+            .await
+            .result
+            .map_err(|gave_up| match gave_up {
+                GaveUp::Failed(reason) => reason,
+                GaveUp::Paused(paused) => paused.to_string(),
+            })
     }
 
     /// Returns whether a URL is on the site of a start page.
@@ -75,16 +78,19 @@ impl Fetcher {
     /// Returns a fetcher for another site, with the same rules and the same time between requests.
     pub(crate) fn with_own_pace(&self) -> Self {
         let pace = Arc::new(Pace::default());
-        pace.widen(self.delay);
+        pace.raise_delay(self.delay);
         Self { pace, retries: self.retries.min(OTHER_RETRIES_MAX), ..self.clone() }
     }
 
-    async fn ask(&self, Question { method, url, headers, body }: &Question) -> Result<Answer, Failure> {
+    async fn attempt_for_script(
+        &self,
+        ScriptRequest { method, url, headers, body }: &ScriptRequest,
+    ) -> Result<ScriptResponse, Failure> {
         let mut request = self.client_for(url).await?.request(method.clone(), url.clone()).headers(passed_on(headers));
         if method == Method::POST {
             request = request.body(body.clone());
         }
-        let response = self.with_own_headers(request, url).send().await.map_err(Failure::of)?;
+        let response = self.with_own_headers(request, url).send().await.map_err(Failure::from_error)?;
         self.cookies.store(url, response.headers());
         Failure::unless_final(&response)?;
         let status = response.status();
@@ -94,9 +100,9 @@ impl Fetcher {
         headers.extend(to.and_then(|to| Some((LOCATION, HeaderValue::try_from(to.as_str()).ok()?))));
         let page = FetchedPage::receive(response, PAGE_SIZE_MAX).await?.unpack(PAGE_SIZE_MAX).await?;
         if page.cut {
-            return Err(Failure::lasting(format!("longer than {PAGE_SIZE_MAX} bytes")));
+            return Err(Failure::permanent(format!("longer than {PAGE_SIZE_MAX} bytes")));
         }
-        Ok(Answer { status, headers, body: page.body })
+        Ok(ScriptResponse { status, headers, body: page.body })
     }
 }
 

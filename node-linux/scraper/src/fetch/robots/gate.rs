@@ -16,9 +16,9 @@ const RULES_SIZE_MAX: usize = 8 * 1024 * 1024;
 
 /// The rules by origin, or why they could not be fetched.
 #[derive(Default)]
-pub(crate) struct Gate(HashMap<String, Result<Rules, String>>);
+pub(crate) struct RobotsGate(HashMap<String, Result<Rules, String>>);
 
-impl Gate {
+impl RobotsGate {
     /// Returns why the URL may not be fetched, if that is so. Cancel safe.
     pub(crate) async fn check(
         &mut self,
@@ -30,7 +30,7 @@ impl Gate {
         if !self.0.contains_key(&origin) {
             let rules = robots::fetch(fetcher, url, statistics).await;
             match &rules {
-                Ok(rules) => fetcher.pace.widen(rules.crawl_delay.unwrap_or_default()),
+                Ok(rules) => fetcher.pace.raise_delay(rules.crawl_delay.unwrap_or_default()),
                 Err(reason) => {
                     tracing::warn!(
                         origin,
@@ -46,6 +46,7 @@ impl Gate {
             }
             self.0.insert(origin.clone(), rules);
         }
+
         match self.0.get(&origin) {
             Some(Ok(rules)) if rules.allow(url) => Ok(()),
             Some(Err(reason)) => Err(format!("robots.txt cannot be fetched: {reason}")),

@@ -52,7 +52,7 @@ impl Rules {
         let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         for (key, value) in text.split(|byte| matches!(byte, b'\n' | b'\r' | 0)).filter_map(key_and_value) {
             if matches!(key.as_str(), "user-agent" | "user agent" | "useragent") {
-                let named = Audience::of(value, agent);
+                let named = Audience::parse(value, agent);
                 audience = if group_begins { named } else { audience.max(named) };
                 group_begins = false;
                 if audience == Audience::Us {
@@ -135,7 +135,7 @@ impl Rule {
 
 impl Audience {
     /// Compares product tokens (RFC 9309, 2.2.1): `Symphony/1.0` names `symphony`.
-    fn of(value: &[u8], agent: &str) -> Self {
+    fn parse(value: &[u8], agent: &str) -> Self {
         let token = value.split(|byte| !(byte.is_ascii_alphabetic() || matches!(byte, b'-' | b'_'))).next();
         if token.is_some_and(|token| token.eq_ignore_ascii_case(agent.as_bytes())) {
             Self::Us
