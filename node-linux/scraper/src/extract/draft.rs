@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use url::Url;
 
+use super::fields::as_text;
+
 /// The values of an item, before it has an id.
 #[derive(Default)]
 pub(super) struct Draft {
@@ -23,4 +25,11 @@ pub(super) struct Draft {
     pub(super) page: Option<Url>,
     pub(super) lacks_required: bool,
     pub(super) doubts: Vec<String>,
+}
+
+impl Draft {
+    /// Returns a field as text, which is empty if the field is missing.
+    pub(super) fn text(&self, name: &str) -> String {
+        self.fields.get(name).map(as_text).unwrap_or_default()
+    }
 }

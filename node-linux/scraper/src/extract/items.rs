@@ -14,7 +14,7 @@ use super::{
     automatic::{self, Languages},
     document::{Document, Part},
     draft::Draft,
-    fields::{FieldReader, as_text},
+    fields::FieldReader,
     released_keys::released_keys,
 };
 use crate::{
@@ -118,10 +118,9 @@ impl ItemCollector<'_> {
     /// Adds an item, or notes that it is incomplete. Returns false if the page has too many.
     fn add(&mut self, draft: Draft, placement: Placement) -> bool {
         let plan = self.request.plan;
-        let text = |name: &str| draft.fields.get(name).map(as_text).unwrap_or_default();
         self.content.matched.extend(draft.fields.keys().map(|name| format!("fields.{name}")));
         let page_url = draft.page.as_ref().unwrap_or(self.request.page_url);
-        let key = plan.key.as_deref().map_or_else(|| format!("{page_url}{}", draft.suffix), text);
+        let key = plan.key.as_deref().map_or_else(|| format!("{page_url}{}", draft.suffix), |name| draft.text(name));
         if key.is_empty() {
             self.content.keyless += 1;
             return true;
@@ -132,11 +131,7 @@ impl ItemCollector<'_> {
             self.content.incomplete.push(id);
             return true;
         }
-        let title = match (&plan.title, plan.mode) {
-            (Some(name), _) => text(name),
-            (None, Mode::Automatic) if draft.fields.contains_key("name") => text("name"),
-            (None, _) => cut_title(&self.document.title),
-        };
+        let title = self.title(&draft);
 
         let former_keys = match (&plan.key, placement) {
             (Some(_), _) => draft.released_keys,
@@ -181,6 +176,16 @@ impl ItemCollector<'_> {
         self.content.doubts.extend(draft.doubts.into_iter().chain(text_warnings(&found.item)));
         self.content.items.push(found);
         true
+    }
+
+    /// Returns the field that the setting `title` names, the name of a product, or the title of the page.
+    fn title(&self, draft: &Draft) -> String {
+        let plan = self.request.plan;
+        match (&plan.title, plan.mode) {
+            (Some(name), _) => draft.text(name),
+            (None, Mode::Automatic) if draft.fields.contains_key("name") => draft.text("name"),
+            (None, _) => cut_title(&self.document.title),
+        }
     }
 }
 
