@@ -18,11 +18,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     Connections, Leader, Progress, ScrapeError, Upload, UploadError,
-    deliver::published_api,
     preview::api::PreviewApi,
     progress::{stages, terminal},
-    remember::trace,
+    publish::published_api,
     schedule::run_with_previews,
+    state::trace,
 };
 
 /// Time between checks of the broker.
@@ -59,9 +59,11 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
         .merge(trace::routes(config.scraper.state.clone()))
         .merge(stages::routes(seen.clone()))
         .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));
+
     let operations = task::spawn(serve(listener, router, stopped.clone()));
     let shown = task::spawn(terminal::show(seen));
-    let (upload, findings) = (Arc::new(FtpUpload::new(&config.ftp, &tls)), watch::Sender::default());
+    let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
+    let findings = watch::Sender::default();
     let leader = Some(Leader::Queue(broker.clone()));
     let connections = Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown };
     let result = run_with_previews(&config.scraper, connections, preview_policy).await;

@@ -1,38 +1,34 @@
 //! Scrapes sites: publishes new and changed items, and uploads the data of each run.
 //!
 //! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone. `dispatch` decides which
-//! runs start, by the orders that `contact` gets from the leader, or else by the file. `slots` runs them.
+//! runs start, by the orders that `poller` gets from the leader, or else by the file. `slots` runs them.
 
-mod contact;
 mod dispatch;
+mod poller;
+mod queue_watch;
 mod slots;
 
-use std::{
-    collections::{BTreeMap, HashSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use symphony_config::{self as config, Site};
 use symphony_protocols::{broker::Broker, tls::Tls};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use self::dispatch::Dispatcher;
+use self::{dispatch::Dispatcher, queue_watch::QueueWatch};
 use crate::{
-    deliver::{
-        again::SiteFolder,
-        queue_watch::QueueWatch,
-        upload::{Delivery, Upload},
-    },
     error::ScrapeError,
     fetch::client::Fetcher,
     leader::Leader,
     plan::SitePlan,
     preview::api::PreviewPolicy,
-    progress::{Progress, findings::Finding},
-    remember::folder::{self, Ids},
-    run::Surroundings,
+    progress::{Progress, findings::LatestFindings},
+    publish::{
+        republish::SiteFolder,
+        upload::{Upload, Uploader},
+    },
+    run::Shared,
+    state::folder::{self, Ids},
 };
 
 /// Sites whose HTTP client is tried at the start, which takes time. An error of a later one makes it broken.
@@ -43,9 +39,6 @@ const UPLOAD_ATTEMPTS: u32 = 6;
 
 /// Time for uploads in progress after a shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
-
-/// The findings of the latest run of each site of the file.
-pub type LatestFindings = BTreeMap<String, Vec<Finding>>;
 
 /// What a scraper works with.
 pub struct Connections {
@@ -83,44 +76,48 @@ pub(crate) async fn run_with_previews(
     preview_policy: watch::Sender<Option<PreviewPolicy>>,
 ) -> Result<(), ScrapeError> {
     let Connections { tls, broker, leader, upload, progress, findings, shutdown } = connections;
-    let (mut settings, progress) = (settings.clone(), Arc::new(progress));
+    let mut settings = settings.clone();
+    let progress = Arc::new(progress);
     let sites = std::mem::take(&mut settings.sites);
     check(&sites, &tls)?;
     let _lock = folder::lock(&settings.state)?;
     let ids = Ids::read(&settings.state);
     let folders = SiteFolder::all(&settings.state, &sites, &ids);
     let with_reports = folder::tidy(&settings.state, &folders.iter().map(|site| site.path.clone()).collect())?;
-    let delivery = Delivery { waiting: Arc::default(), upload, progress: Arc::clone(&progress) };
-    with_reports.into_iter().for_each(|folder| delivery.waiting.add(folder));
+    let uploader = Uploader { waiting: Arc::default(), upload, progress: Arc::clone(&progress) };
+    with_reports.into_iter().for_each(|folder| uploader.waiting.add(folder));
     // The leader knows that the database has caught up when a message about the run arrives.
     let leader = leader.filter(|_| settings.run_messages);
-    let (waiting, resting, run_all) = (Arc::clone(&delivery.waiting), watch::Sender::default(), Notify::new());
+    let waiting = Arc::clone(&uploader.waiting);
+    let idle_sites = watch::Sender::default();
+    let run_all = Notify::new();
     let queue_time = watch::Sender::default();
-    let around = Arc::new(Surroundings {
+    let shared = Arc::new(Shared {
         settings,
         tls,
         broker,
         progress,
         findings,
         waiting,
-        resting,
+        idle_sites,
         run_all,
         queue_time,
         preview_policy,
     });
 
-    let mut queue = QueueWatch { around: &around, sites: &folders, is_refused: false };
+    let mut queue = QueueWatch { shared: &shared, sites: &folders, is_refused: false };
     let result = tokio::select! {
-        result = Dispatcher::new(sites, ids, leader, Arc::clone(&around), shutdown.clone()).run() => result,
-        () = delivery.keep_on() => Ok(()),
-        () = queue.keep_on() => Ok(()),
+        result = Dispatcher::new(sites, ids, leader, Arc::clone(&shared), shutdown.clone()).run() => result,
+        () = uploader.run_forever() => Ok(()),
+        () = queue.run_forever() => Ok(()),
     };
+
     shutdown.run_until_cancelled(queue.finish()).await;
-    let delivered = tokio::select! {
-        delivered = delivery.finish(UPLOAD_ATTEMPTS) => delivered,
+    let uploaded = tokio::select! {
+        uploaded = uploader.finish(UPLOAD_ATTEMPTS) => uploaded,
         () = async { shutdown.cancelled().await; tokio::time::sleep(SHUTDOWN_GRACE).await } => Ok(()),
     };
-    match (result, delivered) {
+    match (result, uploaded) {
         (Err(error), _) => Err(error),
         (Ok(()), Err(reason)) if !shutdown.is_cancelled() => Err(ScrapeError::NotUploaded(reason)),
         (Ok(()), _) => Ok(()),

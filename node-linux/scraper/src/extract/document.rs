@@ -14,12 +14,8 @@ use symphony_extract::{
 };
 use url::Url;
 
-use super::{ExtractError, Request, compat};
-use crate::{
-    extract::content::PageContent,
-    fetch::{address::normalize_in, client::FetchedPage},
-    plan::Query,
-};
+use super::{ExtractError, Request, released_encoding::released_encoding};
+use crate::{extract::content::PageContent, page::FetchedPage, plan::Query, urls::normalize_in};
 
 /// Most values of a JSON text, estimated by its commas and brackets. They take about 50 MB.
 pub(super) const JSON_VALUES_MAX: usize = 500_000;
@@ -30,7 +26,7 @@ const JSON_STARTS_MAX: usize = 16;
 /// A parsed page.
 pub(super) struct Document {
     pub(super) html: Option<Html>,
-    /// The answer, or the content of the element that the setting `script` selects.
+    /// The response, or the content of the element that the setting `script` selects.
     pub(super) json: Option<Value>,
     /// Base URL of relative links.
     pub(super) base: Url,
@@ -63,10 +59,12 @@ impl Document {
     ) -> Result<Self, ExtractError> {
         let body = page.body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&page.body);
         // Many servers label JSON as text or HTML.
-        let is_json = request.plan.reads_json_answers() && matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
+        let is_json =
+            request.plan.reads_json_responses() && matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
         if !is_json && !page.is_html() {
             return Err(ExtractError::NoPage(page.content_type.clone().unwrap_or_default()));
         }
+
         let decoded = encoding::decode(&page.body, page.content_type.as_deref(), request.url);
         let mut document = Self {
             html: None,
@@ -78,8 +76,9 @@ impl Document {
             deadline,
             excessive_path: OnceCell::new(),
             encoding: if is_json { UTF_8 } else { decoded.encoding },
-            released_encoding: compat::released_encoding(page),
+            released_encoding: released_encoding(page),
         };
+
         if is_json {
             check_size(&decoded.text)?;
             document.json = Some(serde_json::from_str(&decoded.text)?);
@@ -147,7 +146,8 @@ impl Document {
     }
 
     fn read_head(&mut self, html: &Html) {
-        let (mut title, mut base) = (None, None);
+        let mut title = None;
+        let mut base = None;
         for element in html.root_element().descendent_elements() {
             let says = |name, word: &str| {
                 element.attr(name).is_some_and(|words| words.split_whitespace().any(|it| it.eq_ignore_ascii_case(word)))
@@ -164,6 +164,7 @@ impl Document {
                 _ => {}
             }
         }
+
         self.title = title.map(text_of).unwrap_or_default();
         if let Some(base) = base.and_then(|base| self.link(base)) {
             self.base = base;

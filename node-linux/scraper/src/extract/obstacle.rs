@@ -1,4 +1,4 @@
-//! Tells why a page shows no item.
+//! Detects pages that show no item because they challenge robots, or need JavaScript.
 
 use scraper::{ElementRef, Html};
 use symphony_extract::{
@@ -8,7 +8,7 @@ use symphony_extract::{
 use url::Url;
 
 use super::READ_TIME_MAX;
-use crate::{extract::content::Obstacle, fetch::client::FetchedPage};
+use crate::{extract::content::Obstacle, page::FetchedPage};
 
 /// Most bytes of text on a page that only asks whether the visitor is a person.
 const BLOCK_TEXT_MAX: usize = 1500;
@@ -46,7 +46,9 @@ pub(crate) fn is_challenge(page: &FetchedPage, url: &Url) -> bool {
 
 /// Returns the obstacle of a page that has little text, or an empty place for its content.
 pub(super) fn find(html: &Html) -> Option<Obstacle> {
-    let (mut text, mut has_script, mut is_unfilled) = (String::new(), false, false);
+    let mut text = String::new();
+    let mut has_script = false;
+    let mut is_unfilled = false;
     for node in html.tree.root().descendants() {
         if let Some(element) = node.value().as_element() {
             has_script |=
@@ -63,10 +65,11 @@ pub(super) fn find(html: &Html) -> Option<Obstacle> {
             text.extend([part, " "]);
         }
     }
+
     let is_short = text.len() <= BLOCK_TEXT_MAX;
     // The notice below a form is no question.
     let words = if is_short { text.to_lowercase().replace("protected by recaptcha", "") } else { String::new() };
-    if BLOCK_WORDS.iter().any(|question| words.contains(question)) {
+    if BLOCK_WORDS.iter().any(|phrase| words.contains(phrase)) {
         return Some(Obstacle::Block);
     }
     let is_shell = is_unfilled || text.len() <= SHELL_TEXT_MAX || words.contains("enable javascript");

@@ -1,50 +1,27 @@
-//! Reads the body of a response, within the room that all sites share.
+//! Reads and decompresses the body of a response, within the memory limits that all sites share.
 
 use bytes::Bytes;
 use reqwest::{
     Response,
     header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, LAST_MODIFIED},
 };
-use symphony_protocols::task;
+
 use url::Url;
 
-use super::{Failure, Validators, compression::decompress, header};
+use super::{Failure, header};
 use crate::{
     extract::obstacle,
-    fetch::room::{self, BodyRoom, MEDIUM_BODY_SIZE_MAX},
+    fetch::compression::decompress,
+    memory::{self, MEDIUM_BODY_SIZE_MAX},
+    page::{FetchedPage, Validators},
 };
 
-/// A response with a body.
-#[derive(Debug, Default)]
-pub(crate) struct FetchedPage {
-    pub(crate) body: Vec<u8>,
-    /// The codings of the body that are not undone yet.
-    pub(crate) codings: Option<String>,
-    /// Whether the body was cut at the limit.
-    pub(crate) cut: bool,
-    /// Media type with its parameters.
-    pub(crate) content_type: Option<String>,
-    pub(crate) validators: Validators,
-    pub(crate) room: BodyRoom,
-}
-
 impl FetchedPage {
-    /// Returns a page that was not fetched.
-    pub(crate) fn new(body: Vec<u8>, content_type: Option<String>) -> Self {
-        Self { body, content_type, ..Self::default() }
-    }
-
-    /// Returns whether this is HTML, or has no media type.
-    pub(crate) fn is_html(&self) -> bool {
-        let Some(content_type) = &self.content_type else { return true };
-        let essence = content_type.split(';').next().unwrap_or_default().trim();
-        ["text/html", "application/xhtml+xml"].iter().any(|html| essence.eq_ignore_ascii_case(html))
-    }
-
     /// Returns the page, unless it asks whether the visitor is a person.
     pub(crate) async fn unless_challenge(self, url: &Url) -> Option<Self> {
-        let (turn, url) = (room::for_reading(self.body.len()).await, url.clone());
-        task::blocking(move || ((!obstacle::is_challenge(&self, &url)).then_some(self), turn).0).await.ok()?
+        let permit = memory::parse_permit(self.body.len()).await;
+        let url = url.clone();
+        memory::run_with_permit(permit, move || (!obstacle::is_challenge(&self, &url)).then_some(self)).await.ok()?
     }
 
     /// Reads at most `size_max` bytes, as they are sent.
@@ -57,11 +34,11 @@ impl FetchedPage {
             ..Self::default()
         };
         while !page.cut
-            && let Some(mut chunk) = response.chunk().await.map_err(Failure::of)?
+            && let Some(mut chunk) = response.chunk().await.map_err(Failure::from_error)?
         {
             page.cut = page.body.len() + chunk.len() > size_max;
             chunk.truncate(size_max - page.body.len());
-            page.room.grow(page.body.len() + chunk.len()).await;
+            page.reservation.grow(page.body.len() + chunk.len()).await;
             page.body.extend_from_slice(&chunk);
         }
         Ok(page)
@@ -71,22 +48,25 @@ impl FetchedPage {
     pub(super) async fn unpack(mut self, size_max: usize) -> Result<Self, Failure> {
         let Some(codings) = self.codings.take() else { return Ok(self) };
         let packed = Bytes::from(std::mem::take(&mut self.body));
-        // Most pages fit into the smaller room, of which there is more.
+        // Most pages fit into a medium reservation, and more of those are available.
         for size in [size_max.min(MEDIUM_BODY_SIZE_MAX), size_max] {
-            self.room.grow(size).await;
-            let (turn, codings, packed) = (room::for_reading(packed.len()).await, codings.clone(), packed.clone());
-            let plain = task::blocking(move || (decompress(&codings, &packed, size), turn).0).await.flatten();
+            self.reservation.grow(size).await;
+            let permit = memory::parse_permit(packed.len()).await;
+            let codings = codings.clone();
+            let packed = packed.clone();
+            let plain = memory::run_with_permit(permit, move || decompress(&codings, &packed, size)).await.flatten();
             let (body, is_longer) = match plain {
                 Ok(plain) => plain,
-                Err(_) if self.cut => return Err(Failure::lasting(format!("longer than {size_max} bytes"))),
-                Err(error) => return Err(Failure::lasting(format!("cannot decompress the answer: {error}"))),
+                Err(_) if self.cut => return Err(Failure::permanent(format!("longer than {size_max} bytes"))),
+                Err(error) => return Err(Failure::permanent(format!("cannot decompress the answer: {error}"))),
             };
             if !is_longer || size == size_max {
-                (self.body, self.cut) = (body, self.cut || is_longer);
+                self.body = body;
+                self.cut = self.cut || is_longer;
                 break;
             }
         }
-        self.room.shrink(self.body.len());
+        self.reservation.shrink(self.body.len());
         Ok(self)
     }
 }

@@ -1,0 +1,35 @@
+//! An item that is read from a page, and has no id yet.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use url::Url;
+
+use super::fields::as_text;
+
+/// The values of an item, before it has an id.
+#[derive(Default)]
+pub(super) struct Draft {
+    pub(super) fields: BTreeMap<String, Value>,
+    /// What tells it from the other items of its page. It is appended to the URL, if there is no key.
+    pub(super) suffix: String,
+    /// Other suffixes under which it may be stored. That of a product in a list is empty.
+    pub(super) former_suffixes: Vec<String>,
+    /// Its suffix while other variants share its identifier.
+    pub(super) refined_suffix: Option<String>,
+    /// Whether it is one of several variants.
+    pub(super) is_variant: bool,
+    /// What release 0.1 may have read as its key.
+    pub(super) released_keys: Vec<String>,
+    /// Its own page, if that is another.
+    pub(super) page: Option<Url>,
+    pub(super) lacks_required: bool,
+    pub(super) doubts: Vec<String>,
+}
+
+impl Draft {
+    /// Returns a field as text, which is empty if the field is missing.
+    pub(super) fn text(&self, name: &str) -> String {
+        self.fields.get(name).map(as_text).unwrap_or_default()
+    }
+}

@@ -1,0 +1,137 @@
+//! Ends a run: marks the items that are gone, and writes the state and the report.
+
+use std::{io, sync::atomic::Ordering, time::Instant};
+
+use symphony_model::run::RunResult;
+use symphony_protocols::unix_time::now_ms;
+use time::OffsetDateTime;
+
+use super::{SiteRunner, scrape::Crawled};
+use crate::{
+    ScrapeError,
+    hash::Hash128,
+    progress::{
+        findings::{Findings, Severity},
+        statistics::Statistics,
+    },
+    publish::{report::Report, run_messages::RunEnd, upload::Outgoing},
+    state::{
+        diff::RunDiff,
+        gone::{self, Unseen},
+        handover::Notes,
+        journal,
+        pending_removals::{self, PendingRemovals},
+        seen::ItemFile,
+    },
+};
+
+/// A run that was not interrupted.
+pub(super) struct Finished {
+    pub(super) findings: Findings,
+    pub(super) failure: Option<ScrapeError>,
+    pub(super) end: RunEnd,
+}
+
+/// When a run has started on this machine.
+#[derive(Clone, Copy)]
+pub(super) struct StartTime {
+    utc: OffsetDateTime,
+    monotonic: Instant,
+}
+
+impl StartTime {
+    pub(super) fn now() -> Self {
+        Self { utc: OffsetDateTime::now_utc(), monotonic: Instant::now() }
+    }
+}
+
+impl SiteRunner {
+    /// Writes the results of a crawl. Adds the newly gone items to `removals`, if the run is reported. Blocks.
+    pub(super) fn finish(
+        &self,
+        crawled: Crawled,
+        started: StartTime,
+        removals: Option<PendingRemovals>,
+    ) -> io::Result<(Finished, Notes)> {
+        let Crawled { mut diff, context, history, routes, mut statistics, absent, failure } = crawled;
+        let plan = &*self.plan;
+        let folder = &self.folder;
+        let complete = statistics.complete && failure.is_none();
+        let has_cut = !statistics.limits_reached.is_empty();
+        let unread =
+            if failure.is_none() { gone::unread(&diff, plan, &history, &routes, &absent, has_cut) } else { Vec::new() };
+        let Unseen { unconfirmed: items_unconfirmed, gone } = gone::mark(&mut diff, plan, &absent, complete, now_ms());
+
+        statistics = Statistics {
+            complete: complete && items_unconfirmed == 0,
+            duration_ms: u64::try_from(started.monotonic.elapsed().as_millis()).unwrap_or(u64::MAX),
+            items_gone: absent.gone.len() as u64,
+            items_unconfirmed,
+            ..with_item_counts(statistics, &diff)
+        };
+        statistics.log(&plan.name);
+
+        let RunDiff { ledger, seen, upgrade, mut findings, .. } = diff;
+        let sitemap_is_stale = context.sitemap_is_stale.load(Ordering::Relaxed);
+        if sitemap_is_stale && !history.sitemap_is_stale {
+            let sentence =
+                "a page has changed although its `lastmod` has not: from now on, every run asks for every page";
+            findings.add(Severity::Warning, sentence);
+        }
+
+        let stored_routes = history.write(folder, &routes, &ledger, sitemap_is_stale)?;
+        journal::compact(folder, &ledger)?;
+        if let Some(mut removals) = removals {
+            removals
+                .extend((!absent.gone.is_empty()).then(|| (ledger.run_start_ms, absent.gone.into_iter().collect())));
+            pending_removals::write(folder, &removals)?;
+        }
+
+        let reader = upgrade.finish(&ledger, &seen)?;
+        context.cache.iter().try_for_each(|cache| cache.tidy(|page_id| routes.contains_key(&page_id), complete))?;
+
+        let published = seen.ids().filter_map(|id| ledger.published.get(&id));
+        let data = Hash128::from_members(["[", "]"], published.map(|published| format!("\"{}\"", published.content)));
+        let item_file = seen.finish(&ledger)?;
+        let mut reports = Vec::new();
+        if failure.is_none() && self.job.is_from_file {
+            let report = self.report(started, &statistics, &item_file);
+            reports = Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?;
+        }
+
+        if !reports.is_empty() {
+            self.shared.waiting.add(folder.clone());
+        }
+        let end = RunEnd { result: RunResult { reports, unread, ..statistics.result() }, gone };
+        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, stored_routes, reader)))
+    }
+
+    fn report<'a>(&'a self, started: StartTime, statistics: &'a Statistics, item_file: &'a ItemFile) -> Report<'a> {
+        Report {
+            site: &self.plan.name,
+            started_at: started.utc,
+            finished_at: OffsetDateTime::now_utc(),
+            statistics,
+            summary: &item_file.summary,
+            file: &item_file.file,
+            items: &item_file.items,
+            has_byte_order_mark: self.shared.settings.csv_byte_order_mark,
+        }
+    }
+}
+
+/// Adds the figures about the items that were seen to those of the crawl.
+fn with_item_counts(crawl: Statistics, diff: &RunDiff) -> Statistics {
+    let items = &diff.statistics;
+    let published = diff.seen.ids().filter_map(|id| diff.ledger.published.get(&id));
+    Statistics {
+        items_seen: items.items_seen,
+        items_new: items.items_new,
+        items_changed: items.items_changed,
+        items_unchanged: items.items_unchanged,
+        items_repeated: items.items_repeated,
+        items_conflicting: items.items_conflicting,
+        items_refused: published.filter(|published| published.refused.is_some()).count() as u64,
+        ..crawl
+    }
+}

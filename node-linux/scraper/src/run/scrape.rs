@@ -1,0 +1,226 @@
+//! Crawls a site, and publishes its new and changed items. If known items are missing, a second crawl checks them,
+//! because a list may shift while it is read.
+
+use std::{
+    io,
+    ops::ControlFlow::{Break, Continue},
+    sync::{Arc, atomic::AtomicBool},
+};
+
+use symphony_protocols::task;
+use tokio::sync::mpsc;
+
+use super::{Opened, SiteRunner};
+use crate::{
+    ScrapeError,
+    fetch::{browser::Browser, crawl::Crawl, price_drops::PriceDrops, visit::VisitContext},
+    progress::{
+        findings::{Findings, Severity},
+        statistics::Statistics,
+    },
+    publish::items::{Publisher, QUEUE_MAX},
+    state::{
+        cache_check::CacheCheck,
+        diff::{Differ, RunDiff},
+        folder::Ids,
+        gone::{self, Absent},
+        identity::PageStates,
+        journal::Journal,
+        ledger::Ledger,
+        reader_upgrade::ReaderUpgrade,
+        routes::{RouteHistory, Routes},
+    },
+};
+
+/// Pages between the crawl and the comparison. If they pile up, the crawl waits. Each may have 4 MiB of items.
+const PAGES_QUEUED_MAX: usize = 2;
+
+/// A crawl whose items are all published.
+pub(super) struct Crawled {
+    pub(super) diff: RunDiff,
+    pub(super) context: Arc<VisitContext>,
+    pub(super) history: RouteHistory,
+    pub(super) routes: Routes,
+    pub(super) statistics: Statistics,
+    pub(super) absent: Absent,
+    /// Why the run says nothing about the site: no page could be read, or no known item was found.
+    pub(super) failure: Option<ScrapeError>,
+}
+
+impl Crawled {
+    /// Counts the items that only another version finds as dropped. They have not left the site. Blocks.
+    fn with_misread_items_dropped(mut self) -> Self {
+        let RunDiff { ledger, upgrade, .. } = &mut self.diff;
+        let misread = self.absent.gone.extract_if(|id| upgrade.has_dropped(*id, ledger, &self.routes));
+        self.absent.dropped.extend(misread);
+        self
+    }
+}
+
+/// The parts of a crawl that is ready to start.
+struct Prepared {
+    differ: Differ,
+    context: Arc<VisitContext>,
+    history: RouteHistory,
+}
+
+impl SiteRunner {
+    /// Crawls the site. Returns none if the run was stopped. Items that the start pages no longer lead to are gone,
+    /// unless the run has a leader that retires them. The ledger `is_compared` if it agrees with the database.
+    pub(super) async fn crawl(
+        &self,
+        opened: Opened,
+        publisher: &Publisher<'_>,
+        is_compared: bool,
+    ) -> io::Result<Option<Crawled>> {
+        let Opened { mut journal, ledger, upgrade, history } = opened;
+        let Prepared { differ, context, history } = self.prepare(ledger, upgrade, history, is_compared).await?;
+        let may_retire = self.job.comparison.is_some();
+
+        let mut crawl = Crawl::new(Arc::clone(&context), &history, self.limits, &self.meter, &self.job.stop);
+        let Some(mut differ) = self.crawl_and_publish(&mut crawl, differ, publisher, &mut journal).await? else {
+            return Ok(None);
+        };
+        let failure = self.check_crawl(&mut crawl, &mut differ.diff);
+        let mut absent = Absent::default();
+        if crawl.statistics.complete && failure.is_none() {
+            absent = gone::absent(&differ.diff, &history, &crawl.frontier.routes, may_retire);
+        }
+
+        // An item is gone only if a second crawl misses it too.
+        if !absent.gone.is_empty() {
+            let mut second_pass =
+                crawl.second_pass(gone::skippable_pages(&differ.diff, &history, &crawl.frontier.routes, &absent.gone));
+            differ.only = Some(absent.gone.clone());
+            let Some(updated) = self.crawl_and_publish(&mut second_pass, differ, publisher, &mut journal).await? else {
+                return Ok(None);
+            };
+            differ = updated;
+            let is_complete = second_pass.statistics.complete;
+            let routes = second_pass.frontier.into_routes();
+            let still = gone::absent(&differ.diff, &history, &routes, may_retire).gone;
+            absent.gone.retain(|id| is_complete && still.contains(id));
+            routes.into_iter().for_each(|(page_id, route)| _ = crawl.frontier.routes.entry(page_id).or_insert(route));
+        }
+
+        let Crawl { frontier, statistics, findings, .. } = crawl;
+        let mut diff = differ.diff;
+        diff.findings.append(findings);
+        let crawled = Crawled { diff, context, routes: frontier.routes, history, statistics, absent, failure };
+        if may_retire && !crawled.absent.gone.is_empty() {
+            return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
+        }
+        Ok(Some(crawled))
+    }
+
+    /// Derives what the crawl needs from the state of the site.
+    async fn prepare(
+        &self,
+        ledger: Ledger,
+        upgrade: ReaderUpgrade,
+        mut history: RouteHistory,
+        is_compared: bool,
+    ) -> io::Result<Prepared> {
+        let cache_check = CacheCheck::new(&ledger, !is_compared && self.has_had_leader().await?);
+        let cache = upgrade.cache();
+        history.learn(&ledger);
+        let price_drops = Some(PriceDrops::new(self.folder.clone(), &ledger));
+
+        let folder = self.folder.clone();
+        let plan = Arc::clone(&self.plan);
+        let meter = self.meter.clone();
+        let prepare = move || {
+            if plan.explores() {
+                history.find_children(&folder, &ledger)?;
+            }
+            io::Result::Ok((Differ::new(&folder, plan, ledger, upgrade, meter)?, history))
+        };
+        let (mut differ, history) = task::blocking(prepare).await??;
+        differ.is_uncompared = !is_compared && self.shared.settings.run_messages;
+
+        let context = Arc::new(VisitContext {
+            plan: Arc::clone(&self.plan),
+            fetcher: Arc::clone(&self.fetcher),
+            cache: Some(cache),
+            cache_check,
+            price_drops,
+            browser: self
+                .plan
+                .has_browser
+                .then(|| Browser::new(self.shared.settings.browser.as_deref(), &self.fetcher, self.limits.concurrency)),
+            sitemap_is_stale: AtomicBool::new(history.sitemap_is_stale),
+            budget: Arc::clone(&self.job.budget),
+        });
+        Ok(Prepared { differ, context, history })
+    }
+
+    /// Returns whether a leader has ever answered this scraper, so that others may have had its sites.
+    async fn has_had_leader(&self) -> io::Result<bool> {
+        let state = self.shared.settings.state.clone();
+        task::blocking(move || Ids::read(&state).scraper.is_some()).await
+    }
+
+    /// Compares and publishes the items of a crawl. Returns none if the run was stopped.
+    async fn crawl_and_publish(
+        &self,
+        crawl: &mut Crawl<'_>,
+        mut differ: Differ,
+        publisher: &Publisher<'_>,
+        journal: &mut Journal,
+    ) -> io::Result<Option<Differ>> {
+        // Each stage ends when the one before it has ended, or when the one after it has failed.
+        let (sender, mut receiver) = mpsc::channel(PAGES_QUEUED_MAX);
+        let (queue, queued) = mpsc::channel(QUEUE_MAX);
+        let crawling = async {
+            let sender = sender;
+            while let Some(page_items) = crawl.next().await
+                && sender.send(Continue(page_items)).await.is_ok()
+            {}
+            // Held items are released only at the end of a crawl that was not interrupted.
+            if !self.job.stop.is_cancelled() {
+                let pages = self
+                    .plan
+                    .is_automatic()
+                    .then(|| PageStates::from_routes(&crawl.frontier.routes, crawl.statistics.complete));
+                let _ = sender.send(Break(pages.unwrap_or_default())).await;
+            }
+        };
+        let diffing = task::blocking(move || {
+            while let Some(message) = receiver.blocking_recv() {
+                match message {
+                    Continue(page_items) => differ.offer(page_items, &queue)?,
+                    Break(pages) => differ.release(&pages, &queue)?,
+                }
+            }
+            io::Result::Ok(differ)
+        });
+
+        let ((), differ, confirmations) = tokio::join!(crawling, diffing, publisher.drain(journal, queued));
+        let confirmations = confirmations?;
+        if self.job.stop.is_cancelled() {
+            return Ok(None);
+        }
+        let mut differ = differ??;
+        for confirmation in confirmations {
+            differ.diff.ledger.confirm(confirmation);
+        }
+        Ok(Some(differ))
+    }
+
+    /// Adds the findings about the whole crawl. Returns why it says nothing about the site, if that is so.
+    fn check_crawl(&self, crawl: &mut Crawl<'_>, diff: &mut RunDiff) -> Option<ScrapeError> {
+        let site = self.plan.name.clone();
+        if let Some(reason) = crawl.failure() {
+            diff.findings.add(Severity::Broken, format!("nothing could be fetched: {reason}"));
+            crawl.findings = Findings::default();
+            return Some(ScrapeError::Unreachable { site, reason });
+        }
+        if diff.statistics.items_seen > 0 {
+            crawl.unmatched_settings().into_iter().for_each(|sentence| diff.findings.add(Severity::Warning, sentence));
+            return None;
+        }
+        diff.findings.add(Severity::Broken, crawl.no_items());
+        let known = diff.ledger.present().count();
+        (known > 0).then(|| ScrapeError::NoItems { site, known, folder: self.folder.clone() })
+    }
+}

@@ -1,0 +1,300 @@
+//! Polls the leader for runs, after declaring the sites of the configuration file.
+
+use std::{collections::HashMap, fs, time::Duration};
+
+use futures_util::future::BoxFuture;
+use symphony_config::{Scraper, Site};
+use symphony_model::steering::{
+    definition::Source,
+    work::{Ended, KnownSite, LEASE_MS, Orders, Poll, WorkAnswer, WorkRequest},
+};
+use symphony_protocols::broker::request::AskError;
+use tokio::time::{Instant, sleep_until};
+
+use super::slots::{Slot, Slots, millis};
+use crate::{hash::Hash128, leader::Leader};
+
+/// Longest wait for a response. A declaration gets a millisecond more for each site.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for the last poll of a scraper that stops.
+const LAST_POLL_TIMEOUT: Duration = Duration::from_secs(1);
+/// Shortest and longest time between polls, unless a run ends.
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
+/// Time before a request that is urgent: after the end of a run, or while a scraper waits for its first response. Runs
+/// that end meanwhile share a poll.
+const SOON: Duration = Duration::from_millis(50);
+/// Longest wait for the first response while the broker is not connected.
+const FIRST_WAIT_DISCONNECTED: Duration = Duration::from_secs(3);
+/// Longest wait for the first response while the broker is connected.
+const FIRST_WAIT_CONNECTED: Duration = Duration::from_secs(10);
+/// Most ended runs in one poll.
+const ENDED_MAX: usize = 1000;
+
+/// What a request has brought.
+pub(super) enum PollOutcome {
+    /// The ids of the file's sites.
+    Sites(Vec<KnownSite>),
+    /// The runs to start and to stop. The leases of all runs are renewed.
+    Orders { orders: Orders, lease_end: Instant },
+    /// Nobody answers any scraper, so each goes on with the sites of its file.
+    Alone { lease_end: Instant },
+    /// The scraper must wait: for its first response, or for its connection.
+    Nothing,
+}
+
+/// Sends one request at a time to the leader, and decides what a missing response means.
+pub(super) struct Poller {
+    pub(super) leader: Leader,
+    /// The id of this scraper.
+    pub(super) id: String,
+    label: String,
+    process: u32,
+    /// A single run asks only for the ids of its sites. It declares none, so the leader schedules none.
+    is_single: bool,
+    is_declared: bool,
+    is_start: bool,
+    polls: u64,
+    began: Instant,
+    has_answered: bool,
+    has_warned: bool,
+    /// When the latest request has ended, with or without a response.
+    asked_at: Instant,
+    /// Whether this process has stood still for a lease since the latest response.
+    has_stalled: bool,
+    next_at: Instant,
+    /// The runs that the leader does not know to have ended, with the time of their end.
+    ended: HashMap<String, (Ended, Instant)>,
+    pending: Option<PendingRequest>,
+}
+
+struct PendingRequest {
+    response: BoxFuture<'static, Result<WorkAnswer, AskError>>,
+    sent_at: Instant,
+    /// The ended runs that the request reports.
+    reported: Vec<ReportedEnd>,
+}
+
+/// The end of a run that a poll reports.
+struct ReportedEnd {
+    site: String,
+    at: Instant,
+}
+
+impl Poller {
+    /// Without an `id`, it derives one that stays the same if the folder is lost.
+    pub(super) fn new(leader: Leader, id: Option<String>, settings: &Scraper, is_single: bool) -> Self {
+        let read = |path| fs::read_to_string(path).unwrap_or_default().trim().to_owned();
+        let state = std::path::absolute(&settings.state).unwrap_or_default();
+        let label = format!("scraper {}:{}", read("/proc/sys/kernel/hostname"), state.display());
+        let (id, label) = match leader {
+            Leader::InProcess(_) => (id_of(&()), "the scraper of this process".to_owned()),
+            Leader::Queue(_) => (id.unwrap_or_else(|| id_of(&(read("/etc/machine-id"), &label))), label),
+        };
+
+        Self {
+            leader,
+            id,
+            label,
+            process: rand::random(),
+            is_single,
+            is_declared: false,
+            is_start: true,
+            polls: 0,
+            began: Instant::now(),
+            has_answered: false,
+            has_warned: false,
+            asked_at: Instant::now(),
+            has_stalled: false,
+            next_at: Instant::now(),
+            ended: HashMap::new(),
+            pending: None,
+        }
+    }
+
+    /// Notes the end of a run, and tells the leader soon.
+    pub(super) fn ended(&mut self, slot: &Slot) {
+        self.ended.insert(slot.site.id.clone(), (slot.ended(), Instant::now()));
+        if !self.has_warned {
+            self.next_at = self.next_at.min(Instant::now() + SOON);
+        }
+    }
+
+    /// Asks the leader to make the sites of the file due, as at the start.
+    pub(super) fn start_again(&mut self) {
+        self.is_declared = false;
+        self.is_start = true;
+    }
+
+    /// Sends the next request if it is time for that.
+    pub(super) fn send_if_due<'a>(&mut self, sites: impl Iterator<Item = &'a Site>, slots: &Slots) {
+        let sent_at = Instant::now();
+        if self.pending.is_some() || sent_at < self.next_at {
+            return;
+        }
+        let mut reported = Vec::new();
+        let mut limit = RESPONSE_TIMEOUT;
+        let request = if self.is_single {
+            WorkRequest::Identify { names: sites.map(|site| site.name.clone()).collect() }
+        } else if self.is_declared {
+            WorkRequest::Poll(self.poll(slots, &mut reported))
+        } else {
+            let source =
+                Source { id: self.id.clone(), label: self.label.clone(), entries: sites.map(Site::entry).collect() };
+            limit += Duration::from_millis(source.entries.len() as u64);
+            WorkRequest::Declare { source, process: self.process, is_start: self.is_start }
+        };
+        let leader = self.leader.clone();
+        let response = Box::pin(async move { leader.ask(&request, limit).await });
+        self.next_at = sent_at + POLL_INTERVAL_MAX;
+        self.pending = Some(PendingRequest { response, sent_at, reported });
+    }
+
+    /// Waits for a response, or for the time of the next request. Cancel safe.
+    pub(super) async fn next(&mut self) -> Option<PollOutcome> {
+        let Some(pending) = &mut self.pending else {
+            sleep_until(self.next_at).await;
+            return None;
+        };
+        let response = pending.response.as_mut().await;
+        let PendingRequest { sent_at, reported, .. } = self.pending.take()?;
+        let now = Instant::now();
+        let lease = Duration::from_millis(LEASE_MS);
+        self.has_stalled |= now - std::mem::replace(&mut self.asked_at, now) > lease;
+        let response = match response {
+            Ok(response) => response,
+            Err(error) => {
+                return Some(if self.goes_on_alone(&error) {
+                    PollOutcome::Alone { lease_end: now + lease }
+                } else {
+                    PollOutcome::Nothing
+                });
+            }
+        };
+
+        self.has_answered = true;
+        self.has_stalled = false;
+        if std::mem::take(&mut self.has_warned) {
+            tracing::info!("a leader hands out the runs");
+        }
+        match response {
+            WorkAnswer::Sites(sites) => {
+                self.is_declared = true;
+                self.is_start = false;
+                self.next_at = now;
+                return Some(PollOutcome::Sites(sites));
+            }
+            WorkAnswer::Orders(orders) => {
+                for ReportedEnd { site, at } in reported {
+                    if self.ended.get(&site).is_some_and(|(_, ended_at)| *ended_at == at) {
+                        self.ended.remove(&site);
+                    }
+                }
+                let pause = orders.next_in_ms.map_or(POLL_INTERVAL_MAX, Duration::from_millis).max(POLL_INTERVAL_MIN);
+                self.next_at = self.next_at.min(now + if self.ended.is_empty() { pause } else { SOON });
+                return Some(PollOutcome::Orders { orders, lease_end: sent_at + lease });
+            }
+            WorkAnswer::Duplicate => {
+                tracing::warn!("another scraper has a copy of this state folder: taking a new id");
+                self.id = id_of(&rand::random::<u64>());
+            }
+            _ => {}
+        }
+        self.is_declared = false;
+        self.next_at = now + SOON;
+        Some(PollOutcome::Nothing)
+    }
+
+    /// Tells the leader that other scrapers can have this one's sites at once.
+    pub(super) async fn leave(mut self, slots: &Slots) {
+        if self.is_declared && !self.is_single && !self.has_warned {
+            let poll = Poll { slots: 0, is_leaving: true, ..self.poll(slots, &mut Vec::new()) };
+            // Otherwise the leases run out.
+            let _ = self.leader.ask(&WorkRequest::Poll(poll), LAST_POLL_TIMEOUT).await;
+        }
+    }
+
+    fn poll(&mut self, slots: &Slots, reported: &mut Vec<ReportedEnd>) -> Poll {
+        self.polls += 1;
+        let ended = self.ended.iter().take(ENDED_MAX).map(|(site, (ended, at))| {
+            reported.push(ReportedEnd { site: site.clone(), at: *at });
+            let mut ended = ended.clone();
+            let age_ms = millis(at.elapsed());
+            ended.run.rest_ms = ended.run.rest_ms.saturating_sub(age_ms);
+            Ended { due_in_ms: ended.due_in_ms.map(|ms| ms.saturating_sub(age_ms)), ..ended }
+        });
+        // The leader would hand out sites whose end it has not been told.
+        let free = if self.ended.len() > ENDED_MAX { 0 } else { slots.free() };
+        Poll {
+            scraper: self.id.clone(),
+            process: self.process,
+            number: self.polls,
+            running: slots.running(),
+            ended: ended.collect(),
+            slots: free,
+            large_slots: slots.free_for_large(),
+            is_leaving: false,
+        }
+    }
+
+    /// Decides what a failed request means. Without a connection, or after a stall, another scraper may have this one's
+    /// sites.
+    fn goes_on_alone(&mut self, error: &AskError) -> bool {
+        let first_wait = match error {
+            AskError::Nobody(_) => Duration::ZERO,
+            AskError::Disconnected(_) => FIRST_WAIT_DISCONNECTED,
+            AskError::Unanswered(_) => FIRST_WAIT_CONNECTED,
+        };
+
+        if !self.has_answered && self.began.elapsed() < first_wait {
+            self.next_at = Instant::now() + SOON;
+            return false;
+        }
+        let is_cut_off = self.has_answered
+            && match error {
+                AskError::Nobody(_) => false,
+                AskError::Disconnected(_) => true,
+                AskError::Unanswered(_) => self.has_stalled,
+            };
+
+        if self.is_single && matches!(error, AskError::Nobody(_)) {
+            // A single run often fills a queue that is read later.
+            tracing::info!(%error, "no leader answers, so the run compares with its folder");
+        } else if !std::mem::replace(&mut self.has_warned, true) {
+            let effect = if is_cut_off { "runs wait" } else { "only the sites of the file are read" };
+            tracing::warn!(%error, "no leader hands out runs, so {effect}");
+        }
+        !is_cut_off
+    }
+}
+
+fn id_of(origin: &impl serde::Serialize) -> String {
+    format!("scraper-{:.16}", Hash128::digest(origin).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns whether the scraper goes on alone after this result of a request.
+    async fn is_alone_after(poller: &mut Poller, result: Result<WorkAnswer, AskError>) -> bool {
+        let response = Box::pin(async { result });
+        poller.pending = Some(PendingRequest { response, sent_at: Instant::now(), reported: Vec::new() });
+        matches!(poller.next().await, Some(PollOutcome::Alone { .. }))
+    }
+
+    #[tokio::test]
+    async fn a_scraper_that_has_stood_still_for_a_lease_waits_for_the_leader() {
+        let folder = tempfile::tempdir().unwrap();
+        let url = format!("sqlite:{}/queue.db", folder.path().display());
+        let leader = Leader::Queue(symphony_protocols::broker::open(&url, "items").await.unwrap());
+        let poller = &mut Poller::new(leader, None, &Scraper::default(), false);
+        let silence = || Err(AskError::Unanswered(String::new()));
+        let response = || Ok(WorkAnswer::Sites(Vec::new()));
+        assert!(!is_alone_after(poller, response()).await && is_alone_after(poller, silence()).await);
+
+        poller.asked_at -= Duration::from_millis(LEASE_MS + 1);
+        assert!(!is_alone_after(poller, silence()).await && !is_alone_after(poller, silence()).await);
+        assert!(!is_alone_after(poller, response()).await && is_alone_after(poller, silence()).await);
+    }
+}
