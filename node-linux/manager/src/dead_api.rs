@@ -6,9 +6,8 @@
 use std::fmt::Debug;
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{Query, State},
-    routing::{get, post},
 };
 use serde::Deserialize;
 use symphony_model::{
@@ -16,7 +15,10 @@ use symphony_model::{
     records::Token,
 };
 use symphony_protocols::http::Problem;
-use symphony_service::openapi::Operation;
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::Store;
 
 use super::{dead_letters::LetterStore, leader_api::no_leader, unavailable::unavailable};
@@ -25,29 +27,50 @@ use crate::{
     known_leader::Route,
 };
 
-pub(crate) fn routes(store: LetterStore, database: Store, route: Route) -> Router {
-    let letters = Router::new()
-        .route("/v1/dead-letters", get(list_letters))
-        .route("/v1/dead-letter", get(show_letter))
-        .route("/v1/dead-letters/retry", post(retry_letters))
-        .route(REPLAY_PATH, post(retry_letters))
-        .route("/v1/dead-letters/discard", post(discard_letters))
-        .with_state(store);
-    let rows = Router::new()
-        .route("/v1/dead-mails", get(list_mails))
-        .route("/v1/dead-mails/retry", post(retry_mails))
-        .route("/v1/dead-mails/discard", post(discard_mails))
-        .route("/v1/dead-files", get(list_files))
-        .route("/v1/dead-files/retry", post(retry_files))
-        .with_state(Rows { database, route });
-    letters.merge(rows)
+/// The places where dead letters, mails and files are kept.
+#[derive(Clone)]
+pub(crate) struct DeadEntries {
+    pub(crate) letters: LetterStore,
+    pub(crate) database: Store,
+    pub(crate) route: Route,
 }
 
-type LetterState = State<LetterStore>;
+impl DeadEntries {
+    /// Returns the leader's fence token, which a change of a dead mail or file needs.
+    fn fence_token(&self) -> Result<Token, Problem> {
+        Ok(self.route.current().ok_or_else(no_leader)?.token)
+    }
+}
+
+pub(crate) fn routes() -> Routes<DeadEntries> {
+    let list = |operation: Operation| operation.needs_token().query::<Limit>();
+
+    Routes::new()
+        .route(list(Operation::get::<Letters>("/v1/dead-letters", "List messages that were given up")), list_letters)
+        .route(list(Operation::get::<Mails>("/v1/dead-mails", "List mails that were given up")), list_mails)
+        .route(list(Operation::get::<Files>("/v1/dead-files", "List files that were given up")), list_files)
+        .route(
+            Operation::get::<DeadLetterInfo>("/v1/dead-letter", "Get a dead letter with its body")
+                .needs_token()
+                .query::<LetterQuery>()
+                .fails(404, "There is no such entry."),
+            show_letter,
+        )
+        .route(action::<Replayed>("/v1/dead-letters/retry", "Publish dead letters again"), retry_letters)
+        .route(
+            action::<Replayed>(REPLAY_PATH, "Deprecated: the same as /v1/dead-letters/retry").deprecated(),
+            retry_letters,
+        )
+        .route(action::<Changed>("/v1/dead-letters/discard", "Delete dead letters"), discard_letters)
+        .route(action::<Retried>("/v1/dead-mails/retry", "Send dead mails again"), retry_mails)
+        .route(action::<Changed>("/v1/dead-mails/discard", "Delete dead mails"), discard_mails)
+        .route(action::<Retried>("/v1/dead-files/retry", "Fetch dead files again"), retry_files)
+}
+
 type JsonResult<T> = Result<Json<T>, Problem>;
 
-async fn list_letters(State(store): LetterState, Query(limit): Query<Limit>) -> JsonResult<Letters> {
-    Ok(Json(store.list(limit.get()?).await.map_err(unavailable)?.into()))
+async fn list_letters(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<Letters> {
+    Ok(Json(dead.letters.list(limit.get()?).await.map_err(unavailable)?.into()))
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -58,62 +81,61 @@ struct LetterQuery {
 }
 
 async fn show_letter(
-    State(store): LetterState,
+    State(dead): State<DeadEntries>,
     Query(LetterQuery { id }): Query<LetterQuery>,
 ) -> JsonResult<DeadLetterInfo> {
-    store.show(&id).await.map_err(unavailable)?.map(Json).ok_or_else(|| unknown("dead letter", &id))
+    dead.letters.show(&id).await.map_err(unavailable)?.map(Json).ok_or_else(|| unknown("dead letter", &id))
 }
 
-async fn retry_letters(State(store): LetterState, Query(selection): Query<Selection<String>>) -> JsonResult<Replayed> {
+async fn retry_letters(
+    State(dead): State<DeadEntries>,
+    Query(selection): Query<Selection<String>>,
+) -> JsonResult<Replayed> {
     let id = selection.id()?;
-    let changed = store.replay(id.as_deref()).await.map_err(unavailable)?;
+    let changed = dead.letters.replay(id.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead letter", id.as_ref(), changed)
 }
 
-async fn discard_letters(State(store): LetterState, Query(selection): Query<Selection<String>>) -> JsonResult<Changed> {
+async fn discard_letters(
+    State(dead): State<DeadEntries>,
+    Query(selection): Query<Selection<String>>,
+) -> JsonResult<Changed> {
     let id = selection.id()?;
-    let changed = store.discard(id.as_deref()).await.map_err(unavailable)?;
+    let changed = dead.letters.discard(id.as_deref()).await.map_err(unavailable)?;
     confirm("discarded", "dead letter", id.as_ref(), changed)
 }
 
-/// Dead mails and files are rows of the database, which only a leader's token can change.
-#[derive(Clone)]
-struct Rows {
-    database: Store,
-    route: Route,
-}
-
-impl Rows {
-    fn token(&self) -> Result<Token, Problem> {
-        Ok(self.route.current().ok_or_else(no_leader)?.token)
-    }
-}
-
-async fn list_mails(State(rows): State<Rows>, Query(limit): Query<Limit>) -> JsonResult<Mails> {
-    let (entries, total) = rows.database.dead_mails(limit.get()?.into()).await.map_err(unavailable)?;
+async fn list_mails(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<Mails> {
+    let (entries, total) = dead.database.dead_mails(limit.get()?.into()).await.map_err(unavailable)?;
     Ok(Json(DeadList { total, entries }.into()))
 }
 
-async fn retry_mails(State(rows): State<Rows>, Query(selection): Query<Selection<i64>>) -> JsonResult<Retried> {
+async fn retry_mails(State(dead): State<DeadEntries>, Query(selection): Query<Selection<i64>>) -> JsonResult<Retried> {
     let id = selection.id()?;
-    let changed = rows.database.retry_mails(&rows.token()?, id).await.map_err(unavailable)?;
+    let changed = dead.database.retry_mails(&dead.fence_token()?, id).await.map_err(unavailable)?;
     confirm("retried", "dead mail", id.as_ref(), changed)
 }
 
-async fn discard_mails(State(rows): State<Rows>, Query(selection): Query<Selection<i64>>) -> JsonResult<Changed> {
+async fn discard_mails(
+    State(dead): State<DeadEntries>,
+    Query(selection): Query<Selection<i64>>,
+) -> JsonResult<Changed> {
     let id = selection.id()?;
-    let changed = rows.database.discard_mails(&rows.token()?, id).await.map_err(unavailable)?;
+    let changed = dead.database.discard_mails(&dead.fence_token()?, id).await.map_err(unavailable)?;
     confirm("discarded", "dead mail", id.as_ref(), changed)
 }
 
-async fn list_files(State(rows): State<Rows>, Query(limit): Query<Limit>) -> JsonResult<Files> {
-    let (entries, total) = rows.database.dead_files(limit.get()?.into()).await.map_err(unavailable)?;
+async fn list_files(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<Files> {
+    let (entries, total) = dead.database.dead_files(limit.get()?.into()).await.map_err(unavailable)?;
     Ok(Json(DeadList { total, entries }.into()))
 }
 
-async fn retry_files(State(rows): State<Rows>, Query(selection): Query<Selection<String>>) -> JsonResult<Retried> {
+async fn retry_files(
+    State(dead): State<DeadEntries>,
+    Query(selection): Query<Selection<String>>,
+) -> JsonResult<Retried> {
     let path = selection.id()?;
-    let changed = rows.database.retry_files(&rows.token()?, path.as_deref()).await.map_err(unavailable)?;
+    let changed = dead.database.retry_files(&dead.fence_token()?, path.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead file", path.as_ref(), changed)
 }
 
@@ -181,29 +203,9 @@ impl Limit {
     }
 }
 
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let list = |operation: Operation| operation.needs_token().query::<Limit>();
-    vec![
-        list(Operation::get::<Letters>("/v1/dead-letters", "List messages that were given up")),
-        list(Operation::get::<Mails>("/v1/dead-mails", "List mails that were given up")),
-        list(Operation::get::<Files>("/v1/dead-files", "List files that were given up")),
-        Operation::get::<DeadLetterInfo>("/v1/dead-letter", "Get a dead letter with its body")
-            .needs_token()
-            .query::<LetterQuery>()
-            .fails(404, "There is no such entry."),
-        action::<Replayed>("/v1/dead-letters/retry", "Publish dead letters again"),
-        action::<Replayed>(REPLAY_PATH, "Deprecated: the same as /v1/dead-letters/retry").deprecated(),
-        action::<Changed>("/v1/dead-letters/discard", "Delete dead letters"),
-        action::<Retried>("/v1/dead-mails/retry", "Send dead mails again"),
-        action::<Changed>("/v1/dead-mails/discard", "Delete dead mails"),
-        action::<Retried>("/v1/dead-files/retry", "Fetch dead files again"),
-    ]
-}
-
 /// Describes a route that acts on a [`Selection`].
 fn action<T: schemars::JsonSchema>(path: &str, summary: &str) -> Operation {
-    Operation::change::<T>("post", path, summary)
+    Operation::change::<T>(HttpMethod::Post, path, summary)
         .parameter::<String>("query", "id", "Id of one message or mail, or path of one file.")
         .parameter::<bool>("query", "all", "Selects all entries. A request needs either `id` or `all=true`.")
         .fails(404, "There is no such entry.")

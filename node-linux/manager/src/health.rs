@@ -18,10 +18,17 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 /// Time between measurements of the queue.
 const MEASURE_EVERY: Duration = Duration::from_secs(5);
 
+/// The broker and the database, each with its entry in the health report.
+pub(crate) struct Dependencies {
+    pub(crate) broker: Arc<dyn Broker>,
+    pub(crate) broker_health: Dependency,
+    pub(crate) database: Store,
+    pub(crate) database_health: Dependency,
+}
+
 /// Checks `broker` and `database` until `shutdown`.
 pub(crate) async fn run(
-    (broker, broker_health): (Arc<dyn Broker>, Dependency),
-    (database, database_health): (Store, Dependency),
+    Dependencies { broker, broker_health, database, database_health }: Dependencies,
     letters: LetterStore,
     shutdown: CancellationToken,
 ) {

@@ -1,18 +1,22 @@
 //! `PUT /v1/leader`: a leader announces itself. `GET /v1/leader`: returns the leader.
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{DefaultBodyLimit, State},
+    handler::Handler as _,
     http::{HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
-    routing::get,
 };
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 
 use super::unavailable::unavailable;
 use crate::known_leader::{Change, Route, RouteError};
@@ -20,11 +24,15 @@ use crate::known_leader::{Change, Route, RouteError};
 /// Largest announcement, in bytes.
 const BODY_SIZE_MAX: usize = 4 * 1024;
 
-pub(crate) fn routes(route: Route) -> Router {
-    Router::new()
-        .route("/v1/leader", get(show).put(announce))
-        .layer(DefaultBodyLimit::max(BODY_SIZE_MAX))
-        .with_state(route)
+pub(crate) fn routes() -> Routes<Route> {
+    Routes::new()
+        .route(Operation::get::<LeaderInfo>("/v1/leader", "Get the leader that the manager knows"), show)
+        .route(
+            Operation::change::<LeaderInfo>(HttpMethod::Put, "/v1/leader", "For web nodes: announce a new leader")
+                .takes::<LeaderInfo>()
+                .fails(409, "The manager knows a later leader."),
+            announce.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+        )
 }
 
 /// Returns the response while no leader is known.
@@ -59,14 +67,4 @@ fn answer(leader: &Leader) -> Response {
 
 fn info_of(leader: &Leader) -> LeaderInfo {
     LeaderInfo { term: leader.token.term, node: leader.token.holder, url: Some(leader.url.clone()) }
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![
-        Operation::get::<LeaderInfo>("/v1/leader", "Get the leader that the manager knows"),
-        Operation::change::<LeaderInfo>("put", "/v1/leader", "For web nodes: announce a new leader")
-            .takes::<LeaderInfo>()
-            .fails(409, "The manager knows a later leader."),
-    ]
 }

@@ -31,9 +31,10 @@ mod webhooks;
 mod write_check;
 
 use symphony_config::{self as config, Config};
-use symphony_pipeline::{PipelineError, database::open_database, leader_api::LeaderApi};
+use symphony_pipeline::{PipelineError, changes, database::open_database, items, leader_api::LeaderApi};
 use symphony_protocols::{broker, http::Health, smtp::Mailer, tls::Tls};
-use symphony_service::listen;
+use symphony_service::{listen, openapi::Tag};
+use symphony_store::Store;
 use tokio_util::sync::CancellationToken;
 
 pub use self::{
@@ -45,19 +46,17 @@ pub use self::{
 
 /// Returns the OpenAPI document of a manager that passes these routes on.
 pub fn openapi(leader_api: LeaderApi) -> serde_json::Value {
-    let mut groups =
-        vec![("Items", symphony_pipeline::items::describe()), ("Changes", symphony_pipeline::changes::describe())];
-    groups.extend(leader_api.groups);
-    groups.extend([
-        ("Problems", dead_api::describe()),
-        ("Traces", trace_api::describe()),
-        ("Leader", leader_api::describe()),
+    let mut tags = vec![
+        Tag::new("Items", items::routes::<Store>().into_operations()),
+        Tag::new("Changes", changes::routes::<Store>().into_operations()),
+    ];
+    tags.extend(leader_api.tags);
+    tags.extend([
+        Tag::new("Problems", dead_api::routes().into_operations()),
+        Tag::new("Traces", trace_api::routes().into_operations()),
+        Tag::new("Leader", leader_api::routes().into_operations()),
     ]);
-    symphony_service::openapi::document(
-        "Symphony manager",
-        "A manager passes items and files on to the leader.",
-        groups,
-    )
+    symphony_service::openapi::document("Symphony manager", "A manager passes items and files on to the leader.", tags)
 }
 
 /// Runs the role until `shutdown`.

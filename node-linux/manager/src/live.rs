@@ -49,7 +49,7 @@ pub(crate) struct LivePages {
 
 impl LivePages {
     /// Returns the routes. Their event streams end with `stop`.
-    pub(crate) fn routes(self, stop: &CancellationToken) -> Router {
+    pub(crate) fn router(self, stop: &CancellationToken) -> Router {
         let mut router = PAGES.into_iter().fold(Router::new(), |router, path| router.route(path, get(page)));
         for path in EVENTS {
             let pages = self.clone();

@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
-use axum::{Json, Router, routing::get};
+use axum::{Json, Router};
 use futures_util::future::join_all;
 use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
@@ -14,6 +14,7 @@ use symphony_pipeline::{
     stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, ask, ask_process},
 };
 use symphony_protocols::http::Health;
+use symphony_service::{Routes, openapi};
 use symphony_store::Store;
 use tokio::sync::watch;
 
@@ -59,10 +60,10 @@ pub(crate) struct PipelineSources {
 }
 
 impl PipelineSources {
-    pub(crate) fn routes(self) -> Router {
+    pub(crate) fn router(self) -> Router {
         let (sources, latest) = (Arc::new(self), Cached::default());
         let report = move || async move { Json(latest.get(Box::pin(sources.report())).await) };
-        Router::new().route("/v1/pipeline", get(report))
+        Routes::new().route(openapi::pipeline_report(), report).into_router()
     }
 
     async fn report(&self) -> PipelineReport {

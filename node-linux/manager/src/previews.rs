@@ -6,7 +6,6 @@ use axum::{
     Json, Router,
     extract::{DefaultBodyLimit, State},
     http::StatusCode,
-    routing::post,
 };
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -28,11 +27,11 @@ use symphony_model::{
 use symphony_notify::{Notices, sample};
 use symphony_pipeline::{
     preferences::{General, MailServer},
-    previews::{PATHS, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},
+    previews::{self, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},
     problem::read_failed,
 };
 use symphony_protocols::{http::Problem, smtp::MailSettings, task, tls::Tls, unix_time::now_ms};
-use symphony_service::format::request::JsonBody;
+use symphony_service::{Routes, format::request::JsonBody};
 use symphony_store::Store;
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -78,10 +77,14 @@ pub(crate) struct Errands {
 }
 
 impl Errands {
-    pub(crate) fn routes(self) -> Router {
-        let [of_site, of_link, samples] = PATHS;
-        let router = Router::new().route(of_site, post(site)).route(of_link, post(link)).route(samples, post(send));
-        router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)).with_state(Arc::new(self))
+    pub(crate) fn router(self) -> Router {
+        Routes::new()
+            .route(previews::site_operation(), site)
+            .route(previews::link_operation(), link)
+            .route(previews::sample_operation(), send)
+            .into_router()
+            .layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX))
+            .with_state(Arc::new(self))
     }
 
     /// Checks settings as if they were saved. `[secret]` stands for a secret of the definition with their name.

@@ -11,7 +11,7 @@ use axum::{
     routing::{any, get},
 };
 use symphony_config as config;
-use symphony_model::{records::Leader, steering::definition::Kind};
+use symphony_model::records::Leader;
 use symphony_protocols::http::{
     Problem, Proxy, ProxyError,
     target::{TargetError, target},
@@ -32,20 +32,18 @@ pub(crate) struct Traffic {
 }
 
 impl Traffic {
-    /// Returns the routes `/app/…` for any method, `/`, and those of sites, feeds, rules, settings and comparisons.
-    pub(crate) fn routes(self, leader_paths: Vec<&str>) -> Router {
-        let paths = Kind::ALL.into_iter().flat_map(|kind| [kind.path(), kind.path() + "/{*path}"]);
-        let paths = paths.chain(leader_paths.into_iter().map(str::to_owned));
+    /// Returns the routes `/app/…` for any method, `/`, and the paths of the leader's API.
+    pub(crate) fn router(self, leader_paths: &[String]) -> Router {
         // After a redirect to another host, clients leave the token out.
-        let definitions = paths.fold(Router::new(), |router, path| router.route(&path, any(lead)));
-        let definitions = definitions.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });
+        let api = leader_paths.iter().fold(Router::new(), |router, path| router.route(path, any(lead)));
+        let api = api.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });
         Router::new()
             .route("/", get(|| async { redirect("/app/") }))
             .route("/app", get(|| async { redirect("/app/") }))
             .route("/app/", any(lead))
             .route("/app/{*path}", any(lead))
             .with_state(self)
-            .merge(definitions)
+            .merge(api)
     }
 }
 

@@ -1,21 +1,22 @@
-//! The parts of the manager. Each is a task.
+//! Starts and stops the manager's tasks and its HTTP server.
 
 use std::sync::Arc;
 
-use axum::{Json, Router, routing::get};
+use axum::{Json, Router};
 use futures_util::FutureExt as _;
 use symphony_client::WebClient;
 use symphony_config::Config;
-use symphony_pipeline::{ManagerError, access, leader_api::LeaderApi};
+use symphony_pipeline::{ManagerError, access, changes, items, leader_api::LeaderApi};
 use symphony_protocols::{
     broker::Broker,
     http::{Bearer, ClientError, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_service::openapi;
 use symphony_store::Store;
 use tokio::{
-    sync::watch,
+    sync::{Notify, watch},
     task::{JoinError, JoinSet},
 };
 use tokio_util::sync::CancellationToken;
@@ -77,18 +78,18 @@ impl ManagerRole {
     /// # Errors
     /// [`ManagerError`]. An unavailable dependency is not an error.
     pub async fn run(self, listener: Listener, shutdown: CancellationToken) -> Result<(), ManagerError> {
-        // Stop the parts on `shutdown`, and also if one of them fails.
+        // Stop the tasks on `shutdown`, and also if one of them fails.
         let stop = CancellationToken::new();
         let health = self.health.clone();
-        let mut parts = self.start(listener, &stop)?;
+        let mut tasks = self.start(listener, &stop)?;
         let result = tokio::select! {
             biased;
             () = shutdown.cancelled() => Ok(()),
-            ended = parts.join_next() => Err(failure(ended)),
+            ended = tasks.join_next() => Err(failure(ended)),
         };
         health.set_draining();
         stop.cancel();
-        while let Some(ended) = parts.join_next().await {
+        while let Some(ended) = tasks.join_next().await {
             if let Err(error) = ended {
                 tracing::error!(%error, "a part of the manager failed");
             }
@@ -96,36 +97,68 @@ impl ManagerRole {
         result
     }
 
-    /// Starts every part, until `stop`.
-    fn start(
-        self,
-        listener: Listener,
-        stop: &CancellationToken,
-    ) -> Result<JoinSet<Result<(), ManagerError>>, ManagerError> {
-        let Self { config, fetches_files, fetchers, leader_api, broker, database, mailer, bearer, tls, health } = self;
-        let settings = config.manager.clone();
-        let client = WebClient::with_tls(&tls, Some(bearer.clone()))?;
-        let outside_tls = tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
+    /// Starts every task. They run until `stop`.
+    fn start(mut self, listener: Listener, stop: &CancellationToken) -> Result<Tasks, ManagerError> {
+        let client = WebClient::with_tls(&self.tls, Some(self.bearer.clone()))?;
+        let outside_tls =
+            self.tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
         let route = Route::new();
-        let (dead_letters, dead_letter_mails) = dead_letters::channel();
-        let mut parts = JoinSet::new();
+        let check = WriteCheck { client: client.clone(), route: route.clone(), database: Some(self.database.clone()) };
+        let (letters, collector) = LetterStore::new(Arc::clone(&self.broker), self.database.clone(), check.clone());
+        let mailer = self.mailer.take().map(Arc::new);
+        let startup = Startup { role: self, client, outside_tls, route, letters, stop: stop.clone() };
 
-        let check = WriteCheck { client: client.clone(), route: route.clone(), database: Some(database.clone()) };
-        let (letters, collector) = LetterStore::new(Arc::clone(&broker), database.clone(), check.clone());
-        let dead_letters = dead_letters.kept_in(letters.clone());
-        parts.spawn(collector.run(stop.clone()).map(Ok));
+        let mut tasks = Tasks::new();
+        tasks.spawn(collector.run(stop.clone()).map(Ok));
+        startup.start_leader_search(&mut tasks);
+        let mut report = startup.start_queue(&mut tasks, check);
+        let new_mail = startup.start_downloads(&mut tasks, &mut report);
+        startup.start_outbox(&mut tasks, mailer.clone(), new_mail);
+        startup.start_maintenance(&mut tasks, mailer);
 
-        let finder = Finder {
-            route: route.clone(),
-            database: database.clone(),
-            client: client.clone(),
-            web: settings.web.clone(),
-            health: health.dependency("leader"),
+        let router = startup.router(report, &listener)?;
+        let listener = access::named(listener, &startup.role.config);
+        let stop = stop.clone();
+        tasks.spawn(async move { Ok(serve(listener, router, stop).await?) });
+        Ok(tasks)
+    }
+}
+
+type Tasks = JoinSet<Result<(), ManagerError>>;
+
+/// The handles that the tasks share, while they are being started.
+struct Startup {
+    role: ManagerRole,
+    client: WebClient,
+    /// Also trusts the public authorities, for the mail server of the Settings page.
+    outside_tls: Tls,
+    route: Route,
+    letters: LetterStore,
+    stop: CancellationToken,
+}
+
+impl Startup {
+    fn start_leader_search(&self, tasks: &mut Tasks) {
+        let search = Finder {
+            route: self.route.clone(),
+            database: self.role.database.clone(),
+            client: self.client.clone(),
+            web: self.role.config.manager.web.clone(),
+            health: self.role.health.dependency("leader"),
         };
-        parts.spawn(finder.run(stop.clone()).map(Ok));
-        let relay = Relay { client: client.clone(), route: route.clone() };
-        parts.spawn(relay.run(Arc::clone(&broker), stop.clone()).map(Ok));
+        tasks.spawn(search.run(self.stop.clone()).map(Ok));
+    }
 
+    /// Starts the tasks that read the queue. Returns the sources of the report on the pipeline, which watch them.
+    fn start_queue(&self, tasks: &mut Tasks, check: WriteCheck) -> PipelineSources {
+        let ManagerRole { config, broker, database, health, .. } = &self.role;
+        let settings = &config.manager;
+
+        let relay = Relay { client: self.client.clone(), route: self.route.clone() };
+        tasks.spawn(relay.run(Arc::clone(broker), self.stop.clone()).map(Ok));
+
+        let (dead_letters, dead_letter_mails) = dead_letters::channel();
+        let dead_letters = dead_letters.kept_in(self.letters.clone());
         let uploader = Uploader::new(
             check.clone(),
             dead_letters.clone(),
@@ -133,98 +166,151 @@ impl ManagerRole {
             settings.deliveries_max,
             Timeouts::default(),
         );
-        let pump = Pump::new(Arc::clone(&broker), settings.prefetch, uploader, dead_letters);
+        let consumer = Pump::new(Arc::clone(broker), settings.prefetch, uploader, dead_letters);
+
         let audit = Audit {
             scrapers: settings.scrapers.clone(),
-            client: client.without_token(),
-            broker: Arc::clone(&broker),
+            client: self.client.without_token(),
+            broker: Arc::clone(broker),
             database: database.clone(),
             check,
-            backlog: pump.backlog.clone(),
-            is_consuming: pump.is_consuming.subscribe(),
+            backlog: consumer.backlog.clone(),
+            is_consuming: consumer.is_consuming.subscribe(),
             lost: watch::Sender::default(),
         };
-        let mut pipeline = PipelineSources {
-            scrapers: settings.scrapers,
-            client: client.without_token(),
-            letters: letters.clone(),
+        let report = PipelineSources {
+            scrapers: settings.scrapers.clone(),
+            client: self.client.without_token(),
+            letters: self.letters.clone(),
             lost: audit.lost.subscribe(),
             database: database.clone(),
-            route: route.clone(),
+            route: self.route.clone(),
             health: health.clone(),
-            items: pump.backlog.clone(),
+            items: consumer.backlog.clone(),
             files: None,
         };
-        parts.spawn(pump.run(stop.clone()).map(Ok));
-        parts.spawn(audit.run(stop.clone()).map(Ok));
-        parts.spawn(dead_letter_mails.run(database.clone(), route.clone(), stop.clone()).map(Ok));
 
-        let mut errands = Router::new();
-        if let Some(fetchers @ Fetchers { download, .. }) = fetchers {
-            let shared = || (tls.clone(), database.clone(), client.clone(), route.clone());
-            let (tls, database, client, route) = shared();
-            let scrapers = if fetchers.is_beside_scraper { Vec::new() } else { config.manager.scrapers.clone() };
-            let scrapers = ScraperPreviews::new(scrapers, &tls, &bearer)?;
-            let outside_tls = outside_tls.clone();
-            errands = Errands { fetchers, scrapers, config: config.clone(), tls, outside_tls, database, client, route }
-                .routes();
-            let (tls, database, client, route) = shared();
-            parts.spawn(Links { download, tls, database, client, route }.run(stop.clone()).map(Ok));
+        tasks.spawn(consumer.run(self.stop.clone()).map(Ok));
+        tasks.spawn(audit.run(self.stop.clone()).map(Ok));
+        tasks.spawn(dead_letter_mails.run(database.clone(), self.route.clone(), self.stop.clone()).map(Ok));
+        report
+    }
+
+    /// Starts fetching lists by URL and files from the FTP server. Returns the signal that a file has caused a mail.
+    fn start_downloads(&self, tasks: &mut Tasks, report: &mut PipelineSources) -> Arc<Notify> {
+        let ManagerRole { config, fetchers, database, tls, health, .. } = &self.role;
+        if let Some(Fetchers { download, .. }) = *fetchers {
+            let links = Links {
+                download,
+                tls: tls.clone(),
+                database: database.clone(),
+                client: self.client.clone(),
+                route: self.route.clone(),
+            };
+            tasks.spawn(links.run(self.stop.clone()).map(Ok));
         }
-        let mut wake = Arc::default();
-        if fetches_files {
+
+        let mut new_mail = Arc::default();
+        if self.role.fetches_files {
             let ftp_health = health.side_task("ftp");
-            let files = Files::new(&config, &tls, database.clone(), client, route.clone(), ftp_health);
-            pipeline.files = Some(files.backlog.clone());
-            wake = Arc::clone(&files.delivered);
-            parts.spawn(files.run(stop.clone()).map(Ok));
+            let files = Files::new(config, tls, database.clone(), self.client.clone(), self.route.clone(), ftp_health);
+            report.files = Some(files.backlog.clone());
+            new_mail = Arc::clone(&files.delivered);
+            tasks.spawn(files.run(self.stop.clone()).map(Ok));
         } else if fetchers.is_some_and(|fetchers| fetchers.is_beside_scraper) {
             // This is the only manager, so no other one has an FTP server.
-            parts.spawn(retention::end_ledger_entries(database.clone(), stop.clone()).map(Ok));
+            tasks.spawn(retention::end_ledger_entries(database.clone(), self.stop.clone()).map(Ok));
         }
-        let mailer = mailer.map(Arc::new);
-        parts.spawn(
-            retention::run(letters.clone(), mailer.clone(), database.clone(), config.retention.clone(), stop.clone())
-                .map(Ok),
-        );
+        new_mail
+    }
+
+    /// Starts sending mails and webhooks.
+    fn start_outbox(&self, tasks: &mut Tasks, mailer: Option<Arc<Mailer>>, new_mail: Arc<Notify>) {
+        let ManagerRole { database, tls, health, .. } = &self.role;
         let mails = MailServers {
             configured: mailer,
             database: database.clone(),
-            outside_tls,
-            route: route.clone(),
+            outside_tls: self.outside_tls.clone(),
+            route: self.route.clone(),
             health: health.clone(),
-            wake,
+            wake: new_mail,
         };
-        parts.spawn(mails.run(stop.clone()).map(Ok));
-        let webhooks = Webhooks::new(database.clone(), route.clone(), tls.clone());
-        parts.spawn(webhooks.run(stop.clone()).map(Ok));
-        let changes = symphony_pipeline::changes::routes(database.clone());
-        let inquiries = dead_api::routes(letters.clone(), database.clone(), route.clone())
-            .merge(trace_api::routes(database.clone(), letters.clone()))
-            .merge(errands);
-        let reading = symphony_pipeline::items::routes(database.clone());
-        let probed = ((broker, health.dependency("broker")), (database.clone(), health.dependency("database")));
-        parts.spawn(health::run(probed.0, probed.1, letters, stop.clone()).map(Ok));
+        tasks.spawn(mails.run(self.stop.clone()).map(Ok));
 
-        let traffic =
-            Traffic { route: route.clone(), way: settings.route, proxy: Proxy::with_tls(&tls, listener.scheme())? };
-        let (proxy, relay_bearer) = (traffic.proxy.clone(), config.api.private.then(|| bearer.clone()));
-        let live = LivePages { route: route.clone(), web: settings.web.into(), proxy, relay_bearer };
-        let api = require_token_to_change(leader_api::routes(route), bearer.clone())
-            .merge(require_token(inquiries, bearer.clone()));
+        let webhooks = Webhooks::new(database.clone(), self.route.clone(), tls.clone());
+        tasks.spawn(webhooks.run(self.stop.clone()).map(Ok));
+    }
+
+    /// Starts retention and the health checks.
+    fn start_maintenance(&self, tasks: &mut Tasks, mailer: Option<Arc<Mailer>>) {
+        let ManagerRole { config, broker, database, health, .. } = &self.role;
+        let retention =
+            retention::run(self.letters.clone(), mailer, database.clone(), config.retention.clone(), self.stop.clone());
+        tasks.spawn(retention.map(Ok));
+
+        let checked = health::Dependencies {
+            broker: Arc::clone(broker),
+            broker_health: health.dependency("broker"),
+            database: database.clone(),
+            database_health: health.dependency("database"),
+        };
+        tasks.spawn(health::run(checked, self.letters.clone(), self.stop.clone()).map(Ok));
+    }
+
+    /// Returns all routes of the manager, behind the access gate.
+    fn router(&self, report: PipelineSources, listener: &Listener) -> Result<Router, ManagerError> {
+        let ManagerRole { config, database, bearer, tls, health, .. } = &self.role;
+        let leader_api = self.role.leader_api;
+
+        let proxy = Proxy::with_tls(tls, listener.scheme())?;
+        let forwarder = Traffic { route: self.route.clone(), way: config.manager.route, proxy: proxy.clone() };
+        let live = LivePages {
+            route: self.route.clone(),
+            web: config.manager.web.clone().into(),
+            proxy,
+            relay_bearer: config.api.private.then(|| bearer.clone()),
+        };
+        let announcements = leader_api::routes().into_router().with_state(self.route.clone());
+        let reads = items::routes()
+            .merge(changes::routes())
+            .route(openapi::own_document(), move || async move { Json(crate::openapi(leader_api())) });
+
+        let router = operations(health)
+            .merge(require_token_to_change(announcements, bearer.clone()))
+            .merge(require_token(self.private_router()?, bearer.clone()))
+            .merge(reads.into_router().with_state(database.clone()))
+            .merge(report.router())
+            .merge(forwarder.router(&leader_api().paths))
+            .merge(live.router(&self.stop));
+        Ok(access::protect(router, config, database.clone(), bearer.clone()))
+    }
+
+    /// Returns the routes that need the API token even for reading.
+    fn private_router(&self) -> Result<Router, ManagerError> {
+        let ManagerRole { config, database, bearer, tls, .. } = &self.role;
+        let dead = dead_api::DeadEntries {
+            letters: self.letters.clone(),
+            database: database.clone(),
+            route: self.route.clone(),
+        };
+        let traces = trace_api::TraceSources { database: database.clone(), letters: self.letters.clone() };
         let router = Router::new()
-            .route("/openapi.json", get(move || async move { Json(super::openapi(leader_api())) }))
-            .merge(operations(&health))
-            .merge(api)
-            .merge(reading)
-            .merge(changes)
-            .merge(pipeline.routes())
-            .merge(traffic.routes(leader_api().paths))
-            .merge(live.routes(stop));
-        let (listener, router) = (access::named(listener, &config), access::protect(router, &config, database, bearer));
-        let stop = stop.clone();
-        parts.spawn(async move { Ok(serve(listener, router, stop).await?) });
-        Ok(parts)
+            .merge(dead_api::routes().into_router().with_state(dead))
+            .merge(trace_api::routes().into_router().with_state(traces));
+
+        let Some(fetchers) = self.role.fetchers else { return Ok(router) };
+        let scrapers = if fetchers.is_beside_scraper { Vec::new() } else { config.manager.scrapers.clone() };
+        let previews = Errands {
+            fetchers,
+            scrapers: ScraperPreviews::new(scrapers, tls, bearer)?,
+            config: config.clone(),
+            tls: tls.clone(),
+            outside_tls: self.outside_tls.clone(),
+            database: database.clone(),
+            client: self.client.clone(),
+            route: self.route.clone(),
+        };
+        Ok(router.merge(previews.router()))
     }
 }
 

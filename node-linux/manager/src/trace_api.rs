@@ -1,9 +1,8 @@
 //! `GET /v1/trace?item=…`: the steps of an item, from the database and the dead letters.
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{Query, State},
-    routing::get,
 };
 use serde::Deserialize;
 use symphony_model::{
@@ -11,13 +10,26 @@ use symphony_model::{
     records::{Trace, TracedFile, TracedMessage},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::openapi::Operation;
+use symphony_service::{Routes, openapi::Operation};
 use symphony_store::Store;
 
 use super::{dead_letters::LetterStore, unavailable::unavailable};
 
-pub(crate) fn routes(database: Store, letters: LetterStore) -> Router {
-    Router::new().route("/v1/trace", get(trace)).with_state((database, letters))
+/// The places where an item leaves traces.
+#[derive(Clone)]
+pub(crate) struct TraceSources {
+    pub(crate) database: Store,
+    pub(crate) letters: LetterStore,
+}
+
+pub(crate) fn routes() -> Routes<TraceSources> {
+    Routes::new().route(
+        Operation::get::<TraceResponse>("/v1/trace", "List the steps of an item through the pipeline")
+            .needs_token()
+            .query::<TraceQuery>()
+            .fails(404, "The item is unknown."),
+        trace,
+    )
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -28,7 +40,7 @@ struct TraceQuery {
 }
 
 async fn trace(
-    State((database, letters)): State<(Store, LetterStore)>,
+    State(TraceSources { database, letters }): State<TraceSources>,
     Query(TraceQuery { item }): Query<TraceQuery>,
 ) -> Result<Json<TraceResponse>, Problem> {
     let stored = database.trace(&item).await.map_err(unavailable)?;
@@ -77,14 +89,4 @@ fn of_file(file: TracedFile) -> Vec<TraceStep> {
         TraceStep { step: TraceStepKind::Mailed, at_ms: mail_settled_at_ms, detail }
     });
     std::iter::once(filed).chain(mailed).collect()
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![
-        Operation::get::<TraceResponse>("/v1/trace", "List the steps of an item through the pipeline")
-            .needs_token()
-            .query::<TraceQuery>()
-            .fails(404, "The item is unknown."),
-    ]
 }

@@ -1,16 +1,15 @@
-//! `GET /v1/changes`: the history of items as a feed for programs. Web nodes and managers serve it.
+//! `GET /v1/changes`: the history of items as a stream of changes, for programs. Web nodes and managers serve it.
 
 use axum::{
-    Json, Router,
-    extract::{Query, State},
+    Json,
+    extract::{FromRef, Query, State},
     http::StatusCode,
-    routing::get,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
 use symphony_model::change::{ChangeFeed, ChangeQuery};
 use symphony_protocols::http::Problem;
-use symphony_service::openapi::Operation;
+use symphony_service::{Routes, openapi::Operation};
 use symphony_store::Store;
 
 use crate::problem::read_failed;
@@ -29,20 +28,19 @@ struct MarkedFeed {
 }
 
 /// Returns the route of the changes.
-pub fn routes<S>(database: Store) -> Router<S> {
-    Router::new().route("/v1/changes", get(feed)).with_state(database)
+pub fn routes<S: Clone + Send + Sync + 'static>() -> Routes<S>
+where
+    Store: FromRef<S>,
+{
+    let operation = Operation::get::<MarkedFeed>("/v1/changes", "List the changes after a cursor, the oldest first");
+
+    Routes::new().route(operation.query::<ChangeQuery>().fails(410, "Changes after the cursor are lost."), list)
 }
 
-async fn feed(State(database): State<Store>, Query(query): Query<ChangeQuery>) -> Result<Json<MarkedFeed>, Problem> {
+async fn list(State(database): State<Store>, Query(query): Query<ChangeQuery>) -> Result<Json<MarkedFeed>, Problem> {
     let full = |text: Option<String>| text.filter(|text| !text.is_empty());
     let query = ChangeQuery { site: full(query.site), item: full(query.item), cursor: full(query.cursor), ..query };
     let feed = database.marked_change_feed(&query).await.map_err(|error| read_failed(&error))?;
     let (feed, cursor) = feed.ok_or_else(|| Problem::new(StatusCode::GONE).with_detail(LOST))?;
     Ok(Json(MarkedFeed { feed, cursor }))
-}
-
-/// Describes the route for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    let feed = Operation::get::<MarkedFeed>("/v1/changes", "List the changes after a cursor, the oldest first");
-    vec![feed.query::<ChangeQuery>().fails(410, "Changes after the cursor are lost.")]
 }

@@ -11,16 +11,17 @@ mod xlsx;
 use std::time::Duration;
 
 use axum::{
-    Router,
-    extract::{Path, Query, State},
+    extract::{FromRef, Path, Query, State},
     http::header,
     response::{IntoResponse as _, Response},
-    routing::get,
 };
 use serde::de::DeserializeOwned;
 use symphony_model::listing::ItemSelection;
 use symphony_protocols::http::Problem;
-use symphony_service::openapi::Operation;
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::Store;
 use time::OffsetDateTime;
 use tokio::{sync::Semaphore, time::timeout};
@@ -37,39 +38,32 @@ static EXPORTS: Semaphore = Semaphore::const_new(EXPORTS_MAX);
 const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// Returns the routes of the lists that managers export too, below a prefix.
-pub fn routes(prefix: &str) -> Router<Store> {
-    Router::new()
-        .merge(route::<ItemSelection>(prefix))
-        .merge(route::<ChangeSelection>(prefix))
-        .merge(route::<SiteSelection>(prefix))
-        .merge(route::<FileSelection>(prefix))
+pub fn routes<S: Clone + Send + Sync + 'static>(prefix: &str) -> Routes<S>
+where
+    Store: FromRef<S>,
+{
+    Routes::new()
+        .merge(route::<ItemSelection, S>(prefix))
+        .merge(route::<ChangeSelection, S>(prefix))
+        .merge(route::<SiteSelection, S>(prefix))
+        .merge(route::<FileSelection, S>(prefix))
 }
 
 /// Returns the route of one list.
-pub fn route<L: List + DeserializeOwned>(prefix: &str) -> Router<Store> {
-    Router::new().route(&path::<L>(prefix), get(export::<L>))
-}
-
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    vec![
-        operation::<ItemSelection>(),
-        operation::<ChangeSelection>(),
-        operation::<SiteSelection>(),
-        operation::<FileSelection>(),
-    ]
-}
-
-fn path<L: List>(prefix: &str) -> String {
-    format!("{prefix}/export/{}.{{format}}", L::NAME)
-}
-
-/// Describes the export of a list for OpenAPI.
-pub fn operation<L: List + schemars::JsonSchema>() -> Operation {
-    let operation = Operation::new("get", &path::<L>("/v1"), &format!("Export the whole list `{}`", L::NAME))
+pub fn route<L, S>(prefix: &str) -> Routes<S>
+where
+    L: List + DeserializeOwned + schemars::JsonSchema,
+    S: Clone + Send + Sync + 'static,
+    Store: FromRef<S>,
+{
+    let path = format!("{prefix}/export/{}.{{format}}", L::NAME);
+    let mut operation = Operation::new(HttpMethod::Get, &path, &format!("Export the whole list `{}`", L::NAME))
         .parameter::<ExportFormat>("path", "format", "`csv`, `xlsx` or `jsonl`.")
         .query::<L>();
-    ExportFormat::ALL.into_iter().fold(operation, |operation, format| operation.returns_media(format.media_type()))
+    for format in ExportFormat::ALL {
+        operation = operation.returns_media(format.media_type());
+    }
+    Routes::new().route(operation, export::<L>)
 }
 
 async fn export<L: List + DeserializeOwned>(

@@ -1,10 +1,9 @@
 //! `GET /v1/items` and the exports. They need only the database, so web nodes and managers serve them alike.
 
 use axum::{
-    Json, Router,
-    extract::{Path, Query, State},
+    Json,
+    extract::{FromRef, Path, Query, State},
     http::HeaderMap,
-    routing::get,
 };
 use serde::Deserialize;
 use symphony_model::{
@@ -12,33 +11,31 @@ use symphony_model::{
     records::Page,
 };
 use symphony_protocols::http::Problem;
-use symphony_service::openapi::Operation;
+use symphony_service::{Routes, openapi::Operation};
 use symphony_store::Store;
 
 use super::export;
 use crate::{paging::link_to_next, problem::read_failed};
 
 /// Returns the routes of the items and of the exports.
-pub fn routes<S>(database: Store) -> Router<S> {
-    Router::new()
-        .route("/v1/items", get(list))
-        .route("/v1/items/{id}", get(one))
+pub fn routes<S: Clone + Send + Sync + 'static>() -> Routes<S>
+where
+    Store: FromRef<S>,
+{
+    Routes::new()
+        .route(
+            Operation::get::<Page<ListedItem>>("/v1/items", "List or search items")
+                .query::<ItemSelection>()
+                .parameter::<String>("query", "cursor", "`next` of the previous page.")
+                .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50.")
+                .bounded("limit", 1..=200),
+            list,
+        )
+        .route(
+            Operation::get::<ListedItem>("/v1/items/{id}", "Get an item").segment::<String>("id", "Id of the item."),
+            one,
+        )
         .merge(export::routes("/v1"))
-        .with_state(database)
-}
-
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    let mut operations = vec![
-        Operation::get::<Page<ListedItem>>("/v1/items", "List or search items")
-            .query::<ItemSelection>()
-            .parameter::<String>("query", "cursor", "`next` of the previous page.")
-            .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50.")
-            .bounded("limit", 1..=200),
-        Operation::get::<ListedItem>("/v1/items/{id}", "Get an item").segment::<String>("id", "Id of the item."),
-    ];
-    operations.extend(export::describe());
-    operations
 }
 
 /// `GET /v1/items/{id}`.

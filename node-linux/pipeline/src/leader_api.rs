@@ -1,11 +1,11 @@
 //! The part of the leader's API that a manager passes on. The program hands it from one role to the other.
 
-use symphony_service::openapi::Operation;
+use symphony_service::openapi::Tag;
 
 /// Routes of the leader.
 pub struct LeaderApi {
-    /// Their paths, besides those of sites, feeds and rules.
-    pub paths: Vec<&'static str>,
-    /// Their descriptions, by the name of their group.
-    pub groups: Vec<(&'static str, Vec<Operation>)>,
+    /// The paths that a manager forwards.
+    pub paths: Vec<String>,
+    /// Their part of the manager's OpenAPI document.
+    pub tags: Vec<Tag>,
 }

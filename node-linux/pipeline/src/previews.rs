@@ -6,13 +6,10 @@ use symphony_model::steering::{
     definition::SettingsRequest,
     preview::{SITE_PREVIEW_PATH, SitePreview},
 };
-use symphony_service::openapi::Operation;
+use symphony_service::openapi::{HttpMethod, Operation};
 
 /// Largest settings in a request, in bytes.
 pub const SETTINGS_SIZE_MAX: usize = 256 * 1024;
-
-/// The paths, which web nodes pass on.
-pub const PATHS: [&str; 3] = [SITE_PREVIEW_PATH, "/v1/previews/link", "/v1/samples"];
 
 /// A stored file.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -39,21 +36,30 @@ pub struct SentSample {
     pub outcome: String,
 }
 
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    let [of_site, of_link, samples] = PATHS;
-    vec![
-        Operation::change::<SitePreview>("post", of_site, "Read a site with these settings, and store nothing")
-            .takes::<SettingsRequest>(),
-        Operation::change::<Upload>(
-            "post",
-            of_link,
-            "Fetch and store the list of a feed's `url`, without making items",
-        )
-        .takes::<SettingsRequest>(),
-        Operation::change::<SentSample>("post", samples, "Send an invented alert")
-            .takes::<SampleRequest>()
-            .fails(404, "There is no such rule or channel.")
-            .fails(424, "There is no mail server, or the receiver does not take it."),
-    ]
+/// Returns the operation that previews a site.
+pub fn site_operation() -> Operation {
+    Operation::change::<SitePreview>(
+        HttpMethod::Post,
+        SITE_PREVIEW_PATH,
+        "Read a site with these settings, and store nothing",
+    )
+    .takes::<SettingsRequest>()
+}
+
+/// Returns the operation that previews the list behind a URL.
+pub fn link_operation() -> Operation {
+    Operation::change::<Upload>(
+        HttpMethod::Post,
+        "/v1/previews/link",
+        "Fetch and store the list of a feed's `url`, without making items",
+    )
+    .takes::<SettingsRequest>()
+}
+
+/// Returns the operation that sends a test alert.
+pub fn sample_operation() -> Operation {
+    Operation::change::<SentSample>(HttpMethod::Post, "/v1/samples", "Send an invented alert")
+        .takes::<SampleRequest>()
+        .fails(404, "There is no such rule or channel.")
+        .fails(424, "There is no mail server, or the receiver does not take it.")
 }

@@ -2,9 +2,10 @@
 //!
 //! - `listen`: opens the HTTP server of a role, and answers health checks while the role starts.
 //! - `shutdown`, `systemd`: signals; readiness and watchdog.
-//! - `openapi`: builds `/openapi.json` from the function `describe` beside each group of routes.
+//! - `routes`, `openapi`: declare each route once, for the router and for `/openapi.json`.
 //! - `format`: refuses later formats, and warns of unknown fields.
 //! - `memory`: returns freed memory to the system.
+//! - `own_client`: the HTTP client with which a process checks its own server.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
@@ -14,8 +15,10 @@ pub mod listen;
 pub mod memory;
 pub mod openapi;
 pub mod own_client;
+mod routes;
 pub mod shutdown;
 pub mod systemd;
 
 pub use error::ServiceError;
 pub use own_client::own_client;
+pub use routes::Routes;

@@ -1,7 +1,7 @@
 //! Builds OpenAPI 3.1 documents.
 //!
-//! Each module with routes has a function `describe` beside them. Schemas and their descriptions are derived from the
-//! types that the handlers read and write. `tests/browser/api.py` fails if a route is missing or behaves differently.
+//! [`Routes`](crate::Routes) pairs each operation with its handler. Schemas and their descriptions are derived from the
+//! types that the handlers read and write. `tests/browser/api.py` fails if a route behaves differently.
 
 use std::ops::RangeInclusive;
 
@@ -16,15 +16,15 @@ use symphony_protocols::http::{Problem, health::Report, problem};
 const JSON: &str = "application/json";
 
 /// Returns the document of a server with these groups of operations, and with those that all servers have.
-pub fn document(title: &str, description: &str, mut groups: Vec<(&str, Vec<Operation>)>) -> Value {
-    groups.push(("Monitoring", describe()));
-    let tags: Vec<_> = groups.iter().map(|(name, _)| json!({ "name": name })).collect();
+pub fn document(title: &str, description: &str, mut groups: Vec<Tag>) -> Value {
+    groups.push(Tag::new("Monitoring", monitoring()));
+    let tags: Vec<_> = groups.iter().map(|tag| json!({ "name": tag.name })).collect();
     let (mut paths, mut schemas) = (json!({}), Map::new());
-    for (tag, operations) in groups {
+    for Tag { name, operations } in groups {
         for mut operation in operations {
-            set(&mut operation.object, &["tags"], json!([tag]));
+            set(&mut operation.object, &["tags"], json!([name]));
             set(&mut operation.object, &["parameters"], operation.parameters.into());
-            set(&mut paths, &[&operation.path, operation.method], operation.object);
+            set(&mut paths, &[&operation.path, operation.method.name()], operation.object);
             schemas.append(&mut operation.schemas.take_definitions(true));
         }
     }
@@ -40,10 +40,50 @@ pub fn document(title: &str, description: &str, mut groups: Vec<(&str, Vec<Opera
     })
 }
 
+/// The operations under one heading of the document.
+pub struct Tag {
+    name: &'static str,
+    operations: Vec<Operation>,
+}
+
+impl Tag {
+    /// Puts operations under the heading `name`.
+    pub fn new(name: &'static str, operations: Vec<Operation>) -> Self {
+        Self { name, operations }
+    }
+}
+
+/// The method of an operation.
+#[derive(Clone, Copy, Debug)]
+pub enum HttpMethod {
+    /// `GET`.
+    Get,
+    /// `POST`.
+    Post,
+    /// `PUT`.
+    Put,
+    /// `DELETE`.
+    Delete,
+    /// `OPTIONS`.
+    Options,
+}
+
+impl HttpMethod {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Get => "get",
+            Self::Post => "post",
+            Self::Put => "put",
+            Self::Delete => "delete",
+            Self::Options => "options",
+        }
+    }
+}
+
 /// One method of one path.
 pub struct Operation {
-    method: &'static str,
-    path: String,
+    pub(crate) method: HttpMethod,
+    pub(crate) path: String,
     object: Value,
     parameters: Vec<Value>,
     /// Collects the schemas that the operation refers to.
@@ -53,18 +93,18 @@ pub struct Operation {
 impl Operation {
     /// Returns an operation that reads, and answers 200 with a `T`.
     pub fn get<T: JsonSchema>(path: &str, summary: &str) -> Self {
-        Self::new("get", path, summary).returns::<T>(200, "Success.")
+        Self::new(HttpMethod::Get, path, summary).returns::<T>(200, "Success.")
     }
 
     /// Returns an operation that needs the token, and answers 200 with a `T`.
-    pub fn change<T: JsonSchema>(method: &'static str, path: &str, summary: &str) -> Self {
+    pub fn change<T: JsonSchema>(method: HttpMethod, path: &str, summary: &str) -> Self {
         Self::new(method, path, summary).needs_token().returns::<T>(200, "Success.")
     }
 
     /// Returns an operation with only the errors that every request can have.
-    pub fn new(method: &'static str, path: &str, summary: &str) -> Self {
+    pub fn new(method: HttpMethod, path: &str, summary: &str) -> Self {
         let words = path.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
-        let id = words.fold(method.to_owned(), |id, word| format!("{id}_{word}"));
+        let id = words.fold(method.name().to_owned(), |id, word| format!("{id}_{word}"));
         let object = json!({ "operationId": id, "summary": summary });
         Self { method, path: path.to_owned(), object, parameters: Vec::new(), schemas: generator() }
             .fails(400, "The request is malformed.")
@@ -202,15 +242,25 @@ pub fn elements<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = &'a V
     parent.get(name).and_then(Value::as_array).into_iter().flatten()
 }
 
-/// Describes the routes that web nodes and managers share.
-fn describe() -> Vec<Operation> {
+/// Returns `GET /v1/pipeline`. Web nodes and managers each have their own handler.
+pub fn pipeline_report() -> Operation {
+    Operation::get::<PipelineReport>("/v1/pipeline", "Report on each stage of the pipeline")
+}
+
+/// Returns `GET /openapi.json`.
+pub fn own_document() -> Operation {
+    Operation::new(HttpMethod::Get, "/openapi.json", "Get this document").returns_media(JSON)
+}
+
+/// Returns the operations of every document. The crate `protocols` serves health and metrics, and knows no OpenAPI.
+fn monitoring() -> Vec<Operation> {
     vec![
-        Operation::get::<PipelineReport>("/v1/pipeline", "Report on each stage of the pipeline"),
+        pipeline_report(),
         Operation::get::<Report>("/readyz", "Check that the process accepts work")
             .returns::<Report>(503, "It does not."),
-        Operation::new("get", "/healthz", "Check that the process runs").returns_media("text/plain"),
-        Operation::new("get", "/metrics", "Get the metrics for Prometheus").returns_media("text/plain"),
-        Operation::new("get", "/openapi.json", "Get this document").returns_media(JSON),
+        Operation::new(HttpMethod::Get, "/healthz", "Check that the process runs").returns_media("text/plain"),
+        Operation::new(HttpMethod::Get, "/metrics", "Get the metrics for Prometheus").returns_media("text/plain"),
+        own_document(),
     ]
 }
 

@@ -1,18 +1,122 @@
 //! The HTTP API for programs: `/v1`, with a file for each subject.
+//!
+//! Each file declares its routes. The table in [`groups`] collects them for the router, for the OpenAPI document, and
+//! for the managers that forward them.
 
 mod authority;
 pub(crate) mod channels;
-pub(crate) mod cluster;
+mod cluster;
 pub(crate) mod comparison;
-pub(crate) mod configuration;
 pub(crate) mod definitions;
-pub(crate) mod failure;
+mod failure;
 pub(crate) mod files;
 pub(crate) mod imports;
-pub(crate) mod items;
-pub(crate) mod openapi;
+mod items;
 pub(crate) mod previews;
-pub(crate) mod runs;
+mod runs;
 pub(crate) mod settings;
 mod uploads;
-pub(crate) mod work;
+mod work;
+
+use std::sync::LazyLock;
+
+use axum::{Json, Router, routing::get};
+use symphony_cluster::{election, operate};
+use symphony_pipeline::leader_api::LeaderApi;
+use symphony_protocols::http;
+use symphony_service::{
+    Routes,
+    openapi::{self, Tag},
+};
+
+use crate::{WebState, managers};
+
+/// The OpenAPI document of a web node.
+pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
+    let tags = groups().into_iter().map(Group::into_tag).collect();
+    openapi::document("Symphony web node", "Every web node answers reads. Only the leader accepts writes.", tags)
+});
+
+/// Returns the router of the API, with the checks of the API token. The forms of the pages call it too.
+pub(crate) fn router(web: &WebState) -> Router<WebState> {
+    let document = Routes::new().route(openapi::own_document(), async || Json(&*OPENAPI));
+    let probes = Router::new()
+        .route("/leader", get(cluster::leader).options(cluster::leader))
+        .route("/leader/events", get(cluster::events))
+        .route("/follower", get(cluster::follower).options(cluster::follower));
+
+    let mut public = document.into_router().merge(probes);
+    let mut private = Router::new();
+    for group in groups() {
+        if group.is_private {
+            private = private.merge(group.routes.into_router());
+        } else {
+            public = public.merge(group.routes.into_router());
+        }
+    }
+    http::require_token_to_change(public, web.bearer.clone()).merge(http::require_token(private, web.bearer.clone()))
+}
+
+/// Returns the routes that a manager forwards to the leader.
+pub fn leader_api() -> LeaderApi {
+    let forwarded: Vec<_> = groups().into_iter().filter(|group| group.is_forwarded).collect();
+    LeaderApi {
+        paths: forwarded.iter().flat_map(|group| group.routes.paths()).cloned().collect(),
+        tags: forwarded.into_iter().map(Group::into_tag).collect(),
+    }
+}
+
+/// Returns all routes, in the order of the OpenAPI document.
+fn groups() -> Vec<Group> {
+    let configuration = imports::routes()
+        .merge(uploads::routes())
+        .also_document(managers::preview_routes().into_operations())
+        .merge(previews::routes())
+        .merge(settings::routes())
+        .merge(channels::routes())
+        .map_operations(|operation| operation.fails(421, "This node does not lead."));
+    let this_node =
+        cluster::routes().also_document(election::probes::describe()).also_document(election::api::describe());
+
+    vec![
+        Group::new("Items", symphony_pipeline::items::routes().merge(items::routes())),
+        Group::new("Changes", symphony_pipeline::changes::routes().merge(runs::routes())),
+        Group::new("Comparison", comparison::routes()).forwarded(),
+        Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
+        Group::new("Imports, previews and settings", configuration).private().forwarded(),
+        Group::new("Scrapers", work::routes()),
+        Group::new("Files", files::routes()),
+        Group::new("Cluster", Routes::new().also_document(operate::describe())),
+        Group::new("Members", Routes::new().also_document(election::members::describe())),
+        Group::new("This node", this_node),
+    ]
+}
+
+/// The routes under one heading of the OpenAPI document.
+struct Group {
+    name: &'static str,
+    routes: Routes<WebState>,
+    is_private: bool,
+    is_forwarded: bool,
+}
+
+impl Group {
+    /// Returns a group in which only changes need the API token.
+    fn new(name: &'static str, routes: Routes<WebState>) -> Self {
+        Self { name, routes, is_private: false, is_forwarded: false }
+    }
+
+    /// Requires the API token for reads, too.
+    fn private(self) -> Self {
+        Self { is_private: true, ..self }
+    }
+
+    /// Lets managers forward these routes to the leader.
+    fn forwarded(self) -> Self {
+        Self { is_forwarded: true, ..self }
+    }
+
+    fn into_tag(self) -> Tag {
+        Tag::new(self.name, self.routes.into_operations())
+    }
+}

@@ -34,7 +34,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 pub use self::{
-    api::openapi::leader_api,
+    api::leader_api,
     error::WebError,
     server::{router, serve},
     state::{ListsRead, ManagerOpenApi, WebState},
@@ -207,8 +207,9 @@ impl WebNode {
         let comparison = stop.run_until_cancelled(Box::pin(comparison));
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
         let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
-        let errands = require_token(managers.clone().errands(), state.bearer.clone());
-        let api = server::api(&state).with_state(state.clone()).merge(errands.clone());
+        let previews = managers::preview_routes().into_router().with_state(managers.clone());
+        let previews = require_token(previews, state.bearer.clone());
+        let api = api::router(&state).with_state(state.clone()).merge(previews.clone());
         let console = Console {
             web: state.clone(),
             frames,
@@ -218,7 +219,7 @@ impl WebNode {
             dev,
             scheme,
         };
-        let routes = routes.merge(managers.routes()).merge(errands).merge(ui::console_routes(console, &stop));
+        let routes = routes.merge(managers.report_router()).merge(previews).merge(ui::console_routes(console, &stop));
         let server = async {
             let served = serve([listener].into_iter().chain(front), state, own_queue, routes, stop.clone()).await;
             // If the server fails, stop the node.

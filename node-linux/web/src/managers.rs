@@ -19,6 +19,7 @@ use symphony_pipeline::{
     stages::{LEADER_ADVICE, StoredStages, ask_process},
 };
 use symphony_protocols::http::{Problem, Proxy, ProxyError};
+use symphony_service::{Routes, openapi};
 
 use super::WebState;
 
@@ -44,14 +45,9 @@ impl Managers {
         Self { urls: urls.into(), client, proxy, web, latest: Cached::default() }
     }
 
-    pub(crate) fn routes(self) -> Router {
-        Router::new().route("/v1/pipeline", get(move || async move { Json(self.pipeline().await) }))
-    }
-
-    /// Returns the routes that a manager answers. The caller must protect them.
-    pub(crate) fn errands(self) -> Router {
-        let router = previews::PATHS.into_iter().fold(Router::new(), |router, path| router.route(path, post(pass_on)));
-        router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)).with_state(self)
+    pub(crate) fn report_router(self) -> Router {
+        let report = move || async move { Json(self.pipeline().await) };
+        Routes::new().route(openapi::pipeline_report(), report).into_router()
     }
 
     /// Returns the report of a manager. If none answers, returns what this node knows.
@@ -94,6 +90,16 @@ impl Managers {
             .map(|stage| stage.unknown("only a manager knows the state", "Start a manager."));
         PipelineReport { stages: vec![site, scraper, queue, manager, leader, database, files, mails] }
     }
+}
+
+/// Returns the router of `GET /v1/pipeline`.
+/// Returns the routes that this node forwards to a manager. The caller must require the API token.
+pub(crate) fn preview_routes() -> Routes<Managers> {
+    Routes::new()
+        .route(previews::site_operation(), pass_on)
+        .route(previews::link_operation(), pass_on)
+        .route(previews::sample_operation(), pass_on)
+        .map_router(|router| router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))
 }
 
 /// Passes a request on to the first manager that can be reached.

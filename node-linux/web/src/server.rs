@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{WebState, database_health, definitions, ticks::every};
 use crate::{
-    api::{cluster, comparison, configuration, files, items, openapi::OPENAPI, runs, settings, work},
+    api::{self, settings},
     leader::{clock, outbox, price_lists, retention},
     ui::{self, Frames},
 };
@@ -67,32 +67,7 @@ pub async fn serve(
 /// Returns the routes of the web role. The menu of the pages counts the dead letters of `own_queue`.
 pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
     let operations = http::operations(&web.health);
-    api(&web).merge(ui::routes(Frames { web: web.clone(), own_queue })).with_state(web).merge(operations)
-}
-
-/// Returns the routes for programs. The forms of the pages call them too.
-pub(crate) fn api(web: &WebState) -> Router<WebState> {
-    let machines = Router::new()
-        .route("/v1/items", post(items::store).layer(DefaultBodyLimit::max(items::BODY_SIZE_MAX)))
-        .merge(symphony_pipeline::items::routes(web.database.clone()))
-        .route(
-            "/v1/files",
-            get(files::list).merge(post(files::store).layer(DefaultBodyLimit::max(files::BODY_SIZE_MAX))),
-        )
-        .merge(comparison::routes(web))
-        .route("/v1/runs", post(runs::store))
-        .merge(crate::api::definitions::routes())
-        .route("/v1/work", post(work::answer).layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
-        .merge(changes::routes(web.database.clone()))
-        .route("/v1/files/{sha256}", get(files::one))
-        .route("/v1/files/{sha256}/content", get(files::content))
-        .route("/openapi.json", get(|| async { Json(&*OPENAPI) }))
-        .route("/v1/status", get(cluster::status))
-        .route("/leader", get(cluster::leader).options(cluster::leader))
-        .route("/leader/events", get(cluster::events))
-        .route("/follower", get(cluster::follower).options(cluster::follower));
-    http::require_token_to_change(machines, web.bearer.clone())
-        .merge(http::require_token(configuration::routes(), web.bearer.clone()))
+    api::router(&web).merge(ui::routes(Frames { web: web.clone(), own_queue })).with_state(web).merge(operations)
 }
 
 /// Counts items and files for the metrics, until dropped.

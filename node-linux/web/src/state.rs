@@ -8,6 +8,7 @@ use std::{
     time::Instant,
 };
 
+use axum::extract::FromRef;
 use symphony_config::Config;
 use symphony_pipeline::{access::password::Passwords, leader_api::LeaderApi, preferences::General};
 use symphony_protocols::http::{Bearer, Health};
@@ -89,5 +90,11 @@ impl WebState {
     pub(crate) fn standalone(self, url: String) -> Self {
         let alerting = Arc::new(Alerting::new(&self.config, url, self.general.subscribe()));
         Self { alerting, is_standalone: true, ..self }
+    }
+}
+
+impl FromRef<WebState> for Store {
+    fn from_ref(web: &WebState) -> Self {
+        web.database.clone()
     }
 }

@@ -81,7 +81,7 @@ const ICON: &str = include_str!("../assets/icon.svg");
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
 pub(crate) fn routes(frames: Frames) -> Router<WebState> {
     let overviews = Extension(Overviews::default());
-    let exports = export::routes("/app").merge(export::route::<ComparisonSelection>("/app"));
+    let exports = export::routes("/app").merge(export::route::<ComparisonSelection, _>("/app")).into_router();
     let data = exports.route("/app/items/{id}/json", get(symphony_pipeline::items::one));
     Router::new()
         .route("/", get(|| async { Redirect::temporary("/app/") }))
@@ -93,7 +93,7 @@ pub(crate) fn routes(frames: Frames) -> Router<WebState> {
         .route("/app/items/{id}", get(item::page))
         .route("/app/items/{id}/watch", post(watch::set))
         .route("/app/items/{id}/unwatch", post(watch::remove))
-        .merge(data.with_state(frames.web.database.clone()))
+        .merge(data)
         .route("/app/files", get(files::page))
         .route("/app/files/{sha256}", get(crate::api::files::content))
         .route("/app/files/{sha256}/rows", get(price_list::page))

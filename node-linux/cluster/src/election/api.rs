@@ -16,7 +16,7 @@ use symphony_protocols::{
     http::{Bearer, Problem, require_token_to_change},
 };
 use symphony_raft::{Command, NodeId};
-use symphony_service::openapi::Operation;
+use symphony_service::openapi::{HttpMethod, Operation};
 use tokio::sync::watch;
 
 use super::{directory::AddressBook, members, state::Election};
@@ -102,7 +102,7 @@ async fn obey(State(election): State<Election>, command: Command) -> Result<Stat
 /// Describes the routes for OpenAPI.
 pub fn describe() -> Vec<Operation> {
     let command = |path, summary| {
-        Operation::new("post", path, summary)
+        Operation::new(HttpMethod::Post, path, summary)
             .needs_token()
             .answers(202, "The node has accepted the command.")
             .fails(409, "The node cannot do that now.")

@@ -20,7 +20,7 @@ use symphony_protocols::{
 use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKind, NodeId};
 use symphony_service::{
     format::request::{self, JsonBody},
-    openapi::Operation,
+    openapi::{HttpMethod, Operation},
 };
 use tokio::time::{Instant, sleep};
 
@@ -360,11 +360,11 @@ pub fn describe() -> Vec<Operation> {
         |method, summary| change(method, "/v1/members/{id}", summary).segment::<u16>("id", "Id of the member.");
     vec![
         Operation::get::<Members>("/v1/members", "List the members"),
-        change("post", "/v1/members", "Add a member under the next free id").takes::<MemberInfo>(),
-        change_member("put", "Add or change a member").takes::<MemberInfo>(),
-        change_member("delete", "Remove a member"),
+        change(HttpMethod::Post, "/v1/members", "Add a member under the next free id").takes::<MemberInfo>(),
+        change_member(HttpMethod::Put, "Add or change a member").takes::<MemberInfo>(),
+        change_member(HttpMethod::Delete, "Remove a member"),
         at_leader(Operation::get::<String>("/v1/value", "Get the value that the members share")),
-        change("put", "/v1/value", "Replace the value that the members share")
+        change(HttpMethod::Put, "/v1/value", "Replace the value that the members share")
             .takes::<String>()
             .query::<ValueCondition>(),
     ]

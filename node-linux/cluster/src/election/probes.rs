@@ -11,7 +11,7 @@ use axum::{
 };
 use symphony_model::api::LeaderInfo;
 use symphony_protocols::{driver::Status, http::Problem, lease::Lease};
-use symphony_service::openapi::Operation;
+use symphony_service::openapi::{HttpMethod, Operation};
 use tokio::sync::watch;
 
 use super::waiting::{self, LeaderQuery, Standing, Standings, Stopping};
@@ -99,13 +99,13 @@ pub fn describe() -> Vec<Operation> {
             .returns::<LeaderInfo>(200, "It does.")
             .returns::<LeaderInfo>(503, "It does not. The body names the leader, if one is known.")
     };
-    let probes = ["get", "options"].map(|method| {
+    let probes = [HttpMethod::Get, HttpMethod::Options].map(|method| {
         [
             probe(method, "/leader", "Check that this node leads").query::<LeaderQuery>().fails(429, TOO_MANY),
             probe(method, "/follower", "Check that this node follows a leader"),
         ]
     });
-    let events = Operation::new("get", "/leader/events", "Follow the leadership of this node")
+    let events = Operation::new(HttpMethod::Get, "/leader/events", "Follow the leadership of this node")
         .answers(
             200,
             "Server-sent events (`text/event-stream`) for up to an hour: at once, at every change, and regularly in \

@@ -13,7 +13,10 @@ use symphony_protocols::{
     driver::TenureReport,
     http::{Bearer, Problem, require_token},
 };
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 
 use super::{Cluster, ClusterReport, History, NodeRecording, Pause, Switchover, conflict, report::NodeReport};
 use crate::job::JobEvent;
@@ -129,24 +132,28 @@ pub fn describe() -> Vec<Operation> {
     vec![
         Operation::get::<ClusterReport>("/v1/cluster", "Report on the leader and all members"),
         Operation::get::<History>("/v1/cluster/history", "List the changes of leadership"),
-        refusable(Operation::change::<Switchover>("post", "/v1/cluster/switchover", "Move the leadership"))
+        refusable(Operation::change::<Switchover>(HttpMethod::Post, "/v1/cluster/switchover", "Move the leadership"))
             .parameter::<u16>("query", "to", "Id of the next leader. By default, the best peer.")
             .parameter::<u16>("query", "from", "With `term`: only wait for the switchover that this node has begun.")
             .parameter::<u64>("query", "term", "The term in which that switchover began.")
             .fails(404, "There is no such node."),
-        of_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/pause", "Keep a node from leading"))
-            .parameter::<bool>("query", "force", "Pause even the last node that can lead."),
-        of_node(Operation::change::<Pause>("post", "/v1/cluster/nodes/{id}/resume", "Let a node lead again")),
+        of_node(Operation::change::<Pause>(
+            HttpMethod::Post,
+            "/v1/cluster/nodes/{id}/pause",
+            "Keep a node from leading",
+        ))
+        .parameter::<bool>("query", "force", "Pause even the last node that can lead."),
+        of_node(Operation::change::<Pause>(HttpMethod::Post, "/v1/cluster/nodes/{id}/resume", "Let a node lead again")),
         of_node(Operation::get::<NodeRecording>("/v1/cluster/nodes/{id}/recording", "Get a node's latest inputs"))
             .needs_token(),
         Operation::get::<NodeReport>("/v1/node", "Between members: report on this node"),
         Operation::get::<Vec<TenureReport>>("/v1/node/history", "Between members: list the known tenures"),
         Operation::get::<Vec<JobEvent>>("/v1/node/events", "Between members: list the events of program and check"),
-        Operation::new("post", "/v1/node/call", "Between members: ask a reluctant node to be ready to lead")
+        Operation::new(HttpMethod::Post, "/v1/node/call", "Between members: ask a reluctant node to be ready to lead")
             .needs_token()
             .parameter::<bool>("query", "repaired", "Also forget the failures of its program.")
             .returns_media("application/json"),
-        Operation::new("post", "/v1/node/history", "Between members: announce tenures")
+        Operation::new(HttpMethod::Post, "/v1/node/history", "Between members: announce tenures")
             .needs_token()
             .takes::<Vec<TenureReport>>()
             .returns_media("application/json"),

@@ -55,7 +55,7 @@ pub(crate) fn leading(leadership: &Leadership) -> Result<Token, Problem> {
 }
 
 /// Describes an operation that needs [`Authorized`].
-pub(crate) fn describe(write: Operation) -> Operation {
+pub(crate) fn needs_term(write: Operation) -> Operation {
     write
         .parameter::<u64>("header", TERM_HEADER, "Term of the leader, from `GET /leader`.")
         .fails(421, "This node does not lead in that term. The response names the leader that it knows.")

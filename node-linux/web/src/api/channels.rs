@@ -12,7 +12,11 @@ use serde_json::{Map, Value};
 use symphony_model::alert::{Destination, UsualChannel, destination};
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 
 use super::{authority, failure, settings};
 use crate::WebState;
@@ -59,22 +63,23 @@ impl Default for ChannelUses {
     }
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    let one = Router::new().route("/v1/channels/{name}", put(set).delete(remove));
-    one.route("/v1/channels", get(list))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
+pub(crate) fn routes() -> Routes<WebState> {
     let change = |method, summary| {
         let operation = Operation::new(method, "/v1/channels/{name}", summary).needs_token().answers(204, "Success.");
         operation.segment::<String>("name", "Name of the channel.").bounded("name", 1..=settings::NAME_LEN_MAX)
     };
-    vec![
-        Operation::change::<Vec<ChannelView>>("get", "/v1/channels", "List the channels of the usual recipients"),
-        change("put", "Add or change a channel").takes::<ChannelRequest>(),
-        change("delete", "Remove a channel"),
-    ]
+
+    Routes::new()
+        .route(
+            Operation::change::<Vec<ChannelView>>(
+                HttpMethod::Get,
+                "/v1/channels",
+                "List the channels of the usual recipients",
+            ),
+            list,
+        )
+        .route(change(HttpMethod::Put, "Add or change a channel").takes::<ChannelRequest>(), set)
+        .route(change(HttpMethod::Delete, "Remove a channel"), remove)
 }
 
 async fn list(State(web): State<WebState>) -> Result<Json<Vec<ChannelView>>, Problem> {

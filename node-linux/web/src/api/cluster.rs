@@ -13,12 +13,19 @@ use symphony_cluster::election::{
 };
 use symphony_model::records::Counts;
 use symphony_protocols::http::health::Readiness;
-use symphony_service::openapi::Operation;
+use symphony_service::{Routes, openapi::Operation};
 
 use crate::WebState;
 
 /// Responses must not be cached, because the next election changes them.
 const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "no-store")];
+
+pub(crate) fn routes() -> Routes<WebState> {
+    Routes::new().route(
+        Operation::get::<Status>("/v1/status", "Get the leader that this node knows, and the numbers of rows"),
+        status,
+    )
+}
 
 /// `GET|HEAD /leader`: 200 from the promoted leader, 503 with the known leader from other nodes.
 pub(crate) async fn leader(
@@ -60,7 +67,7 @@ struct Status {
 }
 
 /// `GET /v1/status`: the cluster as this node sees it.
-pub(crate) async fn status(State(web): State<WebState>) -> Response {
+async fn status(State(web): State<WebState>) -> Response {
     let leadership = web.leadership.current();
     let (counts, pulse, defined) = tokio::join!(web.database.counts(), web.database.pulse(), web.definitions.current());
     let status = Status {
@@ -75,9 +82,4 @@ pub(crate) async fn status(State(web): State<WebState>) -> Response {
         disagreements: defined.map(|defined| web.disagreements(&defined)).unwrap_or_default(),
     };
     (NO_STORE, Json(status)).into_response()
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![Operation::get::<Status>("/v1/status", "Get the leader that this node knows, and the numbers of rows")]
 }

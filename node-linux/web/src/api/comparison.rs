@@ -14,14 +14,15 @@ use serde_json::{Map, Value};
 use symphony_model::listing::comparison::{Comparison, ComparisonSelection};
 use symphony_pipeline::{export, paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::MatchChoice;
 
 use super::{authority, failure};
 use crate::WebState;
-
-/// The paths that a manager passes on.
-pub(crate) const PATHS: [&str; 3] = ["/v1/comparison", "/v1/export/comparison.{format}", "/v1/matches/{item}"];
 
 /// A selection and a page of it.
 pub(crate) struct ComparisonQuery {
@@ -50,30 +51,27 @@ impl ComparisonQuery {
     }
 }
 
-/// Returns the routes. Those that change something need the token.
-pub(crate) fn routes(web: &WebState) -> Router<WebState> {
-    Router::new()
-        .route("/v1/comparison", get(compare))
-        .route("/v1/matches/{item}", put(set_match).delete(remove_match))
-        .merge(export::route::<ComparisonSelection>("/v1").with_state(web.database.clone()))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
+pub(crate) fn routes() -> Routes<WebState> {
     let change = |method, summary| {
         let operation = Operation::new(method, "/v1/matches/{item}", summary).needs_token().answers(204, "Success.");
         operation.segment::<String>("item", "Id of the item.").fails(421, "This node does not lead.")
     };
-    vec![
-        Operation::get::<Comparison>("/v1/comparison", "Compare the prices of sources for each product")
-            .query::<ComparisonSelection>()
-            .parameter::<String>("query", "cursor", "`next` of the previous page.")
-            .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50.")
-            .bounded("limit", 1..=200),
-        export::operation::<ComparisonSelection>(),
-        change("put", "Join an item with another, or part it from its product").takes::<MatchRequest>(),
-        change("delete", "Let an item's numbers decide again what it matches"),
-    ]
+
+    Routes::new()
+        .route(
+            Operation::get::<Comparison>("/v1/comparison", "Compare the prices of sources for each product")
+                .query::<ComparisonSelection>()
+                .parameter::<String>("query", "cursor", "`next` of the previous page.")
+                .parameter::<u32>("query", "limit", "Rows on a page, 1 to 200. The default is 50.")
+                .bounded("limit", 1..=200),
+            compare,
+        )
+        .route(
+            change(HttpMethod::Put, "Join an item with another, or part it from its product").takes::<MatchRequest>(),
+            set_match,
+        )
+        .route(change(HttpMethod::Delete, "Let an item's numbers decide again what it matches"), remove_match)
+        .merge(export::route::<ComparisonSelection, _>("/v1"))
 }
 
 async fn compare(

@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::{
     Extension, Json, Router,
     extract::{DefaultBodyLimit, Path, Query, State},
+    handler::Handler as _,
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
     routing::{get, post},
@@ -19,7 +20,11 @@ use symphony_model::{
 };
 use symphony_pipeline::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
 use symphony_protocols::{http::Problem, task};
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{authority, failure};
@@ -34,51 +39,40 @@ const OF_HOST_MAX: usize = 200;
 /// `Retry-After` while a rename is being carried out.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-pub(crate) fn routes() -> Router<WebState> {
-    let of_kind = |kind: Kind| {
-        let list_path = kind.path();
-        let named = get(one).put(put).delete(remove).layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX));
-        let router = Router::new()
-            .route(&list_path, get(list))
-            .route(&format!("{list_path}/{{name}}"), named)
-            .route(&format!("{list_path}/{{name}}/pause"), post(set_paused::<true>))
-            .route(&format!("{list_path}/{{name}}/resume"), post(set_paused::<false>));
-        router.layer(Extension(kind))
-    };
-    let all = Kind::ALL.into_iter().map(of_kind).fold(Router::new(), Router::merge);
-    all.route("/v1/sites/{name}/check", post(check))
+pub(crate) fn routes() -> Routes<WebState> {
+    Kind::ALL.into_iter().map(routes_for_kind).fold(Routes::new(), Routes::merge)
 }
 
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let mut operations = Vec::new();
-    for kind in Kind::ALL {
-        let (word, path) = (kind.name(), kind.path());
-        let named = |operation: Operation| operation.segment::<String>("name", &format!("Name of the {word}."));
-        let change = |method, action: &str, summary: String| {
-            named(Operation::change::<DefinitionView>(method, &format!("{path}/{{name}}{action}"), &summary))
-                .fails(409, "The change contradicts a file or another definition.")
-                .fails(421, "This node does not lead. The response names the leader that it knows.")
-        };
-        let guarded = |operation: Operation| {
-            operation
-                .optional_header("If-Match", "The `ETag` that the definition must have.")
-                .fails(412, "The condition does not hold: somebody else has made a change.")
-        };
-        operations.extend([
-            Operation::get::<Page<DefinitionView>>(&path, &format!("List {word}s by name")).query::<DefinitionQuery>(),
-            named(Operation::get::<DefinitionView>(&format!("{path}/{{name}}"), &format!("Get a {word}"))),
-            guarded(change("put", "", format!("Add or replace a {word}")))
-                .optional_header("If-None-Match", "`*` only adds.")
-                .takes::<SettingsRequest>()
-                .returns::<DefinitionView>(201, "It was added."),
-            guarded(change("delete", "", format!("Remove a {word}"))),
-            change("post", "/pause", format!("Pause a {word}")),
-            change("post", "/resume", format!("Resume a {word}")),
-        ]);
-        operations.extend((kind == Kind::Site).then(|| change("post", "/check", "Ask for a run now".into())));
+fn routes_for_kind(kind: Kind) -> Routes<WebState> {
+    let (word, path) = (kind.name(), kind.path());
+    let named = |operation: Operation| operation.segment::<String>("name", &format!("Name of the {word}."));
+    let change = |method, action: &str, summary: String| {
+        named(Operation::change::<DefinitionView>(method, &format!("{path}/{{name}}{action}"), &summary))
+            .fails(409, "The change contradicts a file or another definition.")
+            .fails(421, "This node does not lead. The response names the leader that it knows.")
+    };
+    let guarded = |operation: Operation| {
+        operation
+            .optional_header("If-Match", "The `ETag` that the definition must have.")
+            .fails(412, "The condition does not hold: somebody else has made a change.")
+    };
+
+    let list_operation = Operation::get::<Page<DefinitionView>>(&path, &format!("List {word}s by name"));
+    let put_operation = guarded(change(HttpMethod::Put, "", format!("Add or replace a {word}")))
+        .optional_header("If-None-Match", "`*` only adds.")
+        .takes::<SettingsRequest>()
+        .returns::<DefinitionView>(201, "It was added.");
+    let mut routes = Routes::new()
+        .route(list_operation.query::<DefinitionQuery>(), list)
+        .route(named(Operation::get::<DefinitionView>(&format!("{path}/{{name}}"), &format!("Get a {word}"))), one)
+        .route(put_operation, put.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))
+        .route(guarded(change(HttpMethod::Delete, "", format!("Remove a {word}"))), remove)
+        .route(change(HttpMethod::Post, "/pause", format!("Pause a {word}")), set_paused::<true>)
+        .route(change(HttpMethod::Post, "/resume", format!("Resume a {word}")), set_paused::<false>);
+    if kind == Kind::Site {
+        routes = routes.route(change(HttpMethod::Post, "/check", "Ask for a run now".into()), check);
     }
-    operations
+    routes.map_router(|router| router.layer(Extension(kind)))
 }
 
 async fn list(

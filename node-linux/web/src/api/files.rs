@@ -6,7 +6,8 @@ mod upload;
 use axum::{
     Json,
     body::Body,
-    extract::{Multipart, Path, Query, State},
+    extract::{DefaultBodyLimit, Multipart, Path, Query, State},
+    handler::Handler as _,
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
@@ -19,11 +20,17 @@ use symphony_model::{
 };
 use symphony_pipeline::{paging::link_to_next, problem::read_failed, wording};
 use symphony_protocols::{direction::is_mark, http::Problem};
-use symphony_service::openapi::Operation;
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
-use super::{authority::Authorized, failure, items};
+use super::{
+    authority::{self, Authorized},
+    failure, items,
+};
 use crate::WebState;
 
 /// Largest content, in bytes.
@@ -33,8 +40,44 @@ pub(crate) const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
 /// Files held in memory at once while they are received: a container of the compose cluster has 192 MiB.
 pub(crate) static UPLOADS: Semaphore = Semaphore::const_new(1);
 
+pub(crate) fn routes() -> Routes<WebState> {
+    let of_file = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");
+    let form = serde_json::json!({
+        "type": "object",
+        "description": "Other parts are ignored if the request has the header `symphony-format`, and refused if not.",
+        "required": ["path", "modified_at_ms", "sha256", "file"],
+        "properties": {
+            "path": { "type": "string", "description": "Path on the FTP server." },
+            "modified_at_ms": { "type": "integer", "description": "Modification time on the FTP server." },
+            "sha256": { "type": "string", "description": "SHA-256 of the content in lower-case hexadecimal." },
+            "file": { "type": "string", "format": "binary", "description": "The content, up to 64 MiB." },
+        },
+    });
+
+    Routes::new()
+        .route(
+            Operation::get::<Page<StoredFile>>("/v1/files", "List files, the latest first").query::<FileQuery>(),
+            list,
+        )
+        .route(of_file(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")), one)
+        .route(
+            of_file(Operation::new(HttpMethod::Get, "/v1/files/{sha256}/content", "Download a file"))
+                .query::<ContentQuery>()
+                .returns_media("*/*")
+                .answers(304, "`If-None-Match` names this content."),
+            content,
+        )
+        .route(
+            authority::needs_term(Operation::change::<FileResponse>(HttpMethod::Post, "/v1/files", "Store a file"))
+                .takes_media("multipart/form-data", form)
+                .answers(200, "The file was stored before.")
+                .returns::<FileResponse>(201, "The file is new."),
+            store.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+        )
+}
+
 /// `POST /v1/files`: stores a file under the term of the request; 201 if it is new, 200 if not.
-pub(crate) async fn store(
+async fn store(
     State(web): State<WebState>,
     headers: HeaderMap,
     Authorized(token, form): Authorized<Multipart>,
@@ -78,7 +121,7 @@ pub(crate) struct FileQuery {
 }
 
 /// `GET /v1/files`: a page of files, with a link to the next page.
-pub(crate) async fn list(
+async fn list(
     State(web): State<WebState>,
     Query(query): Query<FileQuery>,
 ) -> Result<(HeaderMap, Json<Page<StoredFile>>), Problem> {
@@ -94,7 +137,7 @@ pub(crate) async fn list(
 }
 
 /// `GET /v1/files/{sha256}`: a file without its content.
-pub(crate) async fn one(State(web): State<WebState>, Path(sha256): Path<String>) -> Result<Json<StoredFile>, Problem> {
+async fn one(State(web): State<WebState>, Path(sha256): Path<String>) -> Result<Json<StoredFile>, Problem> {
     find(&web, &sha256).await.map(Json)
 }
 
@@ -173,34 +216,6 @@ fn disposition(path: &str) -> String {
         }
     }
     format!("attachment; filename=\"{plain}\"; filename*=UTF-8''{full}")
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let of_file = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");
-    let form = serde_json::json!({
-        "type": "object",
-        "description": "Other parts are ignored if the request has the header `symphony-format`, and refused if not.",
-        "required": ["path", "modified_at_ms", "sha256", "file"],
-        "properties": {
-            "path": { "type": "string", "description": "Path on the FTP server." },
-            "modified_at_ms": { "type": "integer", "description": "Modification time on the FTP server." },
-            "sha256": { "type": "string", "description": "SHA-256 of the content in lower-case hexadecimal." },
-            "file": { "type": "string", "format": "binary", "description": "The content, up to 64 MiB." },
-        },
-    });
-    vec![
-        Operation::get::<Page<StoredFile>>("/v1/files", "List files, the latest first").query::<FileQuery>(),
-        of_file(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")),
-        of_file(Operation::new("get", "/v1/files/{sha256}/content", "Download a file"))
-            .query::<ContentQuery>()
-            .returns_media("*/*")
-            .answers(304, "`If-None-Match` names this content."),
-        super::authority::describe(Operation::change::<FileResponse>("post", "/v1/files", "Store a file"))
-            .takes_media("multipart/form-data", form)
-            .answers(200, "The file was stored before.")
-            .returns::<FileResponse>(201, "The file is new."),
-    ]
 }
 
 #[cfg(test)]

@@ -23,7 +23,11 @@ use symphony_model::{
     text::fold,
 };
 use symphony_protocols::{http::Problem, task};
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use url::Url;
 
 use super::{authority, failure, files::UPLOADS, uploads};
@@ -108,19 +112,21 @@ impl Omission {
     }
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new().route("/v1/imports", post(of_json)).route("/v1/imports/file", post(of_file))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
+pub(crate) fn routes() -> Routes<WebState> {
     let summary = "Add the addresses of a text or CSV file, or the watches of a backup of changedetection.io";
-    vec![
-        Operation::change::<ImportReport>("post", "/v1/imports", "Add sites, with names and rules").takes::<Import>(),
-        uploads::takes_file(
-            Operation::change::<ImportReport>("post", "/v1/imports/file", summary).query::<FileQuery>(),
-        ),
-    ]
+
+    Routes::new()
+        .route(
+            Operation::change::<ImportReport>(HttpMethod::Post, "/v1/imports", "Add sites, with names and rules")
+                .takes::<Import>(),
+            of_json,
+        )
+        .route(
+            uploads::takes_file(
+                Operation::change::<ImportReport>(HttpMethod::Post, "/v1/imports/file", summary).query::<FileQuery>(),
+            ),
+            of_file,
+        )
 }
 
 async fn of_json(

@@ -5,24 +5,47 @@ use std::{
     sync::atomic::Ordering,
 };
 
-use axum::{Json, extract::State};
+use axum::{
+    Json,
+    extract::{DefaultBodyLimit, State},
+    handler::Handler as _,
+};
 use symphony_model::{
     api::{ItemResult, ItemsRequest, ItemsResponse},
     change::reading::{self, ItemBatch},
     records::{Incoming, Outcome},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::{DatabaseError, Store};
 
-use super::{authority::Authorized, failure};
+use super::{
+    authority::{self, Authorized},
+    failure,
+};
 use crate::{WebState, definitions::Defined};
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
 
+pub(crate) fn routes() -> Routes<WebState> {
+    Routes::new().route(
+        authority::needs_term(Operation::change::<ItemsResponse>(
+            HttpMethod::Post,
+            "/v1/items",
+            "Store a batch of items",
+        ))
+        .takes::<ItemBatch>(),
+        store.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+    )
+}
+
 /// `POST /v1/items`: stores a batch in one transaction.
-pub(crate) async fn store(
+async fn store(
     State(web): State<WebState>,
     Authorized(token, JsonBody(request)): Authorized<JsonBody<ItemBatch>>,
 ) -> Result<Json<ItemsResponse>, Problem> {
@@ -56,14 +79,6 @@ pub(crate) fn label(outcome: Outcome) -> &'static str {
         Outcome::Duplicate => "duplicate",
         Outcome::Conflict => "conflict",
     }
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![
-        super::authority::describe(Operation::change::<ItemsResponse>("post", "/v1/items", "Store a batch of items"))
-            .takes::<ItemBatch>(),
-    ]
 }
 
 /// Returns the ids under which moved products are stored, by the ids in a batch. A scraper that has not reached a leader

@@ -15,7 +15,11 @@ use symphony_model::{
 use symphony_notify::dry_run;
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::{http::Problem, task};
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{files::UPLOADS, uploads};
@@ -54,19 +58,23 @@ pub(crate) struct RuleTrial {
     pub(crate) changes: Vec<Change>,
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new().route("/v1/previews/list", post(list)).route("/v1/previews/rule", post(rule))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![
-        Operation::change::<ListReport>("post", "/v1/previews/list", "Read a stored file as a feed would")
+pub(crate) fn routes() -> Routes<WebState> {
+    Routes::new()
+        .route(
+            Operation::change::<ListReport>(
+                HttpMethod::Post,
+                "/v1/previews/list",
+                "Read a stored file as a feed would",
+            )
             .takes::<ListRequest>()
             .fails(404, "The file is not stored."),
-        Operation::change::<RuleTrial>("post", "/v1/previews/rule", "Try a rule on the latest changes")
-            .takes::<SettingsRequest>(),
-    ]
+            list,
+        )
+        .route(
+            Operation::change::<RuleTrial>(HttpMethod::Post, "/v1/previews/rule", "Try a rule on the latest changes")
+                .takes::<SettingsRequest>(),
+            rule,
+        )
 }
 
 async fn list(

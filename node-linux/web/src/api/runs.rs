@@ -9,7 +9,11 @@ use symphony_model::{
     run::{RunMessage, RunResponse, RunResult},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{
@@ -18,8 +22,18 @@ use super::{
 };
 use crate::WebState;
 
+pub(crate) fn routes() -> Routes<WebState> {
+    let operation = Operation::change::<RunResponse>(
+        HttpMethod::Post,
+        "/v1/runs",
+        "Store the start, the gone items or the result of a run",
+    );
+
+    Routes::new().route(authority::needs_term(operation).takes::<RunMessage>(), store)
+}
+
 /// Stores a message about a run in one transaction.
-pub(crate) async fn store(
+async fn store(
     State(web): State<WebState>,
     Authorized(token, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
 ) -> Result<Json<RunResponse>, Problem> {
@@ -71,11 +85,4 @@ async fn report_unread(
         }
     }
     Ok(())
-}
-
-/// Describes the route for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let store =
-        Operation::change::<RunResponse>("post", "/v1/runs", "Store the start, the gone items or the result of a run");
-    vec![authority::describe(store).takes::<RunMessage>()]
 }

@@ -18,8 +18,9 @@ use symphony_pipeline::{
 };
 use symphony_protocols::http::Problem;
 use symphony_service::{
+    Routes,
     format::{request::JsonBody, unknown::Parsed},
-    openapi::Operation,
+    openapi::{HttpMethod, Operation},
 };
 use symphony_store::ProgramToken;
 
@@ -65,34 +66,53 @@ struct PasswordRequest {
     new: String,
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new()
-        .route("/v1/settings/general", get(general).put(set_general))
-        .route("/v1/settings/mail", get(mail).put(set_mail).delete(remove_mail))
-        .route("/v1/tokens", get(tokens).post(add_token))
-        .route("/v1/tokens/{name}", delete(remove_token))
-        .route("/v1/password", put(change_password))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
+pub(crate) fn routes() -> Routes<WebState> {
     let done = |method, path, summary| Operation::new(method, path, summary).needs_token().answers(204, "Success.");
     let (general, mail) = ("/v1/settings/general", "/v1/settings/mail");
-    vec![
-        Operation::change::<General>("get", general, "Get the time zone and the address of the pages"),
-        done("put", general, "Set the time zone and the address of the pages").takes::<General>(),
-        Operation::change::<Option<MailServer>>("get", mail, "Get the mail server; null if `[mail]` counts"),
-        done("put", mail, "Set the mail server and the usual recipients").takes::<MailServer>(),
-        done("delete", mail, "Go back to `[mail]` of the managers"),
-        Operation::change::<Vec<TokenView>>("get", "/v1/tokens", "List the tokens of programs"),
-        Operation::change::<NewToken>("post", "/v1/tokens", "Make a token for a program")
-            .takes::<TokenRequest>()
-            .fails(409, "The name is taken."),
-        done("delete", "/v1/tokens/{name}", "Revoke a token").segment::<String>("name", "Name of the token."),
-        done("put", "/v1/password", "Change the password, and end its logins")
-            .takes::<PasswordRequest>()
-            .fails(429, "There were too many wrong passwords."),
-    ]
+
+    Routes::new()
+        .route(
+            Operation::change::<General>(HttpMethod::Get, general, "Get the time zone and the address of the pages"),
+            get_general,
+        )
+        .route(
+            done(HttpMethod::Put, general, "Set the time zone and the address of the pages").takes::<General>(),
+            set_general,
+        )
+        .route(
+            Operation::change::<Option<MailServer>>(
+                HttpMethod::Get,
+                mail,
+                "Get the mail server; null if `[mail]` counts",
+            ),
+            get_mail,
+        )
+        .route(
+            done(HttpMethod::Put, mail, "Set the mail server and the usual recipients").takes::<MailServer>(),
+            set_mail,
+        )
+        .route(done(HttpMethod::Delete, mail, "Go back to `[mail]` of the managers"), remove_mail)
+        .route(
+            Operation::change::<Vec<TokenView>>(HttpMethod::Get, "/v1/tokens", "List the tokens of programs"),
+            list_tokens,
+        )
+        .route(
+            Operation::change::<NewToken>(HttpMethod::Post, "/v1/tokens", "Make a token for a program")
+                .takes::<TokenRequest>()
+                .fails(409, "The name is taken."),
+            add_token,
+        )
+        .route(
+            done(HttpMethod::Delete, "/v1/tokens/{name}", "Revoke a token")
+                .segment::<String>("name", "Name of the token."),
+            remove_token,
+        )
+        .route(
+            done(HttpMethod::Put, "/v1/password", "Change the password, and end its logins")
+                .takes::<PasswordRequest>()
+                .fails(429, "There were too many wrong passwords."),
+            change_password,
+        )
 }
 
 /// Keeps this node's copy of the general settings, until dropped. So no page waits for them.
@@ -118,7 +138,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), Problem> {
     if fits { Ok(()) } else { Err(Problem::unprocessable(format!("name: expected 1 to {NAME_LEN_MAX} characters"))) }
 }
 
-async fn general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
+async fn get_general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
     let stored = web.database.preference(General::NAME).await.map_err(|error| read_failed(&error))?;
     Ok(Json(stored.unwrap_or_default()))
 }
@@ -137,7 +157,7 @@ async fn set_general(
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn mail(State(web): State<WebState>) -> Result<Json<Option<MailServer>>, Problem> {
+async fn get_mail(State(web): State<WebState>) -> Result<Json<Option<MailServer>>, Problem> {
     let stored = web.database.preference(MailServer::NAME).await.map_err(|error| read_failed(&error))?;
     Ok(Json(stored.map(MailServer::hidden)))
 }
@@ -159,7 +179,7 @@ async fn remove_mail(State(web): State<WebState>) -> Result<StatusCode, Problem>
     removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::of_write(&web, &token, &error))
 }
 
-async fn tokens(State(web): State<WebState>) -> Result<Json<Vec<TokenView>>, Problem> {
+async fn list_tokens(State(web): State<WebState>) -> Result<Json<Vec<TokenView>>, Problem> {
     let tokens = web.database.tokens().await.map_err(|error| read_failed(&error))?;
     Ok(Json(tokens.into_iter().map(|ProgramToken { name, created_at_ms }| TokenView { name, created_at_ms }).collect()))
 }

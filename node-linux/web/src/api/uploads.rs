@@ -16,7 +16,10 @@ use symphony_model::{
 };
 use symphony_pipeline::{previews::Upload, problem::read_failed};
 use symphony_protocols::{http::Problem, task};
-use symphony_service::openapi::Operation;
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::FetchedFile;
 
 use super::{
@@ -37,14 +40,11 @@ struct UploadQuery {
     sha256: Option<String>,
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new().route("/v1/uploads", post(store))
-}
+pub(crate) fn routes() -> Routes<WebState> {
+    let upload =
+        Operation::change::<Upload>(HttpMethod::Post, "/v1/uploads", "Upload a price list").query::<UploadQuery>();
 
-/// Describes the route for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let upload = Operation::change::<Upload>("post", "/v1/uploads", "Upload a price list").query::<UploadQuery>();
-    vec![takes_file(upload).fails(404, "There is no such feed or stored file.")]
+    Routes::new().route(takes_file(upload).fails(404, "There is no such feed or stored file."), store)
 }
 
 /// Describes an operation whose body is a file.

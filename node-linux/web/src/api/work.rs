@@ -2,13 +2,21 @@
 
 use std::collections::HashMap;
 
-use axum::{Json, extract::State};
+use axum::{
+    Json,
+    extract::{DefaultBodyLimit, State},
+    handler::Handler as _,
+};
 use symphony_model::{
     records::Token,
     steering::work::{BODY_SIZE_MAX, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{
@@ -20,8 +28,18 @@ use crate::{WebState, definitions::Defined};
 /// Items that are read at once. Each may have 256 KiB.
 const ITEMS_AT_ONCE: usize = 100;
 
+pub(crate) fn routes() -> Routes<WebState> {
+    let summary = "Ask for runs and their baselines, as a scraper does through its manager";
+
+    Routes::new().route(
+        authority::needs_term(Operation::change::<WorkAnswer>(HttpMethod::Post, "/v1/work", summary))
+            .takes::<WorkRequest>(),
+        answer.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+    )
+}
+
 /// Answers a request.
-pub(crate) async fn answer(
+async fn answer(
     State(web): State<WebState>,
     Authorized(token, JsonBody(request)): Authorized<JsonBody<WorkRequest>>,
 ) -> Result<Json<WorkAnswer>, Problem> {
@@ -36,12 +54,6 @@ pub(crate) async fn answer(
         web.work.forget().await;
     }
     answer.map(Json).map_err(|error| failure::of_write(&web, &token, &error))
-}
-
-/// Describes the route for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let summary = "Ask for runs and their baselines, as a scraper does through its manager";
-    vec![authority::describe(Operation::change::<WorkAnswer>("post", "/v1/work", summary)).takes::<WorkRequest>()]
 }
 
 async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<WorkAnswer, DatabaseError> {

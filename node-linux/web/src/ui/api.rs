@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     WebState,
-    api::openapi::{OPENAPI, leader_api},
+    api::{OPENAPI, leader_api},
 };
 
 static CONTENT: OnceLock<Markup> = OnceLock::new();
