@@ -26,7 +26,8 @@ pub struct MailServer {
     /// By default 587, 465 or 25, as the encryption suggests.
     pub port: Option<u16>,
     #[serde(default)]
-    pub(crate) encryption: Encryption,
+    #[expect(missing_docs, reason = "the OpenAPI document takes the description from the type")]
+    pub encryption: Encryption,
     /// The account, if the server wants one.
     pub user: Option<String>,
     /// Its password. `[secret]` stands for the stored one.

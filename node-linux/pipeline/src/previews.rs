@@ -21,7 +21,7 @@ pub struct Upload {
 }
 
 /// Whom a sample goes to.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub struct SampleRequest {
     /// Name of a rule. Without this and `channel`, the usual recipients get a mail.
     pub rule: Option<String>,

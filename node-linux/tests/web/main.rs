@@ -4,6 +4,7 @@
 mod exports;
 mod fields;
 mod formats;
+mod held_lists;
 mod large_files;
 mod offers;
 #[path = "../support/poll.rs"]
@@ -119,6 +120,13 @@ impl Node {
     /// Returns a request with the API token, for term 1.
     fn post(&self, path: &str) -> reqwest::RequestBuilder {
         signed(browser().post(format!("{}{path}", self.url))).header(TERM_HEADER, 1)
+    }
+
+    /// Reads a route that needs the API token.
+    async fn private_json(&self, path: &str) -> Value {
+        let response = signed(browser().get(format!("{}{path}", self.url))).send().await.unwrap();
+        assert_eq!(response.status(), 200, "GET {path}");
+        response.json().await.unwrap()
     }
 
     async fn json(&self, path: &str) -> Value {

@@ -1,9 +1,12 @@
-//! The form "Tell me when…" on the page of an item.
+//! Watches: the form "Tell me when…" on the page of an item, and `/v1/items/{id}/watches`.
 
-use reqwest::Response;
+use reqwest::{Method, Response};
+use serde_json::{Value, json};
 use symphony_adapters::unix_time::now_ms;
 
-use crate::{Node, bearer, browser, fields::texts, offers::offer, until};
+use crate::{Node, bearer, browser, fields::texts, offers::offer, signed, until};
+
+const WATCHES: &str = "/v1/items/1/watches";
 
 /// The cookie and the field `csrf` of a user who has logged in.
 struct Visitor {
@@ -95,4 +98,65 @@ async fn only_a_session_at_the_leader_changes_watches() {
     }
     assert!(visitor.sees(&leader, "#alerts li").await.is_empty());
     assert!(follower.html("/app/items/1").await.contains(&format!("href=\"{}/app/items/1#alerts\"", leader.url)));
+}
+
+#[tokio::test]
+async fn a_program_sets_replaces_and_removes_a_watch() {
+    let leader = leader_with_an_item().await;
+    for amount in ["199.90", "150"] {
+        let request = json!({"recipient": "a@example.org", "price_below": {"amount": amount, "currency": "EUR"}});
+        let watch: Value = leader.post(WATCHES).json(&request).send().await.unwrap().json().await.unwrap();
+        assert_eq!(watch["mail"], request["recipient"]);
+        assert_eq!(watch["price_below"], request["price_below"]);
+        assert_eq!(leader.private_json(WATCHES).await, json!([watch]));
+    }
+
+    let watches = leader.private_json(WATCHES).await;
+    let url = format!("{}{WATCHES}/{}", leader.url, watches[0]["id"].as_str().unwrap());
+    for status in [204, 404] {
+        assert_eq!(signed(browser().delete(&url)).send().await.unwrap().status(), status);
+    }
+    assert_eq!(leader.private_json(WATCHES).await, json!([]));
+}
+
+#[tokio::test]
+async fn no_response_has_the_url_of_a_channel() {
+    let leader = leader_with_an_item().await;
+    let url = "ntfy://127.0.0.1/hidden-topic";
+    for (request, status) in [
+        (json!({"recipient": url, "back_in_stock": true}), 200),
+        (json!({"recipient": "unknown://hidden-topic", "back_in_stock": true}), 422),
+        (json!({"back_in_stock": url}), 422),
+    ] {
+        let response = leader.post(WATCHES).json(&request).send().await.unwrap();
+        assert_eq!(response.status(), status, "{request}");
+        assert!(!response.text().await.unwrap().contains("hidden-topic"), "{request}");
+    }
+    let watches = leader.private_json(WATCHES).await;
+    assert_eq!(watches[0]["service"], "ntfy");
+    assert!(!watches.to_string().contains("hidden-topic"));
+
+    // The form needs only the id, too.
+    Visitor::new().post(&leader, "unwatch", &[("recipient", watches[0]["id"].as_str().unwrap())]).await;
+    assert_eq!(leader.private_json(WATCHES).await, json!([]));
+}
+
+#[tokio::test]
+async fn a_watch_that_could_never_alert_is_refused() {
+    let leader = leader_with_an_item().await;
+    let limit = |amount, currency| json!({"price_below": {"amount": amount, "currency": currency}});
+    for request in [json!({}), limit("1,299", "EUR"), limit("-1", "EUR"), limit("200", "USD")] {
+        assert_eq!(leader.post(WATCHES).json(&request).send().await.unwrap().status(), 422, "{request}");
+    }
+    assert_eq!(leader.post("/v1/items/2/watches").json(&limit("200", "EUR")).send().await.unwrap().status(), 404);
+    assert_eq!(leader.private_json(WATCHES).await, json!([]));
+}
+
+#[tokio::test]
+async fn watches_need_the_token_even_for_reading() {
+    let leader = leader_with_an_item().await;
+    for (method, end) in [(Method::GET, ""), (Method::POST, ""), (Method::DELETE, "/1")] {
+        let response = browser().request(method, format!("{}{WATCHES}{end}", leader.url)).send().await.unwrap();
+        assert_eq!(response.status(), 401);
+    }
 }

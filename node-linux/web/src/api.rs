@@ -10,12 +10,14 @@ pub(crate) mod comparison;
 pub(crate) mod definitions;
 mod failure;
 pub(crate) mod files;
+pub(crate) mod held_lists;
 pub(crate) mod imports;
 mod items;
 pub(crate) mod previews;
 mod runs;
 pub(crate) mod settings;
 mod uploads;
+pub(crate) mod watches;
 mod work;
 
 use std::sync::LazyLock;
@@ -84,6 +86,7 @@ fn groups() -> Vec<Group> {
         Group::new("Comparison", comparison::routes()).forwarded(),
         Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
         Group::new("Imports, previews and settings", configuration).private().forwarded(),
+        Group::new("Watches and held lists", watches::routes().merge(held_lists::routes())).private().forwarded(),
         Group::new("Scrapers", work::routes()),
         Group::new("Files", files::routes()),
         Group::new("Cluster", Routes::new().also_document(operate::describe())),

@@ -8,7 +8,6 @@ use axum::{
     extract::{DefaultBodyLimit, Request, State},
     http::request::Parts,
     response::Response,
-    routing::{get, post},
 };
 use futures_util::future::select_ok;
 use symphony_client::WebClient;

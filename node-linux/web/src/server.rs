@@ -5,15 +5,9 @@
 
 use std::{io, sync::Arc, time::Duration};
 
-use axum::{
-    Json, Router,
-    extract::DefaultBodyLimit,
-    middleware,
-    routing::{get, post},
-};
+use axum::{Router, middleware};
 use futures_util::future::try_join_all;
-use symphony_model::steering::work::BODY_SIZE_MAX;
-use symphony_pipeline::{access, changes, gauge::as_gauge};
+use symphony_pipeline::{access, gauge::as_gauge};
 use symphony_protocols::{
     broker::Broker,
     http::{self, Listener},

@@ -1,10 +1,9 @@
 //! `/v1/channels`: the notification services that belong to the usual recipients.
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
     http::StatusCode,
-    routing::{get, put},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -48,13 +47,13 @@ pub(crate) struct ChannelUses {
 }
 
 /// A channel to add or to change.
-#[derive(Deserialize, JsonSchema)]
-struct ChannelRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct ChannelRequest {
     /// In the spelling of Apprise, such as `ntfy://TOPIC`. Without it, the channel keeps its own.
     #[schemars(length(min = 1, max = 512))]
-    url: Option<String>,
+    pub(crate) url: Option<String>,
     #[serde(flatten)]
-    uses: ChannelUses,
+    pub(crate) uses: ChannelUses,
 }
 
 impl Default for ChannelUses {

@@ -3,13 +3,12 @@
 //! Managers pass these on to the leader, so that only one process holds the offers in memory.
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
-    routing::{get, put},
 };
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use symphony_model::listing::comparison::{Comparison, ComparisonSelection};
 use symphony_pipeline::{export, paging::link_to_next, problem::read_failed};
@@ -32,12 +31,12 @@ pub(crate) struct ComparisonQuery {
 }
 
 /// What an item matches.
-#[derive(Deserialize, JsonSchema)]
-struct MatchRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct MatchRequest {
     /// Id of an item that is the same product. Null parts the item from all that it matches.
     #[schemars(required, extend("type" = ["string", "null"]))]
     #[serde(deserialize_with = "Option::deserialize")]
-    with: Option<String>,
+    pub(crate) with: Option<String>,
 }
 
 impl ComparisonQuery {

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{DefaultBodyLimit, Path, Query, State},
     handler::Handler as _,
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
-    routing::{get, post},
 };
 use serde_json::Value;
 use symphony_config::definition::{checked, hide_secrets};

@@ -9,10 +9,9 @@ mod changedetection;
 use std::collections::{HashMap, HashSet};
 
 use axum::{
-    Json, Router,
+    Json,
     body::Body,
     extract::{Query, State},
-    routing::post,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
 //! Shows what a feed or a rule would do, before it is saved.
 
-use axum::{Json, Router, extract::State, routing::post};
+use axum::{Json, extract::State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value;

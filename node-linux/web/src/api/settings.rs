@@ -3,10 +3,9 @@
 use std::{net::SocketAddr, time::Duration};
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{ConnectInfo, Path, State},
     http::StatusCode,
-    routing::{delete, get, put},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -43,11 +42,11 @@ pub(crate) struct TokenView {
 }
 
 /// The name for a new token.
-#[derive(Deserialize, JsonSchema)]
-struct TokenRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct TokenRequest {
     /// What it is for.
     #[schemars(length(min = 1, max = NAME_LEN_MAX))]
-    name: String,
+    pub(crate) name: String,
 }
 
 /// A new token.
@@ -58,12 +57,12 @@ pub(crate) struct NewToken {
 }
 
 /// A change of the password.
-#[derive(Deserialize, JsonSchema)]
-struct PasswordRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct PasswordRequest {
     /// The present password.
-    current: String,
+    pub(crate) current: String,
     /// The next one.
-    new: String,
+    pub(crate) new: String,
 }
 
 pub(crate) fn routes() -> Routes<WebState> {

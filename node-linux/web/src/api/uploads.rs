@@ -1,11 +1,10 @@
 //! `POST /v1/uploads`: a price list that comes over HTTP, for a feed or only to be looked at.
 
 use axum::{
-    Json, Router,
+    Json,
     body::{Body, Bytes, to_bytes},
     extract::{Query, State},
     http::StatusCode,
-    routing::post,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;

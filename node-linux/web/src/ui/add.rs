@@ -9,7 +9,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
-use symphony_model::{item::Item, price::typed_amount, steering::preview::SitePreview, stock::Stock};
+use symphony_model::{
+    item::Item,
+    price::typed_amount,
+    steering::{definition::SettingsRequest, preview::SitePreview},
+    stock::Stock,
+};
 use symphony_protocols::http::Problem;
 use url::Url;
 
@@ -97,7 +102,7 @@ async fn first_step(operator: &Operator, typed: &Typed, refusal: Option<&Problem
 }
 
 async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SitePreview, Problem> {
-    operator.send(Method::POST, "/v1/previews/site", site).await
+    operator.send(Method::POST, "/v1/previews/site", &SettingsRequest(site.clone())).await
 }
 
 /// Adds what the user has chosen to a site. A limit is in `currency`.

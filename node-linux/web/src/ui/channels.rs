@@ -2,10 +2,9 @@
 
 use axum::http::Method;
 use maud::{Markup, html};
-use serde_json::json;
 use symphony_model::alert::Destination;
 use symphony_notify::encoded;
-use symphony_pipeline::previews::SentSample;
+use symphony_pipeline::previews::SampleRequest;
 use symphony_protocols::http::Problem;
 
 use super::{
@@ -13,7 +12,7 @@ use super::{
     operator::Operator,
     settings, value,
 };
-use crate::api::channels::{ChannelUses, ChannelView};
+use crate::api::channels::{ChannelRequest, ChannelUses, ChannelView};
 
 const PATH: &str = "/v1/channels";
 
@@ -46,7 +45,7 @@ pub(super) fn is_own(typed: &Typed) -> bool {
 pub(super) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
     let path = |name: &str| format!("{PATH}/{}", encoded(name));
     let test = async |name: &str| {
-        let SentSample { outcome } = operator.send(Method::POST, "/v1/samples", &json!({"channel": name})).await?;
+        let outcome = operator.send_sample(SampleRequest { rule: None, channel: Some(name.to_owned()) }).await?;
         Ok(form::success(&format!("A test was {outcome}.")))
     };
     if typed.has("test_channel") {
@@ -61,10 +60,14 @@ pub(super) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Mark
     let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));
     let free = names.find(|name| known.iter().all(|channel| channel.name != *name)).unwrap_or_default();
     let name = typed.filled("channel").unwrap_or(&free);
-    let [alerts, problems, instead_of_mail] = ["alerts", "problems", "instead_of_mail"].map(|key| typed.has(key));
-    let keys =
-        json!({"url": typed.get("url"), "alerts": alerts, "problems": problems, "instead_of_mail": instead_of_mail});
-    operator.send::<()>(Method::PUT, &path(name), &keys).await?;
+
+    let uses = ChannelUses {
+        alerts: typed.has("alerts"),
+        problems: typed.has("problems"),
+        instead_of_mail: typed.has("instead_of_mail"),
+    };
+    let request = ChannelRequest { url: Some(typed.get("url").to_owned()), uses };
+    operator.send::<()>(Method::PUT, &path(name), &request).await?;
     test(name).await.map_err(settings::saved_but_not_sent)
 }
 

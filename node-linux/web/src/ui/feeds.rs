@@ -12,7 +12,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     feed::ListState,
-    steering::definition::{DefinitionView, Kind, State},
+    steering::definition::{DefinitionView, Kind, SettingsRequest, State},
 };
 use symphony_notify::{encoded, list_page, standing};
 use symphony_pipeline::{previews::Upload, problem::read_failed};
@@ -54,7 +54,11 @@ pub(super) async fn begin(SubmittedFile { operator, mut typed, file, turn }: Sub
     let stored = async {
         match (file?, typed.has("url")) {
             (Some(file), false) => store(&operator, None, file).await,
-            (None, true) => operator.send(Method::POST, "/v1/previews/link", &typed.over(&Value::Null, &LINK)).await,
+            (None, true) => {
+                operator
+                    .send(Method::POST, "/v1/previews/link", &SettingsRequest(typed.over(&Value::Null, &LINK)))
+                    .await
+            }
             _ => Err(Problem::unprocessable("choose a file, or give an address, but not both")),
         }
     };

@@ -14,10 +14,13 @@ use maud::Markup;
 use serde::{Serialize, de::DeserializeOwned};
 use symphony_model::{
     records::Page as Rows,
-    steering::definition::{DefinitionView, Kind},
+    steering::definition::{DefinitionView, Kind, SettingsRequest},
 };
 use symphony_notify::encoded;
-use symphony_pipeline::access::{self, session::Session};
+use symphony_pipeline::{
+    access::{self, session::Session},
+    previews::{SampleRequest, SentSample},
+};
 use symphony_protocols::http::Problem;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tower_service::Service as _;
@@ -148,6 +151,12 @@ impl Operator {
         self.with_json(http::Request::builder().method(method).uri(path), body).await
     }
 
+    /// Sends a test alert, and returns where it went, in words.
+    pub(super) async fn send_sample(&self, request: SampleRequest) -> Result<String, Problem> {
+        let SentSample { outcome } = self.send(Method::POST, "/v1/samples", &request).await?;
+        Ok(outcome)
+    }
+
     /// Posts a file.
     pub(super) async fn upload<T: DeserializeOwned>(&self, path: &str, content: Bytes) -> Result<T, Problem> {
         self.call(http::Request::post(path), content.into()).await
@@ -165,8 +174,10 @@ impl Operator {
     /// Replaces the definition that has this `version`, or else adds one.
     pub(super) async fn save(
         &self,
-        (kind, name, version): (Kind, &str, Option<&str>),
-        keys: &serde_json::Map<String, serde_json::Value>,
+        kind: Kind,
+        name: &str,
+        version: Option<&str>,
+        settings: &SettingsRequest,
     ) -> Result<DefinitionView, Problem> {
         if matches!(name, "" | "." | "..") {
             return Err(Problem::unprocessable("name: give it a name"));
@@ -176,7 +187,7 @@ impl Operator {
             Some(version) => request.header(header::IF_MATCH, version),
             None => request.header(header::IF_NONE_MATCH, "*"),
         };
-        self.with_json(request, keys).await
+        self.with_json(request, settings).await
     }
 
     async fn of(request: Request, console: &Console) -> Result<(Self, Request), Response> {
@@ -237,7 +248,7 @@ pub(super) fn definition_path(kind: Kind, name: &str) -> String {
     format!("{}/{}", kind.path(), encoded(name))
 }
 
-fn status(problem: &Problem) -> StatusCode {
+pub(super) fn status(problem: &Problem) -> StatusCode {
     StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY)
 }
 

@@ -15,16 +15,20 @@ use symphony_model::{
 };
 use symphony_notify::{list_page, many, standing};
 use symphony_pipeline::access::session::Session;
-use symphony_protocols::task;
+use symphony_protocols::{http::Problem, task};
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
 use super::{
-    Console, Page, items,
+    Console, Page, form, items,
     layout::{self, Frames, Section},
-    list, problems, time, value,
+    list, operator, problems, time, value,
 };
-use crate::{WebState, leader::price_lists};
+use crate::{
+    WebState,
+    api::held_lists::{self, Decision},
+    leader::price_lists,
+};
 
 /// Largest file without a feed whose first rows are shown, in bytes.
 const GLANCE_SIZE_MAX: u64 = 4 << 20;
@@ -215,16 +219,17 @@ pub(super) async fn decide(
     Form(form): Form<DecisionForm>,
 ) -> Result<Redirect, Page> {
     problems::authorize(&console, &headers, &form.csrf).await?;
-    let buttons =
-        [(form.accept, ListState::Accepted), (form.retry, ListState::Waiting), (form.dismiss, ListState::Dismissed)];
-    let decided = match buttons.into_iter().find_map(|(id, state)| Some((id?, state))) {
-        Some((id, state)) => console.web.database.decide_price_list(id, state).await,
-        None => Ok(false),
+    let buttons = [(form.accept, Decision::Accept), (form.retry, Decision::Retry), (form.dismiss, Decision::Dismiss)];
+    let decided = match buttons.into_iter().find_map(|(id, decision)| Some((id?, decision))) {
+        Some((id, decision)) => held_lists::decide(&console.web, id, decision).await,
+        None => Err(Problem::not_found("the form names no list")),
     };
-    let (status, reason) = match decided {
-        Ok(true) => return Ok(Redirect::to("/app/problems")),
-        Ok(false) => (StatusCode::NOT_FOUND, "The list no longer waits for a decision.".to_owned()),
-        Err(error) => (StatusCode::SERVICE_UNAVAILABLE, format!("The decision was not stored: {error}. Try again.")),
+
+    let Err(problem) = decided else { return Ok(Redirect::to("/app/problems")) };
+    let status = operator::status(&problem);
+    let reason = match status {
+        StatusCode::NOT_FOUND => "The list no longer waits for a decision.".to_owned(),
+        _ => format!("{} Try again.", form::reason(&problem, &[])),
     };
     Err(problems::failure(&console, &headers, status, &reason).await)
 }

@@ -6,13 +6,13 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::Value;
 use symphony_model::{
     alert::destination,
-    steering::definition::{Definition, DefinitionView, Kind, PLACEHOLDER, State},
+    steering::definition::{Definition, DefinitionView, Kind, PLACEHOLDER, SettingsRequest, State},
 };
 use symphony_notify::{encoded, many};
-use symphony_pipeline::previews::SentSample;
+use symphony_pipeline::previews::SampleRequest;
 use symphony_protocols::http::Problem;
 
 use super::{
@@ -191,20 +191,21 @@ pub(super) async fn submit(Submitted(operator, mut typed): Submitted) -> Respons
         if let Some(name) = typed.filled("saved_as") {
             stored = Some(operator.definition(Kind::Rule, name).await?);
         }
-        let keys = typed.over(stored.as_ref().map_or(&Value::Null, |rule| &rule.settings), &all_inputs());
+        let before = stored.as_ref().map_or(&Value::Null, |rule| &rule.settings);
+        let request = SettingsRequest(typed.over(before, &all_inputs()));
         if action == "try" {
-            return Ok(Some(trial(&operator.send(Method::POST, "/v1/previews/rule", &keys).await?)));
+            return Ok(Some(trial(&operator.send(Method::POST, "/v1/previews/rule", &request).await?)));
         }
         // The rule of a file can only be tried and tested.
         if action != "test" || stored.as_ref().is_none_or(|rule| rule.declared_by.is_empty()) {
             let name = typed.filled("saved_as").unwrap_or(typed.get("name"));
-            typed = typed_of(stored.insert(operator.save((Kind::Rule, name, typed.filled("version")), &keys).await?));
+            typed = typed_of(stored.insert(operator.save(Kind::Rule, name, typed.filled("version"), &request).await?));
         }
         if action != "test" {
             return Ok(None);
         }
-        let sent = operator.send(Method::POST, "/v1/samples", &json!({"rule": typed.get("saved_as")})).await;
-        let SentSample { outcome } = sent.map_err(settings::saved_but_not_sent)?;
+        let sample = SampleRequest { rule: Some(typed.get("saved_as").to_owned()), channel: None };
+        let outcome = operator.send_sample(sample).await.map_err(settings::saved_but_not_sent)?;
         Ok(Some(form::success(&format!("Saved. A test was {outcome}."))))
     };
     match Box::pin(outcome).await.transpose() {

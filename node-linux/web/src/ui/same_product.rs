@@ -7,7 +7,6 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
-use serde_json::json;
 use symphony_model::{
     item::Item,
     listing::{ItemSelection, ListedItem},
@@ -24,6 +23,7 @@ use super::{
     operator::{Operator, Submitted},
     time,
 };
+use crate::api::comparison::MatchRequest;
 
 /// Words of the title with which the search for the same product begins.
 const WORDS_SEARCHED: usize = 2;
@@ -69,10 +69,13 @@ pub(super) async fn choices(operator: Operator, Path(id): Path<String>, Query(qu
 /// `POST /app/items/{id}/match`.
 pub(super) async fn submit(Path(id): Path<String>, Submitted(operator, typed): Submitted) -> Response {
     let path = |id: &str| format!("/v1/matches/{}", encoded(id));
-    let done = match (typed.has("join"), typed.has("part")) {
-        (true, _) => operator.send(Method::PUT, &path(&id), &json!({"with": typed.verbatim("join")})).await,
-        (_, true) => operator.send(Method::PUT, &path(typed.verbatim("part")), &json!({"with": null})).await,
-        _ => operator.ask(Method::DELETE, &path(&id)).await,
+    let done = if typed.has("join") {
+        let request = MatchRequest { with: Some(typed.verbatim("join").to_owned()) };
+        operator.send(Method::PUT, &path(&id), &request).await
+    } else if typed.has("part") {
+        operator.send(Method::PUT, &path(typed.verbatim("part")), &MatchRequest { with: None }).await
+    } else {
+        operator.ask(Method::DELETE, &path(&id)).await
     };
     match done {
         Ok(()) => Redirect::to(&format!("{}/match", items::item_url(&id))).into_response(),

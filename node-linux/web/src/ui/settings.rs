@@ -8,7 +8,10 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 use symphony_model::pipeline::{StageName, StageState};
 use symphony_notify::encoded;
-use symphony_pipeline::{preferences::MailServer, previews::SentSample};
+use symphony_pipeline::{
+    preferences::{Encryption, General, MailServer},
+    previews::SampleRequest,
+};
 use symphony_protocols::http::Problem;
 
 use super::{
@@ -18,7 +21,7 @@ use super::{
     operator::{Operator, Submitted},
     time, value,
 };
-use crate::api::settings::{NewToken, TokenView};
+use crate::api::settings::{NewToken, PasswordRequest, TokenRequest, TokenView};
 
 const MAIL_PATH: &str = "/v1/settings/mail";
 const GENERAL_PATH: &str = "/v1/settings/general";
@@ -120,46 +123,76 @@ pub(super) async fn submit(Submitted(operator, typed): Submitted) -> Response {
     }
 }
 
-/// Returns the notice of the success.
+/// Sends a form to the API, and returns the notice of the success.
 async fn carry_out(operator: &Operator, part: Part, typed: &Typed) -> Result<Markup, Problem> {
-    let put = async |path, keys: Value| operator.send::<()>(Method::PUT, path, &keys).await;
     match (part, typed.get("action")) {
         (Part::Channels, _) => return channels::carry_out(operator, typed).await,
-        (Part::Mail, "forget_mail") => operator.ask(Method::DELETE, MAIL_PATH).await?,
-        (Part::Mail, action) => {
-            if action != "test_mail" || typed.has("host") {
-                if typed.filled("port").is_some_and(|port| port.parse::<u16>().is_err()) {
-                    return Err(Problem::unprocessable("port: expected a number such as 587"));
-                }
-                let mut keys = typed.over(&Value::Null, &MAIL);
-                keys.entry("host").or_insert(json!(""));
-                keys.entry("to").or_insert(json!([]));
-                put(MAIL_PATH, keys.into()).await?;
-            }
-            if action == "test_mail" {
-                let sent = operator.send(Method::POST, "/v1/samples", &json!({})).await;
-                let SentSample { outcome } =
-                    sent.map_err(|it| if typed.has("host") { saved_but_not_sent(it) } else { it })?;
-                return Ok(form::success(&format!("A test was {outcome}.")));
-            }
+        (Part::Mail, "test_mail") => return save_and_test_mail(operator, typed).await,
+        (Part::Mail, "forget_mail") => operator.ask::<()>(Method::DELETE, MAIL_PATH).await?,
+        (Part::Mail, _) => operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(typed)?).await?,
+        (Part::General, _) => {
+            let request = General {
+                time_zone: typed.filled("time_zone").map(str::to_owned),
+                public_url: typed.filled("public_url").map(str::to_owned),
+            };
+            operator.send::<()>(Method::PUT, GENERAL_PATH, &request).await?;
         }
-        (Part::General, _) => put(GENERAL_PATH, typed.over(&Value::Null, &GENERAL).into()).await?,
-        (Part::Tokens, "add_token") => {
-            let NewToken { token } =
-                operator.send(Method::POST, "/v1/tokens", &json!({"name": typed.get("name")})).await?;
-            return Ok(
-                html! { p.banner.good role="status" { "Copy the token now, as it is not shown again: " code #new-token { (token) } } },
-            );
-        }
+        (Part::Tokens, "add_token") => return add_token(operator, typed).await,
         (Part::Tokens, _) => {
             operator.ask::<()>(Method::DELETE, &format!("/v1/tokens/{}", encoded(typed.verbatim("revoke")))).await?;
             return Ok(form::success("The token is revoked."));
         }
         (Part::Password, _) => {
-            put("/v1/password", json!({"current": typed.verbatim("current"), "new": typed.verbatim("new")})).await?;
+            let request = PasswordRequest {
+                current: typed.verbatim("current").to_owned(),
+                new: typed.verbatim("new").to_owned(),
+            };
+            operator.send::<()>(Method::PUT, "/v1/password", &request).await?;
         }
     }
     Ok(form::success("Saved."))
+}
+
+/// Sends a test mail. A form without a host saves nothing, and tests the present server.
+async fn save_and_test_mail(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
+    let saves = typed.has("host");
+    if saves {
+        operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(typed)?).await?;
+    }
+
+    let sent = operator.send_sample(SampleRequest::default()).await;
+    let outcome = sent.map_err(|problem| if saves { saved_but_not_sent(problem) } else { problem })?;
+    Ok(form::success(&format!("A test was {outcome}.")))
+}
+
+fn mail_server(typed: &Typed) -> Result<MailServer, Problem> {
+    let port = typed.filled("port").map(str::parse).transpose();
+    let port = port.map_err(|_| Problem::unprocessable("port: expected a number such as 587"))?;
+    let encryption = match typed.get("encryption") {
+        "" | "starttls" => Encryption::Starttls,
+        "tls" => Encryption::Tls,
+        "none" => Encryption::None,
+        _ => return Err(Problem::unprocessable("encryption: expected starttls, tls or none")),
+    };
+    let recipients = typed.get("to").split(',').map(str::trim).filter(|address| !address.is_empty());
+
+    Ok(MailServer {
+        host: typed.get("host").to_owned(),
+        port,
+        encryption,
+        user: typed.filled("user").map(str::to_owned),
+        password: typed.has("password").then(|| typed.verbatim("password").to_owned()),
+        from: typed.filled("from").map(str::to_owned),
+        to: recipients.map(str::to_owned).collect(),
+    })
+}
+
+async fn add_token(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
+    let request = TokenRequest { name: typed.get("name").to_owned() };
+    let NewToken { token } = operator.send(Method::POST, "/v1/tokens", &request).await?;
+    Ok(html! {
+        p.banner.good role="status" { "Copy the token now, as it is not shown again: " code #new-token { (token) } }
+    })
 }
 
 async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Problem>)>) -> Page {

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     listing::ItemSelection,
-    steering::definition::{DefinitionView, Kind, State},
+    steering::definition::{DefinitionView, Kind, SettingsRequest, State},
 };
 use symphony_notify::encoded;
 use symphony_pipeline::problem::read_failed;
@@ -132,7 +132,8 @@ pub(super) async fn edit(operator: Operator, Path(name): Path<String>) -> Page {
 pub(super) async fn save(Path(name): Path<String>, Submitted(operator, typed): Submitted) -> Response {
     let saved = async {
         let before = operator.definition(Kind::Site, &name).await?;
-        operator.save((Kind::Site, &name, Some(typed.get("version"))), &typed.over(&before.settings, &INPUTS)).await
+        let request = SettingsRequest(typed.over(&before.settings, &INPUTS));
+        operator.save(Kind::Site, &name, Some(typed.get("version")), &request).await
     };
     match saved.await {
         Ok(site) => Action::Save.redirect(&url(&site.name)),

@@ -13,20 +13,22 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::{
-    alert::{Destination, Watch, destination},
+    alert::{Watch, destination},
     item::Money,
     listing::ListedItem,
     price::typed_amount,
-    records::Token,
     stock::Stock,
-    text::fnv,
 };
 use symphony_pipeline::access::session::Session;
-use symphony_protocols::smtp;
+use symphony_protocols::http::Problem;
 use symphony_store::DatabaseError;
 
-use super::{item, items, layout::Frames, list, rules, value};
-use crate::{WebState, leadership::Leadership};
+use super::{form, item, items, layout::Frames, list, operator, rules, value};
+use crate::{
+    WebState,
+    api::watches::{self, WatchRequest, watch_id},
+    leadership::Leadership,
+};
 
 /// The fields of the form, as they were typed.
 #[derive(Default, Deserialize)]
@@ -47,8 +49,6 @@ pub(super) struct Refusal {
     form: WatchForm,
 }
 
-type Refused = (StatusCode, String);
-
 /// `POST /app/items/{id}/watch`: sets the watch of a recipient.
 pub(super) async fn set(
     State(web): State<WebState>,
@@ -58,11 +58,9 @@ pub(super) async fn set(
     Form(form): Form<WatchForm>,
 ) -> Response {
     let done = async {
-        let token = authorize(&web, &headers, &form)?;
-        let item = web.database.item(&id).await.map_err(|error| not_stored(&web, &token, &error))?;
-        let item = item.ok_or((StatusCode::NOT_FOUND, String::new()))?;
-        let watch = form.watch(&item).map_err(|reason| (StatusCode::UNPROCESSABLE_ENTITY, reason))?;
-        web.database.set_watch(&token, &watch).await.map_err(|error| not_stored(&web, &token, &error))
+        authorize(&web, &headers, &form)?;
+        let request = form.request().map_err(Problem::unprocessable)?;
+        watches::set(&web, &id, request).await.map(drop)
     };
     let done = done.await;
     answer(&web, &frames, &id, &headers, done, form).await
@@ -77,13 +75,11 @@ pub(super) async fn remove(
     Form(form): Form<WatchForm>,
 ) -> Response {
     let done = async {
-        let token = authorize(&web, &headers, &form)?;
-        let removed = async {
-            let watches = web.database.watches(&id).await?;
-            let watch = watches.iter().find(|watch| label(watch) == form.recipient);
-            web.database.remove_watch(&token, &id, watch.map_or(&form.recipient, |watch| &watch.recipient)).await
-        };
-        removed.await.map_err(|error| not_stored(&web, &token, &error))
+        authorize(&web, &headers, &form)?;
+        // The button has the id of a channel's watch, or else the recipient.
+        let is_id = u32::from_str_radix(&form.recipient, 16).is_ok();
+        let watch = if is_id { form.recipient.clone() } else { watch_id(&form.recipient) };
+        watches::remove(&web, &id, &watch).await.map(drop)
     };
     answer(&web, &frames, &id, &headers, done.await, WatchForm::default()).await
 }
@@ -214,28 +210,12 @@ impl WatchSection<'_> {
 }
 
 impl WatchForm {
-    fn watch(&self, listed: &ListedItem) -> Result<Watch, String> {
-        let item = &listed.stored.item;
-        let price_below = Some(self.price_below.trim()).filter(|typed| !typed.is_empty());
-        let price_below = price_below.map(|typed| limit(typed, &self.currency)).transpose()?;
-        if let (Some(limit), Some((_, price))) = (&price_below, item.price())
-            && limit.currency != price.currency
-        {
-            return Err(format!("The price is {price} now. Enter the limit in this currency."));
-        }
-        if price_below.is_none() && !self.back_in_stock {
-            return Err("Enter a price, or choose “back in stock”.".to_owned());
-        }
-        let recipient = self.recipient.trim();
-        if recipient.contains("://") {
-            Destination::of_url(recipient).map_err(|reason| format!("This is no channel: {reason}."))?;
-        } else if !recipient.is_empty() && !smtp::is_address(recipient) {
-            return Err(format!("{recipient:?} is no mail address. Enter one, such as name@example.org."));
-        }
-        Ok(Watch {
-            item_id: item.id.clone(),
-            recipient: recipient.to_owned(),
-            price_below,
+    /// Returns the request for the API, which checks it.
+    fn request(&self) -> Result<WatchRequest, String> {
+        let text = Some(self.price_below.trim()).filter(|text| !text.is_empty());
+        Ok(WatchRequest {
+            recipient: self.recipient.clone(),
+            price_below: text.map(|text| parse_limit(text, &self.currency)).transpose()?,
             back_in_stock: self.back_in_stock,
         })
     }
@@ -252,43 +232,30 @@ fn who(watch: &Watch) -> &str {
 
 /// Returns the recipient by which a form names a watch: a hash stands for a URL.
 fn label(watch: &Watch) -> String {
-    if watch.has_url() { format!("{:x}", fnv(watch.recipient.as_bytes()) >> 32) } else { watch.recipient.clone() }
+    if watch.has_url() { watch_id(&watch.recipient) } else { watch.recipient.clone() }
 }
 
-/// Reads a limit. It may name its currency.
-fn limit(typed: &str, currency: &str) -> Result<Money, String> {
-    let limit = match typed.parse::<Money>() {
-        Ok(named) if named.currency == currency => named,
-        Ok(_) => return Err(format!("The limit must be in {currency}, because currencies are never compared.")),
-        Err(_) => {
-            Money { amount: typed_amount(typed).map_err(|reason| format!("{reason}."))?, currency: currency.to_owned() }
-        }
-    };
-    let is_possible = limit.micros() > Some(0) && !currency.is_empty();
-    is_possible.then_some(limit).ok_or_else(|| "No price can fall below this limit.".to_owned())
+/// Parses a limit such as `199,90` or `€300`.
+fn parse_limit(text: &str, currency: &str) -> Result<Money, String> {
+    match text.parse::<Money>() {
+        Ok(named) if named.currency == currency => Ok(named),
+        Ok(_) => Err(format!("the limit must be in {currency}, because currencies are never compared")),
+        Err(_) => Ok(Money { amount: typed_amount(text)?, currency: currency.to_owned() }),
+    }
 }
 
-/// Returns the token for the write, if the form belongs to a session and this node leads.
-fn authorize(web: &WebState, headers: &HeaderMap, form: &WatchForm) -> Result<Token, Refused> {
-    Session::check(&web.bearer, headers, &form.csrf).map_err(|reason| (StatusCode::FORBIDDEN, reason.to_owned()))?;
-    web.leadership.current().promoted.ok_or_else(not_the_leader)
+/// Refuses a form that does not belong to a session.
+fn authorize(web: &WebState, headers: &HeaderMap, form: &WatchForm) -> Result<(), Problem> {
+    Session::check(&web.bearer, headers, &form.csrf)
+        .map_err(|reason| Problem::new(StatusCode::FORBIDDEN).with_detail(reason))
 }
 
-fn not_the_leader() -> Refused {
-    (StatusCode::MISDIRECTED_REQUEST, "Nothing was changed: this node does not lead.".to_owned())
-}
-
-fn not_stored(web: &WebState, token: &Token, error: &DatabaseError) -> Refused {
-    match error {
-        DatabaseError::Fenced(_) => {
-            web.leadership.fenced(token);
-            not_the_leader()
-        }
-        DatabaseError::Invalid(reason) => (StatusCode::UNPROCESSABLE_ENTITY, format!("Nothing was changed: {reason}.")),
-        error => {
-            tracing::warn!(%error, "cannot change a watch");
-            (StatusCode::SERVICE_UNAVAILABLE, "The database is not available. Try again in a moment.".to_owned())
-        }
+/// Returns an error of the API as a sentence for the page.
+fn explain(problem: &Problem) -> String {
+    match operator::status(problem) {
+        StatusCode::MISDIRECTED_REQUEST => "Nothing was changed: this node does not lead.".to_owned(),
+        StatusCode::SERVICE_UNAVAILABLE => "The database is not available. Try again in a moment.".to_owned(),
+        _ => form::reason(problem, &[]),
     }
 }
 
@@ -297,20 +264,14 @@ async fn answer(
     frames: &Frames,
     id: &str,
     headers: &HeaderMap,
-    done: Result<(), Refused>,
+    done: Result<(), Problem>,
     form: WatchForm,
 ) -> Response {
     match done {
         Ok(()) => Redirect::to(&format!("{}#alerts", items::item_url(id))).into_response(),
-        Err((status, reason)) => {
-            item::respond(
-                web,
-                frames,
-                (id, item::ItemView::default()),
-                headers,
-                Some(&Refusal { status, reason, form }),
-            )
-            .await
+        Err(problem) => {
+            let refusal = Refusal { status: operator::status(&problem), reason: explain(&problem), form };
+            item::respond(web, frames, (id, item::ItemView::default()), headers, Some(&refusal)).await
         }
     }
 }

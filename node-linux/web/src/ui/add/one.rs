@@ -10,7 +10,7 @@ use symphony_config::is_public_host;
 use symphony_model::{
     item::Item,
     steering::{
-        definition::{DefinitionView, Kind},
+        definition::{DefinitionView, Kind, SettingsRequest},
         preview::SitePreview,
     },
 };
@@ -268,7 +268,7 @@ pub(in crate::ui) async fn correct(Path(name): Path<String>, Submitted(operator,
         if let Some(selector) = typed.filled("price") {
             pick(&operator, &mut keys, &url, selector).await?;
         }
-        operator.save((Kind::Site, &name, Some(typed.get("version"))), &keys).await
+        operator.save(Kind::Site, &name, Some(typed.get("version")), &SettingsRequest(keys)).await
     };
     match Box::pin(saved).await {
         Ok(_) => Action::Check.redirect(&site::url(&name)),

@@ -118,7 +118,7 @@ async fn save(operator: &Operator, typed: &Typed, stored: Option<&DefinitionView
     if stored.is_none() && report(operator, typed, None).await?.refusal.is_some() {
         return Err(Problem::unprocessable("nothing is saved, because the list cannot be read like this"));
     }
-    operator.save((Kind::Feed, name, typed.filled("version")), &keys).await?;
+    operator.save(Kind::Feed, name, typed.filled("version"), &SettingsRequest(keys)).await?;
     // The manager fetches a link, and a feed with new settings reads its last list again.
     if stored.is_some() || typed.has("url") {
         return Ok(Action::Save.redirect("/app/lists"));
