@@ -3,14 +3,14 @@
 pub mod api;
 mod compat;
 pub mod directory;
+mod discovery;
 mod join;
 pub mod leader_search;
 pub mod members;
 pub mod prepare;
 pub mod probes;
-pub(crate) mod rivals;
+pub(crate) mod split_brain;
 mod state;
-mod survey;
 pub mod waiting;
 
 use symphony_client::WebClient;
@@ -36,8 +36,8 @@ use self::{
     join::{Entry, JoinError, Newcomer},
 };
 pub use self::{
+    discovery::may_found,
     prepare::{Prepared, prepare},
-    survey::may_found,
 };
 use crate::keys::{KeyFileError, LiveKeys};
 
@@ -123,10 +123,12 @@ pub async fn launch(
 ) -> Result<Started, ElectionError> {
     let node = &book.node;
     let (store, state) = stored.map_or_else(|| Store::open(&node.state), Ok)?;
-    let (cluster, saved_id) = (cluster_id(&node.cluster), state.id().map(|id| id.0));
+    let cluster = cluster_id(&node.cluster);
+    let saved_id = state.id().map(|id| id.0);
     if state.document().version() >= DocumentVersion::FIRST {
         warn_of_differences(book, &state);
     }
+
     let mut joined = None;
     let config = if let Some(config) = config {
         config
@@ -156,6 +158,7 @@ pub async fn launch(
     let driver = Driver::start_with_names(config, (store, state), socket, latest)?;
     task::spawn(follow_names(driver.status(), book.clone(), names));
     symphony_service::systemd::watch_election(driver.commander());
+
     let origin = match joined {
         Some(list) => list.origin,
         None => driver.commander().view().await?.origin,
@@ -221,7 +224,8 @@ async fn follow_names(mut status: watch::Receiver<Status>, book: AddressBook, na
 
 /// Warns if `node.members` differs from the state file, because somebody may expect an edit to take effect.
 fn warn_of_differences(book: &AddressBook, state: &State) {
-    let (configured, document) = (&book.node.members, state.document());
+    let configured = &book.node.members;
+    let document = state.document();
     let addresses = Directory::decode_addresses(document.value()).names();
     let changed = configured.iter().filter_map(|old| {
         let id = old.id;

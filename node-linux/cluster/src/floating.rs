@@ -8,13 +8,12 @@
 mod addresses;
 
 use std::{
-    fmt, io,
+    io,
     sync::{Arc, Weak},
     thread,
     time::Duration,
 };
 
-use serde::{Deserialize, Serialize};
 use symphony_config as config;
 use symphony_protocols::{
     backoff::Backoff,
@@ -31,63 +30,59 @@ use tokio::{
 
 use self::addresses::Addresses;
 pub use self::addresses::{AddressError, check};
-use crate::{claim::Leases, job::Condition};
+use crate::{
+    claim::{Leases, RENEW_EVERY},
+    job::{FloatingReport, JobMonitor},
+};
 
-/// Time between two renewals, for each second of the lifetime.
-pub(crate) const RENEW_EVERY: Duration = Duration::from_millis(100);
-/// Time between two looks of a node without the addresses. A leader that has failed tries again after it.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// How long a node that has failed stays reluctant. A look does not show whether it would fail again.
+/// Time between two polls of the interfaces, while this node lacks the addresses. A failed leader retries as often.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a node that has failed stays reluctant. A poll does not show whether it would fail again.
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(60);
 /// Time for which renewals of the lease may all be too short, before that is a failure.
 const SHORT_LEASE_MAX: Duration = Duration::from_secs(2);
 /// Backoff between announcements.
-const ANNOUNCE_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(60));
-
-/// `node.floating` on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct FloatingReport {
-    /// The addresses.
-    pub addresses: Vec<String>,
-    /// Whether the node has them now.
-    pub active: bool,
-    /// Why it cannot have them.
-    pub problem: Option<String>,
-}
+const ANNOUNCE_INTERVAL_MIN: Duration = Duration::from_millis(100);
+const ANNOUNCE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 /// Starts to keep the addresses, until the election ends. Returns the leases for program and hook.
 ///
 /// It has a thread of its own, because calls to the kernel block, and nothing must delay a renewal.
 pub(crate) fn start(
     driver: &Driver,
-    condition: Condition,
+    monitor: JobMonitor,
     health: &Health,
 ) -> io::Result<(Leases, thread::JoinHandle<()>)> {
     let (offered, leases) = watch::channel(Weak::new());
     let keeper = Keeper {
-        addresses: Addresses::new(&condition.settings().floating),
+        addresses: Addresses::new(&monitor.settings().floating),
         status: driver.status(),
         commander: driver.commander(),
         dependency: health.side_task("floating"),
         failure: None,
-        condition,
+        monitor,
         offered,
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
     let thread = thread::Builder::new().name("floating".into()).spawn(move || runtime.block_on(keeper.run()))?;
-    Ok((Leases::OfAddresses(leases), thread))
+    Ok((Leases::Addresses(leases), thread))
 }
 
 struct Keeper {
     addresses: Addresses,
     status: watch::Receiver<Status>,
     commander: Commander,
-    condition: Condition,
+    monitor: JobMonitor,
     dependency: Dependency,
     /// The lifetime of the addresses, while this node has them.
     offered: watch::Sender<Weak<Holders>>,
     /// The latest failure as a leader, unless an attempt has succeeded since.
-    failure: Option<(Instant, String)>,
+    failure: Option<FailedAttempt>,
+}
+
+struct FailedAttempt {
+    at: Instant,
+    error: String,
 }
 
 impl Keeper {
@@ -102,8 +97,8 @@ impl Keeper {
             if is_voter || has_lease {
                 let problem = self.addresses.place().err();
                 self.report(problem.as_ref());
-                let may_try =
-                    problem.is_none() && self.failure.as_ref().is_none_or(|(at, _)| at.elapsed() > LOOK_EVERY);
+                let may_try = problem.is_none()
+                    && self.failure.as_ref().is_none_or(|failure| failure.at.elapsed() > POLL_INTERVAL);
                 if has_lease
                     && may_try
                     && let Ok(Some(hold)) = self.commander.hold_lease().await
@@ -113,9 +108,9 @@ impl Keeper {
                 }
             } else {
                 self.dependency.up();
-                self.condition.set_floating(None);
+                self.monitor.set_floating(None);
             }
-            if let Ok(Err(_)) = timeout(LOOK_EVERY, self.status.changed()).await {
+            if let Ok(Err(_)) = timeout(POLL_INTERVAL, self.status.changed()).await {
                 return;
             }
         }
@@ -123,14 +118,16 @@ impl Keeper {
 
     /// Keeps the addresses for the time of one claim, and drops it when they are gone.
     async fn keep(&mut self, mut hold: LeaseHold) {
-        let mut tenancy = Tenancy::new(self.condition.settings());
-        let (mut holders, mut is_ending) = (None::<Arc<Holders>>, false);
+        let mut schedule = RenewalSchedule::new(self.monitor.settings());
+        let mut holders = None::<Arc<Holders>>;
+        let mut is_ending = false;
         while hold.lease().is_some() {
             is_ending |= hold.is_release_requested();
             if is_ending && holders.is_none() {
                 break;
             }
-            let result = tenancy.renew(&mut self.addresses, &hold);
+
+            let result = schedule.renew(&mut self.addresses, &hold);
             match (&holders, self.addresses.lease()) {
                 (Some(holders), lease) => holders.renew(lease.unwrap_or(Lease::new(BootTime::now(), Duration::ZERO))),
                 (None, Some(lease)) if result.is_ok() => {
@@ -140,8 +137,10 @@ impl Keeper {
                 }
                 (None, _) => {}
             }
+
             if let Err(error) = &result {
-                self.failure = (!error.shows_in_a_look()).then(|| (Instant::now(), error.to_string()));
+                self.failure = (!error.is_found_by_polling())
+                    .then(|| FailedAttempt { at: Instant::now(), error: error.to_string() });
                 is_ending = true;
             }
             self.report(result.as_ref().err());
@@ -150,7 +149,7 @@ impl Keeper {
                 biased;
                 () = Holders::released(holders.as_deref()) => break,
                 () = hold.changed() => {}
-                () = sleep(RENEW_EVERY * tenancy.seconds) => {}
+                () = sleep(RENEW_EVERY * schedule.seconds) => {}
             }
         }
         drop(holders);
@@ -161,32 +160,32 @@ impl Keeper {
     }
 
     fn report(&mut self, problem: Option<&AddressError>) {
-        self.failure.take_if(|(at, _)| at.elapsed() > FAILURE_COUNTS_FOR);
-        let problem = problem.map(ToString::to_string).or_else(|| Some(self.failure.as_ref()?.1.clone()));
+        self.failure.take_if(|failure| failure.at.elapsed() > FAILURE_COUNTS_FOR);
+        let problem = problem.map(ToString::to_string).or_else(|| Some(self.failure.as_ref()?.error.clone()));
         match &problem {
             Some(problem) => self.dependency.down(problem),
             None => self.dependency.up(),
         }
-        let addresses = self.condition.settings().floating.iter().map(|it| it.net.to_string()).collect();
+        let addresses = self.monitor.settings().floating.iter().map(|it| it.net.to_string()).collect();
         let active = self.addresses.lease().is_some();
         metrics::gauge!("symphony_floating_active").set(u8::from(active));
-        self.condition.set_floating(Some(FloatingReport { addresses, active, problem }));
+        self.monitor.set_floating(Some(FloatingReport { addresses, active, problem }));
     }
 }
 
 /// The timing of renewals and announcements during one claim.
-struct Tenancy {
+struct RenewalSchedule {
     /// The usual lifetime. It fits into the lease even if a heartbeat is lost, so that it does not vary.
     seconds: u32,
     heartbeat: Duration,
     /// The latest lease, and since when all were too short.
     short: Option<(Lease, Instant)>,
-    announcements: (Instant, Backoff),
+    announcements: Announcements,
 }
 
-impl Tenancy {
+impl RenewalSchedule {
     fn new(settings: &config::Node) -> Self {
-        Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: first_announcement() }
+        Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: Announcements::start() }
     }
 
     fn renew(&mut self, addresses: &mut Addresses, hold: &LeaseHold) -> Result<(), AddressError> {
@@ -198,16 +197,17 @@ impl Tenancy {
         if Duration::from_secs(seconds.into()) > lasts + REMOVAL_LEAD_MAX + RENEW_EVERY * seconds / 2 {
             self.short = None;
             if addresses.set(seconds, left)? {
-                self.announcements = first_announcement();
+                self.announcements = Announcements::start();
             }
         } else if lasts.is_zero() {
             addresses.remove()?;
             self.check_length(hold)?;
         }
-        let (at, backoff) = &mut self.announcements;
-        if addresses.lease().is_some() && *at <= Instant::now() {
+
+        let Announcements { next_at, backoff } = &mut self.announcements;
+        if addresses.lease().is_some() && *next_at <= Instant::now() {
             addresses.announce();
-            *at = Instant::now() + backoff.next_wait_without_jitter();
+            *next_at = Instant::now() + backoff.next_wait_without_jitter();
         }
         addresses.check_links()
     }
@@ -223,12 +223,14 @@ impl Tenancy {
     }
 }
 
-fn first_announcement() -> (Instant, Backoff) {
-    (Instant::now(), Backoff::new(ANNOUNCE_BACKOFF.0, ANNOUNCE_BACKOFF.1))
+/// When the addresses are announced to the network: at once, and then ever more rarely.
+struct Announcements {
+    next_at: Instant,
+    backoff: Backoff,
 }
 
-impl fmt::Display for FloatingReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.addresses.join(", "))
+impl Announcements {
+    fn start() -> Self {
+        Self { next_at: Instant::now(), backoff: Backoff::new(ANNOUNCE_INTERVAL_MIN, ANNOUNCE_INTERVAL_MAX) }
     }
 }

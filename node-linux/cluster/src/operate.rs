@@ -5,10 +5,10 @@
 
 mod actions;
 mod api;
+mod follower_shutdown;
 mod history;
 mod history_file;
 mod job_summary;
-mod outlast;
 mod reason_code;
 mod records;
 mod report;
@@ -32,20 +32,21 @@ use tokio::{
     time::Instant,
 };
 
+pub use self::{
+    actions::{ACTION_TIMEOUT, NodeRecording, Pause, RESUME},
+    api::describe,
+    history::History,
+    job_summary::ProgramSummary,
+    reason_code::ReasonCode,
+    records::LeaderChange,
+    report::{ClusterReport, MemberReport, MemberState},
+    switchover::Switchover,
+};
+use self::{history_file::HistoryFile, records::Records};
 use crate::{
     election::{directory::AddressBook, members},
-    job::Condition,
+    job::JobMonitor,
 };
-pub use actions::{ACTION_TIMEOUT, NodeRecording, Pause, RESUME};
-pub use api::describe;
-pub use history::History;
-use history_file::HistoryFile;
-pub use job_summary::ProgramSummary;
-pub use reason_code::ReasonCode;
-pub use records::LeaderChange;
-use records::Records;
-pub use report::{ClusterReport, MemberReport, MemberState};
-pub use switchover::Switchover;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -60,7 +61,7 @@ pub struct Cluster {
     client: WebClient,
     health: Health,
     expiries: Arc<[Expiry]>,
-    condition: Condition,
+    monitor: JobMonitor,
     /// Returns whether this node would accept writes if it had the lease.
     is_promoted: Arc<dyn Fn() -> bool + Send + Sync>,
     election_timeout_max: Duration,
@@ -83,7 +84,7 @@ impl Cluster {
         client: WebClient,
         health: Health,
         expiries: &[Expiry],
-        condition: Condition,
+        monitor: JobMonitor,
         is_promoted: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (history_file, tenures) = HistoryFile::open(book.node.state.with_added_extension("history")).unzip();
@@ -100,7 +101,7 @@ impl Cluster {
             client,
             health,
             expiries: expiries.into(),
-            condition,
+            monitor,
             is_promoted: Arc::new(is_promoted),
             history_file: history_file.map(Arc::new),
             saved: Arc::new(Mutex::new(records.clone())),
@@ -135,7 +136,8 @@ impl Cluster {
         path: &str,
         timeout: Duration,
     ) -> Result<T, Problem> {
-        let (client, path) = (self.client.for_reading(), format!("{path}?node={}", member.id));
+        let client = self.client.for_reading();
+        let path = format!("{path}?node={}", member.id);
         client.get_json(url_of(member)?, &path, timeout).await.map_err(|error| relayed(member, error))
     }
 }
@@ -186,12 +188,4 @@ fn unavailable(error: impl ToString) -> Problem {
 
 fn conflict(error: impl ToString) -> Problem {
     Problem::new(StatusCode::CONFLICT).with_detail(error.to_string())
-}
-
-pub(crate) fn millis(time: Duration) -> u64 {
-    micros(time) / 1000
-}
-
-fn micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

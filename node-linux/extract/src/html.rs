@@ -18,7 +18,7 @@ const NODES_MAX: usize = 250_000;
 /// Deepest nesting of elements, as in browsers. With deeper trees, `:has()` overflows the stack.
 const DEPTH_MAX: usize = 512;
 
-/// Steps between two looks at the clock, and elements between two checks of the depth.
+/// Steps between two checks of the deadline, and elements between two checks of the depth.
 const CHECK_INTERVAL: usize = 8;
 
 /// A node of the tree.
@@ -156,8 +156,8 @@ mod tests {
             "<!--a--b--><!x><?xml a?></ b><svg viewbox=1><![CDATA[<a>]]><a/><title><p></title></svg><![CDATA[a]]>",
             "<table>a<b>b<tr><td>c</table>d</b><template><td>e</template><a href=",
         ] {
-            let (found, expected) =
-                (parse(page, Deadline::after(Duration::from_secs(3600))).unwrap(), Html::parse_document(page));
+            let found = parse(page, Deadline::after(Duration::from_secs(3600))).unwrap();
+            let expected = Html::parse_document(page);
             assert_eq!((found.html(), found.quirks_mode), (expected.html(), expected.quirks_mode));
         }
     }

@@ -3,37 +3,23 @@
 //! Structured data comes first: JSON-LD, microdata, OpenGraph. The visible page decides which described product is the
 //! page's own, corrects a price that it contradicts, and supplies what is missing. Where neither has a price, the
 //! state of the page's scripts may. No rule names a shop.
+//!
+//! - `structured`, `scripts`, `visible`, `metadata`: read one source each.
+//! - `entry`: the values that a source gives for one product or variant.
+//! - `evidence`, `reconcile`: hold the results of the sources, and combine them.
 
-mod address;
-mod amounts;
-mod apollo;
-mod choices;
-mod details;
 mod entry;
-mod forms;
-mod json_ld;
-mod layout;
-mod literal;
-mod magento;
-mod merge;
+mod evidence;
 mod metadata;
-mod microdata;
-mod outline;
-mod page;
-mod record;
-mod reveal;
-mod schema;
-mod settle;
-mod shown;
-mod state;
-mod stock;
-mod subject;
-mod terms;
+mod page_urls;
+mod react;
+mod reconcile;
+mod scripts;
+mod similarity;
+mod structured;
 #[cfg(test)]
 mod tests;
-mod variants;
-mod vocabulary;
-mod words;
+mod visible;
 
 use std::{cell::OnceCell, collections::BTreeMap};
 
@@ -44,10 +30,16 @@ pub use symphony_model::item::Source;
 use url::Url;
 
 use self::{
-    address::Addresses, entry::Entry, metadata::Metadata, page::Page, schema::Structured, shown::Shown,
-    subject::Evidence,
+    entry::Entry,
+    evidence::Evidence,
+    metadata::Metadata,
+    page_urls::PageUrls,
+    reconcile::{form_variants, merge, variants},
+    scripts::state,
+    structured::{json_ld, microdata, schema_org::StructuredData},
+    visible::{page::Page, price_candidates::PriceCandidates},
 };
-pub use self::{choices::shown_amounts, entry::gtin};
+pub use self::{entry::gtin, visible::selectors::shown_amounts};
 use crate::{
     html::{Deadline, Unreadable},
     locale::Locale,
@@ -62,14 +54,14 @@ pub const VARIANTS_MAX: usize = 200;
 /// The products of a page. At most one of `own` and `listed` has entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Products {
-    /// The product that the page is about, with one entry for each variant. The variant that the address selects or
+    /// The product that the page is about, with one entry for each variant. The variant that the URL selects or
     /// the page shows is the first.
     pub own: Vec<Product>,
-    /// The products that the structured data of a list describes, each with a name, a price and an address.
+    /// The products that the structured data of a list describes, each with a name, a price and a URL.
     pub listed: Vec<Product>,
     /// The pages of further variants of the page's product, if it has a place for such links. They may be on any host.
     pub variant_pages: Option<Vec<Url>>,
-    /// The addresses of the page in all of its languages, if it has a product. They may be on any host.
+    /// The URLs of the page in all of its languages, if it has a product. They may be on any host.
     pub translations: Vec<Url>,
     /// What a limit has left out, as sentences.
     pub omissions: Vec<String>,
@@ -80,7 +72,7 @@ pub struct Products {
 pub struct Product {
     /// The values of those [`FIELDS`] that the page states.
     pub fields: BTreeMap<&'static str, (Value, Source)>,
-    /// The address that the structured data gives. It may be on any host.
+    /// The URL that the structured data gives. It may be on any host.
     pub url: Option<Url>,
     /// What distinguishes a variant from the others, in every run.
     pub variant: Option<String>,
@@ -89,7 +81,7 @@ pub struct Product {
     pub former: Option<String>,
     /// The `variant` that it has while other variants share its identifier.
     pub refined: Option<String>,
-    /// Whether the address of the page selects this variant.
+    /// Whether the URL of the page selects this variant.
     pub is_named: bool,
     /// Why values may be wrong, by the names of their fields.
     pub doubts: BTreeMap<&'static str, Doubt>,
@@ -97,66 +89,96 @@ pub struct Product {
 
 /// Reads the products of the page at `url`.
 pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> Result<Products, Unreadable> {
-    let metadata = Metadata::of(html);
-    let addresses = Addresses::of(url, &metadata);
-    let base = &addresses.base;
-    let mut structured = Structured::default();
-    let (values, is_whole) = json_ld::read(&metadata.scripts, deadline)?;
-    structured.add(&values, Source::JsonLd, base, locale, deadline)?;
-    drop(values);
-    let mut omissions = Vec::from_iter((!is_whole).then(|| too_large("the JSON-LD")));
-    if metadata.has_items {
-        structured.add(&microdata::read(html, locale, deadline)?, Source::Microdata, base, locale, deadline)?;
-    }
-    let page = Page::of(html, &metadata, &addresses, locale, deadline)?;
-    let shown = Shown::of(&page);
+    let metadata = Metadata::new(html);
+    let page_urls = PageUrls::new(url, &metadata);
+    let base = &page_urls.base;
+    let mut omissions = Vec::new();
+    let structured = read_structured(html, &metadata, base, locale, deadline, &mut omissions)?;
+    let page = Page::new(html, &metadata, &page_urls, locale, deadline)?;
+    let shown = PriceCandidates::new(&page);
     let evidence = Evidence {
         page: &page,
         shown: &shown,
         metadata: &metadata,
-        addresses: &addresses,
+        page_urls: &page_urls,
         structured: &structured,
         link_texts: OnceCell::new(),
     };
     deadline.check()?;
 
-    let open_graph = metadata.entry(base, locale);
-    let mut guessed = guess(&page, &shown, &addresses);
-    let identifier = page.identifier(html, &addresses);
-    let mut own = variants::of(&evidence.own(deadline)?, &evidence);
-    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.1)) {
+    let own = read_own(html, &evidence, locale, deadline, &mut omissions)?;
+    let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
+    let variant_pages = if own.len() == 1 { form_variants::links(&evidence) } else { None };
+    let translations = metadata.translations.iter().filter(|_| !own.is_empty());
+    let translations = translations.filter_map(|link| entry::resolve_url(link, base)).collect();
+    deadline.check()?;
+    let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
+    Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
+}
+
+/// Reads the JSON-LD and the microdata of a page.
+fn read_structured(
+    html: &Html,
+    metadata: &Metadata<'_>,
+    base: &Url,
+    locale: &Locale<'_>,
+    deadline: Deadline,
+    omissions: &mut Vec<String>,
+) -> Result<StructuredData, Unreadable> {
+    let mut structured = StructuredData::default();
+    let (values, is_whole) = json_ld::read(&metadata.scripts, deadline)?;
+    structured.add(&values, Source::JsonLd, base, locale, deadline)?;
+    drop(values);
+    omissions.extend((!is_whole).then(|| too_large("the JSON-LD")));
+    if metadata.has_items {
+        structured.add(&microdata::read(html, locale, deadline)?, Source::Microdata, base, locale, deadline)?;
+    }
+    Ok(structured)
+}
+
+/// Returns an entry for each variant of the product that the page is about; none if it is about no product.
+fn read_own(
+    html: &Html,
+    evidence: &Evidence<'_>,
+    locale: &Locale<'_>,
+    deadline: Deadline,
+    omissions: &mut Vec<String>,
+) -> Result<Vec<Entry>, Unreadable> {
+    let Evidence { page, shown, metadata, page_urls, .. } = *evidence;
+    let open_graph = metadata.entry(&page_urls.base, locale);
+    let mut guessed = guess(page, shown, page_urls);
+    let identifier = page.identifier(html, page_urls);
+    let mut own = variants::from_offers(&evidence.own(deadline)?, evidence);
+    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.is_in_markup)) {
         own.push(Entry::default());
     }
+
     let has_price = own.iter().chain([&open_graph]).any(|it| it.price.is_some()) && !own.is_empty();
     let needs_state = !has_price && evidence.may_hide_product(&own);
     if needs_state {
-        let state = state::read(&evidence, &["ric"], locale, deadline)?;
+        let state = state::read(evidence, &["ric"], locale, deadline)?;
         omissions.extend(state.is_cut.then(|| too_large("the JSON in a script")));
-        merge::adopt(&mut own, state.entries, &guessed, &evidence);
+        merge::add_script_data(&mut own, state.entries, &guessed, evidence);
     }
-    guessed.add("sku", identifier.map(|it| it.0), Source::Url);
+
+    guessed.add("sku", identifier.map(|it| it.text), Source::Url);
     guessed.add("sku", page.stated_sku(), Source::Page);
-    merge::complete(&mut own, &open_graph, &guessed, &evidence);
+    merge::complete(&mut own, &open_graph, &guessed, evidence);
     if let [product] = own.as_slice() {
-        let mut lists = forms::lists(product, &evidence, locale, deadline)?;
+        let mut lists = form_variants::lists(product, evidence, locale, deadline)?;
         if !needs_state && product.price.is_some() {
-            let variants = state::read(&evidence, &["\"variants\"", "\"available"], locale, deadline)?.entries;
+            let variants = state::read(evidence, &["\"variants\"", "\"available"], locale, deadline)?.entries;
             lists.insert(0, variants.into_iter().filter(|it| it.get("availability").is_some()).collect());
         }
-        lists.into_iter().for_each(|list| forms::expand(&mut own, variants::distinct(list)));
+        lists.into_iter().for_each(|list| form_variants::expand(&mut own, variants::distinct(list)));
     }
-    variants::finish(&mut own, &addresses.requested);
+
+    variants::finish(&mut own, &page_urls.requested);
     if own.len() > VARIANTS_MAX {
         own.truncate(VARIANTS_MAX);
         omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
     }
-    let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
-    let variant_pages = if own.len() == 1 { forms::links(&evidence) } else { None };
-    let translations = metadata.translations.iter().filter(|_| !own.is_empty());
-    let translations = translations.filter_map(|link| entry::web_address(link, base)).collect();
-    deadline.check()?;
-    let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
-    Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
+    Ok(own)
 }
 
 fn too_large(data: &str) -> String {
@@ -164,7 +186,7 @@ fn too_large(data: &str) -> String {
 }
 
 /// Returns what the visible page says about its subject.
-fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
+fn guess(page: &Page<'_>, shown: &PriceCandidates<'_>, page_urls: &PageUrls) -> Entry {
     let mut entry = Entry::default();
     // A sold-out product often has no price, so the best amount may be that of something else.
     let best = shown.best().filter(|best| !page.is_sold_out() || best.may_be_sold_out(page));
@@ -174,6 +196,6 @@ fn guess(page: &Page<'_>, shown: &Shown<'_>, addresses: &Addresses) -> Entry {
     entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);
-    entry.add("image", page.image(addresses), Source::Page);
+    entry.add("image", page.image(page_urls), Source::Page);
     entry
 }

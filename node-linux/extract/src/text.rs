@@ -2,10 +2,10 @@
 
 use scraper::{ElementRef, Node};
 
-pub use crate::look::is_hidden;
+pub use crate::style::is_hidden;
 use crate::{
     html::NodeRef,
-    look::{has_no_text, is_code, is_hidden_inline},
+    style::{has_no_text, is_code, is_hidden_inline},
 };
 
 /// Longest text, in bytes. The rest is cut off.
@@ -113,4 +113,9 @@ pub fn fold(text: &str) -> String {
         }
     }
     folded
+}
+
+/// Returns at most `bytes` of the start of a text.
+pub(crate) fn prefix(text: &str, bytes: usize) -> &str {
+    text.get(..text.floor_char_boundary(bytes)).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! What a report says about a list that can be used.
+//! Collects the warnings and notes for the report on a list.
 
 use std::collections::BTreeMap;
 
@@ -25,8 +25,13 @@ pub(crate) enum Doubt {
 pub(crate) struct Remarks {
     warnings: Vec<String>,
     notes: Vec<String>,
-    /// For each doubt, the number of its rows and the first of them.
-    rows: BTreeMap<Doubt, (u64, u32)>,
+    rows: BTreeMap<Doubt, AffectedRows>,
+}
+
+/// The rows that have one doubt.
+struct AffectedRows {
+    count: u64,
+    first: u32,
 }
 
 impl Doubt {
@@ -51,7 +56,7 @@ impl Doubt {
     }
 
     /// Returns whether prices may be wrong or lost, which deserves a mail.
-    fn is_grave(self) -> bool {
+    fn is_serious(self) -> bool {
         !matches!(self, Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded)
     }
 }
@@ -69,17 +74,18 @@ impl Remarks {
 
     /// Counts a row with a doubt.
     pub(crate) fn count(&mut self, row: u32, doubt: Doubt) {
-        self.rows.entry(doubt).or_insert((0, row)).0 += 1;
+        self.rows.entry(doubt).or_insert(AffectedRows { count: 0, first: row }).count += 1;
     }
 
-    /// Writes them into a report.
+    /// Writes the warnings and notes into a report.
     pub(crate) fn report(self, report: &mut ListReport) {
         if let Some(reading) = &mut report.reading {
-            let grave = self.rows.keys().filter(|doubt| doubt.is_grave()).map(|doubt| doubt.sentence().to_owned());
-            reading.doubts = self.warnings.iter().cloned().chain(grave).collect();
+            let serious = self.rows.keys().filter(|doubt| doubt.is_serious()).map(|doubt| doubt.sentence().to_owned());
+            reading.doubts = self.warnings.iter().cloned().chain(serious).collect();
         }
-        (report.warnings, report.notes) = (self.warnings, self.notes);
-        for (doubt, (count, first)) in self.rows {
+        report.warnings = self.warnings;
+        report.notes = self.notes;
+        for (doubt, AffectedRows { count, first }) in self.rows {
             let texts = if doubt == Doubt::Rounded { &mut report.notes } else { &mut report.warnings };
             texts.push(match count {
                 1 => format!("{} (row {first})", doubt.sentence()),

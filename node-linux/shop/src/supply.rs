@@ -1,8 +1,8 @@
-//! Stock and range. Each depends on the product and on the season. The shop opens with all its products.
+//! Computes the stock of a product in a season, and whether the shop offers it at all. At first it offers all.
 
 use crate::{
     catalogue::{Product, mix},
-    clock::Season,
+    period::Season,
 };
 
 /// Seasons for which a dropped product stays away. `dev` scrapes at least once in that time.

@@ -11,8 +11,8 @@ use tokio::time::sleep;
 
 use super::{
     directory::{Address, AddressBook},
+    discovery::Discovery,
     leader_search::LeaderSearch,
-    survey::Survey,
 };
 
 /// Time between two requests of a node that waits to become a member.
@@ -65,33 +65,37 @@ impl Newcomer<'_> {
     /// Decides whether this node founds its cluster. If not, waits until it is a member.
     pub(super) async fn enter(&self) -> Result<Entry, JoinError> {
         let may_found = self.book.node.join.is_none() && self.saved_id.is_none();
-        let mut survey = Survey::new(self.book, &self.client);
+        let mut discovery = Discovery::new(self.book, &self.client);
         if may_found {
-            survey.ask().await;
-            if let Some(id) = survey.founder_id() {
+            discovery.ask().await;
+            if let Some(id) = discovery.founder_id() {
                 return Ok(Entry::Found(id));
             }
         }
-        let objections = survey.objections();
+
+        let objections = discovery.objections();
         if let Some((url, _)) = objections.first() {
             tracing::info!("a cluster runs already at {url}, so this node joins it and founds none");
         }
         let urls = objections.iter().map(|(url, _)| (*url).clone()).chain(self.book.contacts(&[]));
         let mut search = LeaderSearch::new(&self.client, urls).expecting_origin(self.saved_origin);
-        for (_, answer) in objections {
-            search.note_recovery(answer);
+        for (_, response) in objections {
+            search.note_recovery(response);
         }
+
         let own = self.book.joining_address().filter(|_| self.saved_id.is_none());
-        let (mut logged, mut predecessor) = (BTreeSet::new(), None);
+        let mut logged = BTreeSet::new();
+        let mut predecessor = None;
         loop {
             let found = search.find().await;
             if may_found && found.is_err() {
                 // The members that have objected may have been set up anew, and wait for this node's vote.
-                survey.ask().await;
-                if let Some(id) = survey.founder_id() {
+                discovery.ask().await;
+                if let Some(id) = discovery.founder_id() {
                     return Ok(Entry::Found(id));
                 }
             }
+
             let attempt = async {
                 let (leader, members) = found?;
                 check_settings(&self.book.node, &members)?;
@@ -146,6 +150,7 @@ impl Newcomer<'_> {
         if !self.has_token {
             return Err(self.not_added(members.next_id, listed));
         }
+
         if let Some(old) = listed {
             if members.answers(old) {
                 return Err(wait(format!(
@@ -157,8 +162,10 @@ impl Newcomer<'_> {
             self.client.remove_member(leader, old.id).await?;
             tracing::warn!(id = old.id, "removed the member that had this address, because its state file is gone");
         }
+
         let (kind, priority) = predecessor.as_ref().map_or_else(|| self.listed_kind(), |old| (&old.kind, old.priority));
-        let (address, url) = (Some(own.udp.clone()), Some(own.url()));
+        let address = Some(own.udp.clone());
+        let url = Some(own.url());
         let member = MemberInfo { kind: kind.into(), priority, address, url, ..MemberInfo::default() };
         let members = self.client.add_member(leader, &member).await?;
         let id = members.member_at(&own.udp).ok_or_else(|| wait("this node was removed again".into()))?.id;

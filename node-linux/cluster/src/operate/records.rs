@@ -38,7 +38,7 @@ pub struct LeaderChange {
 pub(super) struct Records(BTreeMap<u64, TenureReport>);
 
 impl Records {
-    /// Adds tenures, and returns whether there was news. A leader's own record wins over those of its followers,
+    /// Adds tenures, and returns whether any was new. A leader's own record wins over those of its followers,
     /// and over a copy without the code, which a node of release 0.1 has passed on.
     pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = TenureReport>) -> bool {
         let rank = |tenure: &TenureReport| {
@@ -49,20 +49,20 @@ impl Records {
                 std::cmp::Reverse(tenure.began_ms),
             )
         };
-        let mut has_news = false;
+        let mut has_changed = false;
         for mut tenure in tenures {
             if let Some(end) = &mut tenure.end {
                 end.reason.truncate(end.reason.floor_char_boundary(REASON_SIZE_MAX));
             }
             if self.0.get(&tenure.term).is_none_or(|known| rank(known) < rank(&tenure)) {
                 self.0.insert(tenure.term, tenure);
-                has_news = true;
+                has_changed = true;
             }
             if self.0.len() > TENURES_MAX {
                 self.0.pop_first();
             }
         }
-        has_news
+        has_changed
     }
 
     /// Returns the latest tenures, the oldest first.
@@ -80,7 +80,8 @@ fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
     // The new leader's measurements say nothing about a leader that it has never heard.
     let takeover = new.takeover.filter(|takeover| takeover.previous_term == old.map(|old| old.term));
     let end = old.and_then(|old| old.end.as_ref());
-    let (from, to) = (old.map(|old| old.leader), new.leader);
+    let from = old.map(|old| old.leader);
+    let to = new.leader;
     let silence = takeover.and_then(|takeover| takeover.silent_ms).map(format_span);
     let (code, reason) = match (from, silence, end.map(|end| &end.reason)) {
         (None, ..) if takeover.is_some() => (ReasonCode::ClusterStarted, "the cluster started".to_owned()),
@@ -138,7 +139,8 @@ mod tests {
 
     #[test]
     fn each_kind_of_change_has_its_code() {
-        let (nothing, ended) = (&json!({}), &ended());
+        let nothing = &json!({});
+        let ended = &ended();
         let first = &json!({ "takeover": {} });
         let asked = &json!({ "takeover": { "previous_term": 1 } });
         let waited = &json!({ "takeover": { "previous_term": 1, "silent_ms": 400 } });
@@ -175,7 +177,8 @@ mod tests {
         let mut change = json!({ "at_ms": 0, "term": 2, "to": 1, "reason": "node 2 was stopped by an operator" });
         let read = |change: &Value| LeaderChange::deserialize(change).map(|read| (read.reason_code, read.end_code));
         assert_eq!(read(&change).unwrap(), (None, None));
-        (change["reason_code"], change["end_code"]) = (json!("eclipse"), json!("sunrise"));
+        change["reason_code"] = json!("eclipse");
+        change["end_code"] = json!("sunrise");
         assert_eq!(read(&change).unwrap(), (Some(ReasonCode::Other), Some(EndCode::Other)));
     }
 }

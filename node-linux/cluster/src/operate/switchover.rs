@@ -1,7 +1,7 @@
 //! A switchover: the leader hands over, and waits until its successor works.
 //!
-//! A program may take longer to stop or to start than a request may last. The answer is then a refusal with the member
-//! `resume`: the path at which the client goes on waiting.
+//! A program may take longer to stop or to start than a request may last. The response is then a refusal with the
+//! member `resume`: the path at which the client goes on waiting.
 
 use std::time::Duration;
 
@@ -13,14 +13,17 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{
     Cluster, ClusterReport, MemberReport, MemberState,
     actions::{HANDOVER_TIMEOUT, unfinished},
-    conflict, millis,
+    conflict,
     report::{NodeReport, obstacles},
 };
-use crate::job::{CheckState, ProgramReport, ProgramState};
+use crate::{
+    duration::millis,
+    job::{CheckState, ProgramReport, ProgramState},
+};
 
 /// Longest wait for the successor, once it is elected.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time between two looks at a switchover that has not begun, or whose program is stopping.
+/// Time between two polls of a switchover that has not begun, or whose program is stopping.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// How long the successor's program must run to count as started.
 const PROGRAM_PROOF_MS: u64 = 500;
@@ -49,7 +52,7 @@ pub struct Switchover {
 }
 
 /// The successor, once it works.
-struct Arrival {
+struct WorkingLeader {
     at: Instant,
     program: Option<ProgramState>,
 }
@@ -71,6 +74,7 @@ impl Cluster {
         if let Some(why) = obstacles(successors, obstacle) {
             return Err(conflict(format!("node {leader} stays leader: {why}")));
         }
+
         let done = self.hand_over_at(leader, to, None).await?;
         let able = report.members.iter().filter(|member| member.obstacle().is_none());
         let willing = able.filter(|member| !member.reluctant || member.id == done.to);
@@ -94,16 +98,18 @@ impl Cluster {
     /// Carries out a switchover on the leader, where one clock can measure the whole gap. With `begun_in`, only waits
     /// for the one that was begun in that term.
     pub(super) async fn hand_over(&self, to: Option<u16>, begun_in: Option<u64>) -> Result<Switchover, Problem> {
-        let (from, deadline) = (self.id, Instant::now() + HANDOVER_TIMEOUT);
+        let from = self.id;
+        let deadline = Instant::now() + HANDOVER_TIMEOUT;
         let old_term = begun_in.unwrap_or_else(|| self.status.borrow().term);
         let resume = format!("/v1/cluster/switchover?from={from}{}", query(to, Some(old_term)));
         if to == Some(from) {
             let ended = [ProgramState::Failed, ProgramState::Finished, ProgramState::Stopping];
-            let restarted = begun_in.is_none() && self.condition.program().is_some_and(|it| ended.contains(&it.state));
+            let restarted = begun_in.is_none() && self.monitor.program().is_some_and(|it| ended.contains(&it.state));
             if restarted {
                 self.accept_call(true);
             }
-            let Arrival { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
+
+            let WorkingLeader { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
             return Ok(Switchover {
                 from,
                 to: from,
@@ -115,16 +121,18 @@ impl Cluster {
                 restarted,
             });
         }
+
         let began_at = if begun_in.is_some() { None } else { Some(self.begin_transfer(to, deadline).await?) };
         let (term, leader) = self.until_elected(old_term, deadline, &resume).await?;
         if leader == from || to.is_some_and(|to| to != leader) {
             return Err(conflict(format!("the successor did not take over in time, and node {leader} was elected")));
         }
-        // The successor's program may fail and come back, so look before it can.
-        let stop = self.condition.latest_stop().filter(|(_, ended)| began_at.is_none_or(|began| *ended >= began));
-        let Arrival { at, program } = self.until_working(leader, term, deadline, &resume).await?;
-        let gap_from = stop.map(|(_, ended)| ended).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
-        let stop_ms = stop.map(|(asked, ended)| millis(ended - asked));
+
+        // The successor's program may fail and come back, so read the times of the stop first.
+        let stop = self.monitor.latest_stop().filter(|stop| began_at.is_none_or(|began| stop.ended_at >= began));
+        let WorkingLeader { at, program } = self.until_working(leader, term, deadline, &resume).await?;
+        let gap_from = stop.map(|stop| stop.ended_at).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
+        let stop_ms = stop.map(|stop| millis(stop.ended_at - stop.asked_at));
         Ok(Switchover {
             from,
             to: leader,
@@ -140,11 +148,13 @@ impl Cluster {
     /// Returns a time just before this node began to hand over. A successor that has just started, or is reluctant,
     /// gets time to become ready.
     async fn begin_transfer(&self, to: Option<u16>, deadline: Instant) -> Result<Instant, Problem> {
-        if let Some(to) = to.filter(|_| self.condition.program().is_some()) {
+        if let Some(to) = to.filter(|_| self.monitor.program().is_some()) {
             // The operator vouches for this node. If it does not hear that, it may still be willing.
             self.call(&self.member(to).await?, true).await;
         }
-        let (deadline, mut has_called) = (deadline.min(Instant::now() + 4 * self.election_timeout_max), to.is_some());
+
+        let deadline = deadline.min(Instant::now() + 4 * self.election_timeout_max);
+        let mut has_called = to.is_some();
         loop {
             let now = Instant::now();
             match self.commander.command(Command::Transfer(to.map(NodeId))).await {
@@ -163,7 +173,9 @@ impl Cluster {
 
     /// Returns the next term and its leader.
     async fn until_elected(&self, old_term: u64, deadline: Instant, resume: &str) -> Result<(u64, u16), Problem> {
-        let (from, mut status, mut led_at) = (self.id, self.status.clone(), Instant::now());
+        let from = self.id;
+        let mut status = self.status.clone();
+        let mut led_at = Instant::now();
         loop {
             let elected = status.wait_for(|status| status.term > old_term && status.leader.is_some());
             let elected = timeout(RETRY_INTERVAL, elected).await.map(|new| new.ok().map(|new| (new.term, new.leader)));
@@ -172,6 +184,7 @@ impl Cluster {
                 Ok(_) => return Err(conflict(format!("node {from} has stopped"))),
                 Err(_) => {}
             }
+
             // A lease that can be claimed means that the transfer was given up.
             if self.commander.hold_lease().await.is_ok_and(|hold| hold.is_some_and(|hold| hold.term() == old_term)) {
                 return Err(conflict(format!("node {from} stays leader: its successor is no longer available")));
@@ -191,8 +204,15 @@ impl Cluster {
     }
 
     /// Waits until the new leader accepts writes and, if it has a program, until that runs.
-    async fn until_working(&self, leader: u16, term: u64, deadline: Instant, resume: &str) -> Result<Arrival, Problem> {
-        let (member, start) = (self.member(leader).await?, Instant::now());
+    async fn until_working(
+        &self,
+        leader: u16,
+        term: u64,
+        deadline: Instant,
+        resume: &str,
+    ) -> Result<WorkingLeader, Problem> {
+        let member = self.member(leader).await?;
+        let start = Instant::now();
         let works = |node: &NodeReport| {
             node.accepts_writes && node.term >= term && node.floating.as_ref().is_none_or(|floating| floating.active)
         };
@@ -208,11 +228,11 @@ impl Cluster {
                     )));
                 }
                 (Ok(node), None) if works(node) => {
-                    return Ok(Arrival { at: now, program: None });
+                    return Ok(WorkingLeader { at: now, program: None });
                 }
                 (Ok(node), Some(program)) if works(node) && has_started(program) => {
                     let at = now.checked_sub(Duration::from_millis(program.for_ms)).unwrap_or(now);
-                    return Ok(Arrival { at, program: Some(program.state) });
+                    return Ok(WorkingLeader { at, program: Some(program.state) });
                 }
                 _ if now < deadline.min(start + SUCCESSOR_TIMEOUT) => {}
                 (_, Some(program)) if program.state == ProgramState::Starting => {

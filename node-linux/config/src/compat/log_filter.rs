@@ -78,6 +78,9 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_pipeline::web::feeds", "symphony_web::leader::price_lists"),
     ("symphony_pipeline::web::pages", "symphony_web::ui"),
     ("symphony_pipeline::web::retention", "symphony_web::leader::retention"),
+    ("symphony_cluster::election::rivals", "symphony_cluster::election::split_brain"),
+    ("symphony_cluster::election::survey", "symphony_cluster::election::discovery"),
+    ("symphony_cluster::operate::outlast", "symphony_cluster::operate::follower_shutdown"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

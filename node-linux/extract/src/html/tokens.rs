@@ -14,7 +14,7 @@ use html5gum::{Emitter, State, Tokenizer};
 
 use super::{
     Builder, NODES_MAX, Unreadable,
-    strings::{Names, Piece, tendril},
+    strings::{Names, PendingText, tendril},
 };
 
 /// Passes all tokens of a page to the builder, until it refuses one.
@@ -38,7 +38,7 @@ struct Tokens<'a> {
 /// The parts of the next tokens. The tokenizer delivers bytes, and may split a character.
 #[derive(Default)]
 struct Parts {
-    text: Piece,
+    text: PendingText,
     /// The name of a tag or doctype, or the text of a comment.
     name: Vec<u8>,
     last_start_tag: Vec<u8>,
@@ -46,7 +46,7 @@ struct Parts {
     self_closing: bool,
     attributes: Vec<Attribute>,
     attribute_name: Vec<u8>,
-    attribute_value: Piece,
+    attribute_value: PendingText,
     public_id: Option<Vec<u8>>,
     system_id: Option<Vec<u8>>,
     force_quirks: bool,
@@ -86,7 +86,8 @@ impl Tokens<'_> {
 
     fn init_tag(&mut self, is_end_tag: bool) {
         self.parts.name.clear();
-        (self.parts.is_end_tag, self.parts.self_closing) = (is_end_tag, false);
+        self.parts.is_end_tag = is_end_tag;
+        self.parts.self_closing = false;
     }
 
     fn finish_attribute(&mut self) {
@@ -166,6 +167,7 @@ impl Emitter for Tokens<'_> {
         if !parts.is_end_tag {
             parts.last_start_tag.clone_from(&parts.name);
         }
+
         let tag = Tag {
             kind: if parts.is_end_tag { TagKind::EndTag } else { TagKind::StartTag },
             name: self.names.get(&parts.name),

@@ -1,4 +1,4 @@
-//! What a page says about itself outside its visible content: titles, OpenGraph, and where its structured data is.
+//! Collects the metadata of a page: titles, OpenGraph, canonical link, and the scripts that hold data.
 
 use std::collections::HashMap;
 
@@ -8,13 +8,12 @@ use url::Url;
 
 use super::{
     Source,
-    entry::{Entry, availability, clean, gtin, positive, web_address},
-    outline::prefix,
-    reveal,
+    entry::{Entry, availability, clean, gtin, positive, resolve_url},
+    react,
 };
-use crate::{locale::Locale, money::of_data};
+use crate::{locale::Locale, money, text::prefix};
 
-/// Most addresses of a page in other languages.
+/// Most URLs of a page in other languages.
 const TRANSLATIONS_MAX: usize = 100;
 
 /// The declarations of a page.
@@ -41,7 +40,7 @@ pub(super) struct Metadata<'a> {
 }
 
 impl<'a> Metadata<'a> {
-    pub(super) fn of(html: &'a Html) -> Self {
+    pub(super) fn new(html: &'a Html) -> Self {
         let mut it = Self::default();
         for element in html.root_element().descendent_elements() {
             let has = |name, value: &str| element.attr(name).is_some_and(|it| it.to_ascii_lowercase().contains(value));
@@ -66,7 +65,7 @@ impl<'a> Metadata<'a> {
                     for (name, value) in element.value().attrs() {
                         match name {
                             "itemtype" | "typeof" => it.has_items = true,
-                            "hidden" if reveal::number(element, "S:").is_some() => it.segments.push(element),
+                            "hidden" if react::segment_number(element, "S:").is_some() => it.segments.push(element),
                             "data-product" | "data-product-json" | "data-page" | "data-props"
                                 if value.starts_with('{') =>
                             {
@@ -108,19 +107,20 @@ impl<'a> Metadata<'a> {
         let money = |name: &str| {
             let amount = get(&format!("{name}:amount")).or_else(|| get(name))?;
             let currency = get(&format!("{name}:currency")).or_else(|| get("price:currency"));
-            positive(of_data(amount, currency, locale))
+            positive(money::from_data(amount, currency, locale))
         };
         let source = Source::OpenGraph;
         let mut entry = Entry::default();
         entry.set_price(money("sale_price").or_else(|| money("price")), source);
         entry.old_price =
             money("original_price").or_else(|| money("sale_price").and(money("price"))).map(|it| (it.money, source));
+
         entry.add("name", get("title").and_then(clean), source);
         entry.add("availability", get("availability").and_then(availability), source);
         entry.add("sku", get("retailer_item_id").and_then(clean), source);
         entry.add("gtin", ["ean", "upc", "gtin", "isbn"].into_iter().find_map(|name| gtin(get(name)?)), source);
         entry.add("brand", get("brand").and_then(clean), source);
-        entry.add("image", get("image").and_then(|it| web_address(it, base)), source);
+        entry.add("image", get("image").and_then(|it| resolve_url(it, base)), source);
         entry
     }
 }
