@@ -61,15 +61,15 @@ def before_call(context, case, kwargs):
 """
 
 
-def routes_in_the_code():
-    routes, sources = set(), REPOSITORY / "node-linux"
+def undeclared_routes() -> set[str]:
+    """Returns the paths of the API that are added to a plain router, and so are in no OpenAPI document."""
+    paths: set[str] = set()
+    sources = REPOSITORY / "node-linux"
     for file in sources.rglob("*.rs"):
         if not OTHER_SERVERS.search(str(file.relative_to(sources))):
             code = file.read_text().split("mod tests {")[0]
-            for path, handlers in re.findall(r'\.route\(\s*"(/(?!app)[^"]+)",\s*(.*)', code):
-                routes |= {(method, path) for method in re.findall(r"\b(get|post|put|delete|options)\(", handlers)}
-    assert ("post", "/v1/items") in routes
-    return routes
+            paths.update(re.findall(r'\.route\(\s*"(/(?!app)[^"]+)"', code))
+    return paths
 
 
 def schemathesis(dev, server, *selection):
@@ -80,14 +80,11 @@ def schemathesis(dev, server, *selection):
 
 
 def main():
+    undeclared = undeclared_routes()
+    assert not undeclared, f"declare these paths with `Routes::route` and an `Operation`: {undeclared}"
     with Dev() as dev:
-        described = set()
         for server in [dev.nodes[1], dev.manager]:
-            document = get(f"{server}/openapi.json").json()
-            assert document["openapi"].startswith("3.1.")
-            described |= {(method, path) for path, methods in document["paths"].items() for method in methods}
-        missing = routes_in_the_code() - described
-        assert not missing, f"add these routes to the function `describe` beside them: {missing}"
+            assert get(f"{server}/openapi.json").json()["openapi"].startswith("3.1.")
 
         item, file = (wait_for(rows, lambda: get(f"{dev.nodes[1]}/v1/{rows}").json().get("rows"))[0] for rows in ("items", "files"))
         leader = dev.leader()

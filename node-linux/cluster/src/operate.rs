@@ -34,7 +34,7 @@ use tokio::{
 
 pub use self::{
     actions::{ACTION_TIMEOUT, NodeRecording, Pause, RESUME},
-    api::describe,
+    api::operations,
     history::History,
     job_summary::ProgramSummary,
     reason_code::ReasonCode,

@@ -50,7 +50,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     let status = node.driver().status();
     // There is no fence to raise, so a leader accepts writes as soon as it has its lease.
     let (cluster, routes) = node.operate(|| true);
-    let routes = routes.merge(operations(&health)).merge(election::probes::routes(status.clone()));
+    let routes = routes.merge(operations(&health)).merge(election::probes::router(status.clone()));
     let stopped = CancellationToken::new();
     let server = task::spawn(serve(listener, routes, stopped.clone()));
     let checks = task::spawn(check::repeat(monitor.clone(), check_client, status.clone()));

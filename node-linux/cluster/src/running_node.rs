@@ -77,7 +77,7 @@ impl RunningNode {
         let asks_members = prepared.asks_members();
         let launch = Box::pin(election::launch(prepared, &book, &config.api, tls));
         let launched = if asks_members {
-            let routes = operations(health).merge(election::probes::routes(election::probes::NotJoined));
+            let routes = operations(health).merge(election::probes::router(election::probes::NotJoined));
             listen::serve_routes_meanwhile(launch, routes, listener, shutdown).await?
         } else {
             Some((launch.await, listener))
@@ -149,8 +149,8 @@ impl RunningNode {
             monitor.clone(),
             is_promoted,
         );
-        let election = election::api::routes(driver.commander(), driver.status(), book.clone(), bearer.clone());
-        let routes = election.merge(cluster.routes(bearer.clone()));
+        let election = election::api::router(driver.commander(), driver.status(), book.clone(), bearer.clone());
+        let routes = election.merge(cluster.router(bearer.clone()));
         (cluster, routes)
     }
 

@@ -42,10 +42,7 @@ pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
 /// Returns the router of the API, with the checks of the API token. The forms of the pages call it too.
 pub(crate) fn router(web: &WebState) -> Router<WebState> {
     let document = Routes::new().route(openapi::own_document(), async || Json(&*OPENAPI));
-    let probes = Router::new()
-        .route("/leader", get(cluster::leader).options(cluster::leader))
-        .route("/leader/events", get(cluster::events))
-        .route("/follower", get(cluster::follower).options(cluster::follower));
+    let probes = election::probes::router(web.leadership.clone());
 
     let mut public = document.into_router().merge(probes);
     let mut private = Router::new();
@@ -78,7 +75,7 @@ fn groups() -> Vec<Group> {
         .merge(channels::routes())
         .map_operations(|operation| operation.fails(421, "This node does not lead."));
     let this_node =
-        cluster::routes().also_document(election::probes::describe()).also_document(election::api::describe());
+        cluster::routes().also_document(election::probes::operations()).also_document(election::api::operations());
 
     vec![
         Group::new("Items", symphony_pipeline::items::routes().merge(items::routes())),
@@ -89,8 +86,8 @@ fn groups() -> Vec<Group> {
         Group::new("Watches and held lists", watches::routes().merge(held_lists::routes())).private().forwarded(),
         Group::new("Scrapers", work::routes()),
         Group::new("Files", files::routes()),
-        Group::new("Cluster", Routes::new().also_document(operate::describe())),
-        Group::new("Members", Routes::new().also_document(election::members::describe())),
+        Group::new("Cluster", Routes::new().also_document(operate::operations())),
+        Group::new("Members", Routes::new().also_document(election::members::operations())),
         Group::new("This node", this_node),
     ]
 }

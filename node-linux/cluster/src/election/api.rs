@@ -16,7 +16,10 @@ use symphony_protocols::{
     http::{Bearer, Problem, require_token_to_change},
 };
 use symphony_raft::{Command, NodeId};
-use symphony_service::openapi::{HttpMethod, Operation};
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use tokio::sync::watch;
 
 use super::{directory::AddressBook, members, state::Election};
@@ -38,21 +41,36 @@ struct Successor {
     to: Option<u16>,
 }
 
+/// Returns the operations of `/v1/election`.
+pub fn operations() -> Vec<Operation> {
+    routes().into_operations()
+}
+
+fn routes() -> Routes<Election> {
+    let command = |path, summary| {
+        Operation::new(HttpMethod::Post, path, summary)
+            .needs_token()
+            .answers(202, "The node has accepted the command.")
+            .fails(409, "The node cannot do that now.")
+    };
+    let pause = async |state| send_command(state, Command::Pause).await;
+    let resume = async |state| send_command(state, Command::Resume).await;
+
+    Routes::new()
+        .route(Operation::get::<View>("/v1/election", "Get the election as this node sees it"), show)
+        .route(command("/v1/election/transfer", "Begin to hand the leadership over").query::<Successor>(), transfer)
+        .route(command("/v1/election/pause", "Keep this node from leading"), pause)
+        .route(command("/v1/election/resume", "Let this node lead again"), resume)
+}
+
 /// Returns the routes. Those that change something need the token.
-pub(crate) fn routes(
+pub(crate) fn router(
     commander: Commander,
     status: watch::Receiver<Status>,
     book: AddressBook,
     bearer: Option<Bearer>,
 ) -> Router {
-    let routes = Router::new()
-        .route("/v1/election", get(show))
-        .route("/v1/members", get(members::list).post(members::add))
-        .route("/v1/members/{id}", put(members::set).delete(members::remove))
-        .route("/v1/value", get(members::value).put(members::set_value))
-        .route("/v1/election/transfer", post(transfer))
-        .route("/v1/election/pause", post(async |state| send_command(state, Command::Pause).await))
-        .route("/v1/election/resume", post(async |state| send_command(state, Command::Resume).await));
+    let routes = routes().merge(members::routes()).into_router();
     let routes = match bearer {
         Some(bearer) => require_token_to_change(routes, bearer),
         None => routes.route_layer(middleware::from_fn(refuse_changes)),
@@ -97,22 +115,6 @@ async fn send_command(State(election): State<Election>, command: Command) -> Res
         };
         Problem::new(status).with_detail(error.to_string())
     })
-}
-
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    let command = |path, summary| {
-        Operation::new(HttpMethod::Post, path, summary)
-            .needs_token()
-            .answers(202, "The node has accepted the command.")
-            .fails(409, "The node cannot do that now.")
-    };
-    vec![
-        Operation::get::<View>("/v1/election", "Get the election as this node sees it"),
-        command("/v1/election/transfer", "Begin to hand the leadership over").query::<Successor>(),
-        command("/v1/election/pause", "Keep this node from leading"),
-        command("/v1/election/resume", "Let this node lead again"),
-    ]
 }
 
 #[cfg(test)]
@@ -176,7 +178,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let url = format!("http://{}", listener.local_addr().unwrap());
             let book = AddressBook::new(&symphony_config::Node::default(), "http", 0, None);
-            let router = routes(driver.commander(), driver.status(), book, Bearer::new(TOKEN).ok());
+            let router = router(driver.commander(), driver.status(), book, Bearer::new(TOKEN).ok());
             tokio::spawn(http::serve(listener, router, CancellationToken::new()));
             // Installs the provider of TLS that every client needs.
             symphony_client::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();

@@ -19,6 +19,7 @@ use symphony_protocols::{
 };
 use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKind, NodeId};
 use symphony_service::{
+    Routes,
     format::request::{self, JsonBody},
     openapi::{HttpMethod, Operation},
 };
@@ -64,6 +65,38 @@ impl Purpose {
     }
 }
 
+/// Returns the operations of `/v1/members` and `/v1/value`.
+pub fn operations() -> Vec<Operation> {
+    routes().into_operations()
+}
+
+pub(super) fn routes() -> Routes<Election> {
+    let at_leader = |operation: Operation| {
+        operation
+            .fails(409, "The cluster refuses it, for the reason in the response.")
+            .fails(421, "This node does not lead. The response names the leader that it knows.")
+    };
+    let change = |method, path, summary| at_leader(Operation::change::<Members>(method, path, summary));
+    let change_member =
+        |method, summary| change(method, "/v1/members/{id}", summary).segment::<u16>("id", "Id of the member.");
+
+    Routes::new()
+        .route(Operation::get::<Members>("/v1/members", "List the members"), list)
+        .route(
+            change(HttpMethod::Post, "/v1/members", "Add a member under the next free id").takes::<MemberInfo>(),
+            add,
+        )
+        .route(change_member(HttpMethod::Put, "Add or change a member").takes::<MemberInfo>(), set)
+        .route(change_member(HttpMethod::Delete, "Remove a member"), remove)
+        .route(at_leader(Operation::get::<String>("/v1/value", "Get the value that the members share")), value)
+        .route(
+            change(HttpMethod::Put, "/v1/value", "Replace the value that the members share")
+                .takes::<String>()
+                .query::<ValueCondition>(),
+            set_value,
+        )
+}
+
 /// Returns the members as the HTTP interface shows them.
 pub(crate) fn info(view: &ClusterView, book: &AddressBook) -> Members {
     let directory = directory(view, book);
@@ -104,13 +137,13 @@ pub(crate) fn info(view: &ClusterView, book: &AddressBook) -> Members {
     }
 }
 
-pub(super) async fn list(State(election): State<Election>) -> Result<Json<Members>, Problem> {
+async fn list(State(election): State<Election>) -> Result<Json<Members>, Problem> {
     let view = election.commander.view().await.map_err(|error| unavailable(&error))?;
     Ok(Json(info(&view, &election.book)))
 }
 
 /// Adds a member under the next free id.
-pub(super) async fn add(
+async fn add(
     State(election): State<Election>,
     JsonBody(member): JsonBody<MemberInfo>,
 ) -> Result<Json<Members>, Problem> {
@@ -118,7 +151,7 @@ pub(super) async fn add(
 }
 
 /// Adds or changes the member with an id.
-pub(super) async fn set(
+async fn set(
     State(election): State<Election>,
     id: Result<Path<u16>, PathRejection>,
     JsonBody(member): JsonBody<MemberInfo>,
@@ -127,7 +160,7 @@ pub(super) async fn set(
 }
 
 /// Removes a member. Succeeds if it is none, so that a client can repeat the request.
-pub(super) async fn remove(
+async fn remove(
     State(election): State<Election>,
     id: Result<Path<u16>, PathRejection>,
 ) -> Result<Json<Members>, Problem> {
@@ -140,12 +173,12 @@ pub(super) async fn remove(
 }
 
 /// Returns the committed value. Only a leader with a lease knows it.
-pub(super) async fn value(State(election): State<Election>) -> Result<Json<String>, Problem> {
+async fn value(State(election): State<Election>) -> Result<Json<String>, Problem> {
     let view = commit(&election, Purpose::Read, |_, _| Ok(None)).await?;
     Ok(Json(Directory::decode(&view.status.value).map_err(unreadable)?.value))
 }
 
-pub(super) async fn set_value(
+async fn set_value(
     State(election): State<Election>,
     condition: Result<Query<ValueCondition>, QueryRejection>,
     JsonBody(value): JsonBody<String>,
@@ -358,26 +391,4 @@ fn conflict(detail: String) -> Problem {
 
 fn unavailable(error: &impl ToString) -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE).with_detail(error.to_string())
-}
-
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    let at_leader = |operation: Operation| {
-        operation
-            .fails(409, "The cluster refuses it, for the reason in the response.")
-            .fails(421, "This node does not lead. The response names the leader that it knows.")
-    };
-    let change = |method, path, summary| at_leader(Operation::change::<Members>(method, path, summary));
-    let change_member =
-        |method, summary| change(method, "/v1/members/{id}", summary).segment::<u16>("id", "Id of the member.");
-    vec![
-        Operation::get::<Members>("/v1/members", "List the members"),
-        change(HttpMethod::Post, "/v1/members", "Add a member under the next free id").takes::<MemberInfo>(),
-        change_member(HttpMethod::Put, "Add or change a member").takes::<MemberInfo>(),
-        change_member(HttpMethod::Delete, "Remove a member"),
-        at_leader(Operation::get::<String>("/v1/value", "Get the value that the members share")),
-        change(HttpMethod::Put, "/v1/value", "Replace the value that the members share")
-            .takes::<String>()
-            .query::<ValueCondition>(),
-    ]
 }

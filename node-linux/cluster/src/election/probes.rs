@@ -10,11 +10,13 @@ use axum::{
 };
 use symphony_model::api::LeaderInfo;
 use symphony_protocols::{driver::Status, lease::Lease};
-use symphony_service::openapi::{HttpMethod, Operation};
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use tokio::sync::watch;
 
-pub use super::waiting::answer;
-use super::waiting::{self, LeaderQuery, Standing, Standings, Stopping};
+use super::waiting::{self, LeaderQuery, Standing, Standings, Stopping, answer};
 
 impl Standings for watch::Receiver<Status> {
     fn standing(&self) -> Standing {
@@ -49,13 +51,40 @@ impl Standings for NotJoined {
     }
 }
 
-/// Returns the routes of the roles `node` and `exec`, and of every node until it has entered its cluster.
-pub(crate) fn routes<S: Standings + Clone + Sync>(source: S) -> Router {
-    Router::new()
-        .route("/leader", get(leader::<S>).options(leader::<S>))
-        .route("/leader/events", get(events::<S>))
-        .route("/follower", get(follower::<S>).options(follower::<S>))
-        .with_state(source)
+/// Returns the router of `/leader`, `/leader/events` and `/follower`, which report the state of `source`.
+pub fn router<S: Standings + Clone + Sync, Outer>(source: S) -> Router<Outer> {
+    routes().into_router().with_state(source)
+}
+
+/// Returns the operations of these routes.
+pub fn operations() -> Vec<Operation> {
+    routes::<NotJoined>().into_operations()
+}
+
+fn routes<S: Standings + Clone + Sync>() -> Routes<S> {
+    const TOO_MANY: &str = "Too many requests wait for this node already.";
+    let probe = |method, path, summary| {
+        Operation::new(method, path, summary)
+            .returns::<LeaderInfo>(200, "It does.")
+            .returns::<LeaderInfo>(503, "It does not. The body names the leader, if one is known.")
+    };
+    let stream = Operation::new(HttpMethod::Get, "/leader/events", "Follow the leadership of this node")
+        .answers(
+            200,
+            "Server-sent events (`text/event-stream`) for up to an hour: at once, at every change, and regularly in \
+             between. The data of each is a JSON object with `node`, `term`, `leader` (an id or null), `leads` \
+             (whether `/leader` answers 200), `lease_ms` (what is left of the lease, or 0) and `at_ms` (the Unix time \
+             from which that counts).",
+        )
+        .fails(429, TOO_MANY);
+
+    let mut routes = Routes::new().route(stream, events::<S>);
+    for method in [HttpMethod::Get, HttpMethod::Options] {
+        let leads = probe(method, "/leader", "Check that this node leads").query::<LeaderQuery>().fails(429, TOO_MANY);
+        let follows = probe(method, "/follower", "Check that this node follows a leader");
+        routes = routes.route(leads, leader::<S>).route(follows, follower::<S>);
+    }
+    routes
 }
 
 async fn leader<S: Standings>(
@@ -77,30 +106,4 @@ async fn follower<S: Standings>(State(source): State<S>) -> Response {
 
 fn known_leader(status: &Status) -> Option<LeaderInfo> {
     status.leader.map(|leader| LeaderInfo { term: status.term, node: leader.0, url: None })
-}
-
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    const TOO_MANY: &str = "Too many requests wait for this node already.";
-    let probe = |method, path, summary| {
-        Operation::new(method, path, summary)
-            .returns::<LeaderInfo>(200, "It does.")
-            .returns::<LeaderInfo>(503, "It does not. The body names the leader, if one is known.")
-    };
-    let probes = [HttpMethod::Get, HttpMethod::Options].map(|method| {
-        [
-            probe(method, "/leader", "Check that this node leads").query::<LeaderQuery>().fails(429, TOO_MANY),
-            probe(method, "/follower", "Check that this node follows a leader"),
-        ]
-    });
-    let events = Operation::new(HttpMethod::Get, "/leader/events", "Follow the leadership of this node")
-        .answers(
-            200,
-            "Server-sent events (`text/event-stream`) for up to an hour: at once, at every change, and regularly in \
-             between. The data of each is a JSON object with `node`, `term`, `leader` (an id or null), `leads` \
-             (whether `/leader` answers 200), `lease_ms` (what is left of the lease, or 0) and `at_ms` (the Unix time \
-             from which that counts).",
-        )
-        .fails(429, TOO_MANY);
-    probes.into_iter().flatten().chain([events]).collect()
 }

@@ -14,6 +14,7 @@ use symphony_protocols::{
     http::{Bearer, Problem, require_token},
 };
 use symphony_service::{
+    Routes,
     format::request::JsonBody,
     openapi::{HttpMethod, Operation},
 };
@@ -42,28 +43,106 @@ type JsonResult<T> = Result<Json<T>, Problem>;
 
 impl Cluster {
     /// Returns the routes. Without a token, a node only reports.
-    pub(crate) fn routes(&self, bearer: Option<Bearer>) -> Router {
-        let protected = Router::new()
-            .route("/v1/cluster/switchover", post(switchover))
-            .route("/v1/cluster/nodes/{id}/pause", post(pause))
-            .route("/v1/cluster/nodes/{id}/resume", post(resume))
-            .route("/v1/cluster/nodes/{id}/recording", get(recording))
-            .route("/v1/node/call", post(call))
-            .route("/v1/node/history", post(learn));
+    pub(crate) fn router(&self, bearer: Option<Bearer>) -> Router {
+        let protected = protected_routes().into_router();
         let protected = match bearer {
             Some(bearer) => require_token(protected, bearer),
             None => protected.route_layer(middleware::from_fn(refuse)),
         };
-        Router::new()
-            .route("/v1/cluster", get(async |State(cluster): State<Self>| cluster.report().await.map(Json)))
-            .route("/v1/cluster/history", get(async |State(cluster): State<Self>| cluster.history().await.map(Json)))
-            .route("/v1/node", get(async |State(cluster): State<Self>| cluster.own_report().await.map(Json)))
-            .route("/v1/node/history", get(async |State(cluster): State<Self>| cluster.tenures().await.map(Json)))
-            .route("/v1/node/events", get(async |State(cluster): State<Self>| Json(cluster.own_events())))
+        public_routes()
+            .into_router()
             .merge(protected)
             .route_layer(middleware::from_fn_with_state(self.id, check_receiver))
             .with_state(self.clone())
     }
+}
+
+/// Returns the operations of `/v1/cluster` and `/v1/node`.
+pub fn operations() -> Vec<Operation> {
+    public_routes().merge(protected_routes()).into_operations()
+}
+
+fn public_routes() -> Routes<Cluster> {
+    let report = async |State(cluster): State<Cluster>| cluster.report().await.map(Json);
+    let history = async |State(cluster): State<Cluster>| cluster.history().await.map(Json);
+    let own_report = async |State(cluster): State<Cluster>| cluster.own_report().await.map(Json);
+    let tenures = async |State(cluster): State<Cluster>| cluster.tenures().await.map(Json);
+    let events = async |State(cluster): State<Cluster>| Json(cluster.own_events());
+
+    Routes::new()
+        .route(Operation::get::<ClusterReport>("/v1/cluster", "Report on the leader and all members"), report)
+        .route(Operation::get::<History>("/v1/cluster/history", "List the changes of leadership"), history)
+        .route(Operation::get::<NodeReport>("/v1/node", "Between members: report on this node"), own_report)
+        .route(
+            Operation::get::<Vec<TenureReport>>("/v1/node/history", "Between members: list the known tenures"),
+            tenures,
+        )
+        .route(
+            Operation::get::<Vec<JobEvent>>("/v1/node/events", "Between members: list the events of program and check"),
+            events,
+        )
+}
+
+/// Returns the routes that need the API token.
+fn protected_routes() -> Routes<Cluster> {
+    let refusal = "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a \
+                   path to wait at.";
+    let refusable = |operation: Operation| operation.fails(409, refusal);
+    let for_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");
+
+    Routes::new()
+        .route(
+            refusable(Operation::change::<Switchover>(
+                HttpMethod::Post,
+                "/v1/cluster/switchover",
+                "Move the leadership",
+            ))
+            .parameter::<u16>("query", "to", "Id of the next leader. By default, the best peer.")
+            .parameter::<u16>("query", "from", "With `term`: only wait for the switchover that this node has begun.")
+            .parameter::<u64>("query", "term", "The term in which that switchover began.")
+            .fails(404, "There is no such node."),
+            switchover,
+        )
+        .route(
+            for_node(Operation::change::<Pause>(
+                HttpMethod::Post,
+                "/v1/cluster/nodes/{id}/pause",
+                "Keep a node from leading",
+            ))
+            .parameter::<bool>("query", "force", "Pause even the last node that can lead."),
+            pause,
+        )
+        .route(
+            for_node(Operation::change::<Pause>(
+                HttpMethod::Post,
+                "/v1/cluster/nodes/{id}/resume",
+                "Let a node lead again",
+            )),
+            resume,
+        )
+        .route(
+            for_node(Operation::get::<NodeRecording>("/v1/cluster/nodes/{id}/recording", "Get a node's latest inputs"))
+                .needs_token(),
+            recording,
+        )
+        .route(
+            Operation::new(
+                HttpMethod::Post,
+                "/v1/node/call",
+                "Between members: ask a reluctant node to be ready to lead",
+            )
+            .needs_token()
+            .parameter::<bool>("query", "repaired", "Also forget the failures of its program.")
+            .returns_media("application/json"),
+            call,
+        )
+        .route(
+            Operation::new(HttpMethod::Post, "/v1/node/history", "Between members: announce tenures")
+                .needs_token()
+                .takes::<Vec<TenureReport>>()
+                .returns_media("application/json"),
+            learn,
+        )
 }
 
 /// Refuses a request that is meant for another member, whose URL may be only a guess.
@@ -121,45 +200,4 @@ async fn recording(State(cluster): State<Cluster>, Path(id): Path<u16>) -> JsonR
 async fn learn(State(cluster): State<Cluster>, JsonBody(tenures): JsonBody<Vec<TenureReport>>) -> Json<()> {
     cluster.learn(tenures);
     Json(())
-}
-
-/// Describes the routes for OpenAPI.
-pub fn describe() -> Vec<Operation> {
-    let refusal = "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a \
-                   path to wait at.";
-    let refusable = |operation: Operation| operation.fails(409, refusal);
-    let for_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");
-    vec![
-        Operation::get::<ClusterReport>("/v1/cluster", "Report on the leader and all members"),
-        Operation::get::<History>("/v1/cluster/history", "List the changes of leadership"),
-        refusable(Operation::change::<Switchover>(HttpMethod::Post, "/v1/cluster/switchover", "Move the leadership"))
-            .parameter::<u16>("query", "to", "Id of the next leader. By default, the best peer.")
-            .parameter::<u16>("query", "from", "With `term`: only wait for the switchover that this node has begun.")
-            .parameter::<u64>("query", "term", "The term in which that switchover began.")
-            .fails(404, "There is no such node."),
-        for_node(Operation::change::<Pause>(
-            HttpMethod::Post,
-            "/v1/cluster/nodes/{id}/pause",
-            "Keep a node from leading",
-        ))
-        .parameter::<bool>("query", "force", "Pause even the last node that can lead."),
-        for_node(Operation::change::<Pause>(
-            HttpMethod::Post,
-            "/v1/cluster/nodes/{id}/resume",
-            "Let a node lead again",
-        )),
-        for_node(Operation::get::<NodeRecording>("/v1/cluster/nodes/{id}/recording", "Get a node's latest inputs"))
-            .needs_token(),
-        Operation::get::<NodeReport>("/v1/node", "Between members: report on this node"),
-        Operation::get::<Vec<TenureReport>>("/v1/node/history", "Between members: list the known tenures"),
-        Operation::get::<Vec<JobEvent>>("/v1/node/events", "Between members: list the events of program and check"),
-        Operation::new(HttpMethod::Post, "/v1/node/call", "Between members: ask a reluctant node to be ready to lead")
-            .needs_token()
-            .parameter::<bool>("query", "repaired", "Also forget the failures of its program.")
-            .returns_media("application/json"),
-        Operation::new(HttpMethod::Post, "/v1/node/history", "Between members: announce tenures")
-            .needs_token()
-            .takes::<Vec<TenureReport>>()
-            .returns_media("application/json"),
-    ]
 }

@@ -1,4 +1,4 @@
-//! `/leader`, `/follower` and `/v1/status`: the state of the cluster, for programs.
+//! `GET /v1/status`: the state of the cluster as this node sees it.
 
 use axum::{
     Json,
@@ -25,26 +25,6 @@ pub(crate) fn routes() -> Routes<WebState> {
         Operation::get::<Status>("/v1/status", "Get the leader that this node knows, and the numbers of rows"),
         status,
     )
-}
-
-/// `GET|HEAD /leader`: 200 from the promoted leader, 503 with the known leader from other nodes.
-pub(crate) async fn leader(
-    State(web): State<WebState>,
-    Query(query): Query<LeaderQuery>,
-    stopping: Stopping,
-) -> Response {
-    waiting::leader(web.leadership, query, stopping).await
-}
-
-/// `GET /leader/events`: whether this node is the promoted leader, as server-sent events.
-pub(crate) async fn events(State(web): State<WebState>, stopping: Stopping) -> Response {
-    waiting::events(web.leadership, stopping)
-}
-
-/// `GET|HEAD /follower`: 200 from a node that follows a leader, 503 from other nodes.
-pub(crate) async fn follower(State(web): State<WebState>) -> Response {
-    let leadership = web.leadership.current();
-    probes::answer(leadership.leader != Some(leadership.me), leadership.term, leadership.info())
 }
 
 /// Response to `GET /v1/status`.
