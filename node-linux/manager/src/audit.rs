@@ -26,7 +26,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use url::form_urlencoded;
 
-use super::{pipeline_api::Backlog, write_check::WriteCheck};
+use super::{backlog::Backlog, write_check::WriteCheck};
 
 /// Time between rounds.
 const INTERVAL: Duration = Duration::from_secs(5);

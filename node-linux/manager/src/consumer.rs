@@ -33,16 +33,13 @@ use symphony_protocols::{
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
 
+pub(super) use self::upload::{Timeouts, Uploader};
 use self::{
     batch::{Batch, BatchEnd, Reader},
     held::Held,
     upload::Uploaded,
 };
-pub(super) use self::{
-    entry::is_about_run,
-    upload::{Timeouts, Uploader},
-};
-use super::{dead_letters::DeadLetters, pipeline_api::Backlog};
+use super::{backlog::Backlog, dead_letters::DeadLetters};
 
 /// Backoff before reading the queue again after messages were returned to it.
 const READ_BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(60));

@@ -17,7 +17,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-pub(super) use self::store::LetterStore;
+pub(super) use self::{collector::Collector, store::LetterStore};
 use crate::known_leader::Route;
 
 /// Most mails that wait for the database. Further ones are only logged.

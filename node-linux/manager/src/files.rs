@@ -36,7 +36,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use self::{cleanup::Cleanup, listings::Memory, scan::Scan, selection::FileSelection, skipped::Skipped};
-use super::pipeline_api::Backlog;
+use super::backlog::Backlog;
 use crate::known_leader::Route;
 
 /// Largest file that the leader accepts, in bytes.

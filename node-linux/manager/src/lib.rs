@@ -1,6 +1,7 @@
 //! Role `manager`: delivers items from the queue and files from the FTP server to the leader, and leads users there.
 
 mod audit;
+mod backlog;
 pub mod compat;
 mod consumer;
 mod dead_api;
@@ -14,6 +15,8 @@ mod links;
 mod live;
 mod mail_server;
 mod mails;
+mod message;
+pub mod metric_help;
 mod pipeline_api;
 mod previews;
 mod redirect;

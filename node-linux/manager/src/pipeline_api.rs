@@ -1,9 +1,6 @@
 //! `GET /v1/pipeline`: the report on all stages. The manager builds it, because no other role reaches all of them.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering},
-};
+use std::sync::Arc;
 
 use axum::{Json, Router};
 use futures_util::future::join_all;
@@ -19,7 +16,7 @@ use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::dead_letters::LetterStore;
-use crate::known_leader::Route;
+use crate::{backlog::Backlog, known_leader::Route};
 
 const SCRAPER_ADVICE: &str = "Start the scraper, or correct its URL in `manager.scrapers`.";
 const QUEUE_ADVICE: &str = "Check that the broker runs and has disk space, and check `broker.url`. The scraper keeps \
@@ -29,20 +26,6 @@ const LOST_ADVICE: &str = "The manager has the scraper publish them again. Find 
 const FILES_ADVICE: &str = "Check that the FTP server runs, and check address and password in `[ftp]`. The scraper \
                             keeps new files until the server is back.";
 const MAILS_ADVICE: &str = "Check the mail server and `mail.url`. Mails are retried for about two days.";
-
-/// The number of items or files that wait in a part of the manager. Clones share it.
-#[derive(Clone, Default)]
-pub(crate) struct Backlog(Arc<AtomicU64>);
-
-impl Backlog {
-    pub(crate) fn set(&self, len: usize) {
-        self.0.store(len as u64, Ordering::Relaxed);
-    }
-
-    pub(crate) fn get(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
-    }
-}
 
 /// The sources of the report.
 pub(crate) struct PipelineSources {

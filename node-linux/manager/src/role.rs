@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     audit::Audit,
     dead_api,
-    dead_letters::{self, LetterStore},
+    dead_letters::{self, Collector, LetterStore},
     files::Files,
     leader_api,
     links::Links,
@@ -104,7 +104,8 @@ impl ManagerRole {
             self.tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
         let route = Route::new();
         let check = WriteCheck { client: client.clone(), route: route.clone(), database: Some(self.database.clone()) };
-        let (letters, collector) = LetterStore::new(Arc::clone(&self.broker), self.database.clone(), check.clone());
+        let (letters, requests) = LetterStore::new(Arc::clone(&self.broker), self.database.clone());
+        let collector = Collector { store: letters.clone(), check: check.clone(), requests };
         let mailer = self.mailer.take().map(Arc::new);
         let startup = Startup { role: self, client, outside_tls, route, letters, stop: stop.clone() };
 

@@ -19,7 +19,6 @@ pub mod ftp;
 pub mod gauge;
 pub mod items;
 pub mod leader_api;
-pub mod metric_help;
 pub mod origin;
 pub mod paging;
 pub mod preferences;

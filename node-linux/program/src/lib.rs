@@ -116,7 +116,8 @@ fn play(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     // Metrics that are recorded earlier are lost.
     symphony_protocols::http::metrics::install();
     symphony_cluster::metric_help::describe();
-    symphony_pipeline::metric_help::describe();
+    symphony_web::metric_help::describe();
+    symphony_manager::metric_help::describe();
     symphony_scraper::metric_help::describe();
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,

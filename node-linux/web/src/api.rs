@@ -22,7 +22,7 @@ mod work;
 
 use std::sync::LazyLock;
 
-use axum::{Json, Router, routing::get};
+use axum::{Json, Router};
 use symphony_cluster::{election, operate};
 use symphony_pipeline::leader_api::LeaderApi;
 use symphony_protocols::http;

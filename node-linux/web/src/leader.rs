@@ -1,6 +1,7 @@
 //! The tasks that a node runs only while it leads.
 
 pub(crate) mod clock;
+pub(crate) mod definitions;
 pub(crate) mod outbox;
 pub(crate) mod price_lists;
 pub(crate) mod retention;

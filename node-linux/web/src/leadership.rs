@@ -100,6 +100,12 @@ impl LeadershipHandle {
         self.current_at(BootTime::now())
     }
 
+    /// Returns whether `node` is a member. An election without a driver names no members, and every node counts.
+    pub(crate) fn is_member(&self, node: u16) -> bool {
+        let members = &self.election.borrow().members;
+        members.is_empty() || members.iter().any(|member| member.id.0 == node)
+    }
+
     fn current_at(&self, now: BootTime) -> Leadership {
         // Without its driver, a node does not hear of the next leader.
         let is_running = self.election.has_changed().is_ok();

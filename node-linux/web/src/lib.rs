@@ -2,261 +2,29 @@
 
 mod alerting;
 mod api;
+mod background;
 mod database_health;
-pub(crate) mod definitions;
+mod definitions;
 mod error;
 mod leader;
 pub mod leadership;
 mod managers;
+pub mod metric_help;
+mod node;
 mod schedule;
 mod server;
 mod shared_database;
 mod state;
+mod stored_file;
 mod ticks;
 mod ui;
 mod watchdog;
 
-use std::sync::Arc;
-
-use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config::{self as config, Config};
-use symphony_pipeline::{PipelineError, database::open_database};
-use symphony_protocols::{
-    broker::Broker,
-    driver::{Commander, Status},
-    http::{Bearer, Health, Listener, Proxy, require_token},
-    tls::Tls,
-};
-use symphony_raft::{Command, Term};
-use symphony_service::{ServiceError, listen};
-use symphony_store::Store;
-use tokio::sync::{mpsc, watch};
-use tokio_util::sync::CancellationToken;
-
 pub use self::{
     api::leader_api,
     error::WebError,
+    node::{Setup, WebNode, run},
     server::{router, serve},
     state::{ListsRead, ManagerOpenApi, WebState},
     ui::DevControl,
 };
-use self::{
-    leadership::PromotionConfig,
-    managers::Managers,
-    ui::{Console, Frames},
-};
-
-/// A web node that takes part in the election, but does not answer requests yet.
-pub struct WebNode {
-    config: Config,
-    listener: Listener,
-    database: Store,
-    node: RunningNode,
-    promotion: PromotionConfig,
-    /// Terms that the next election must exceed.
-    raises: mpsc::Receiver<u64>,
-    bearer: Bearer,
-    health: Health,
-    proxy: Proxy,
-    own_queue: Option<Arc<dyn Broker>>,
-    lists_read: ListsRead,
-    /// The listener for users, if this is the only node of `symphony serve`.
-    front: Option<Listener>,
-}
-
-/// How a node comes to its cluster and its database.
-pub enum Setup {
-    /// A node without state asks whether the other members run a cluster already.
-    Member,
-    /// It does not ask.
-    Founder,
-    /// It is the only node. It shares this database with the other roles of its process, and has this listener for users.
-    Standalone(Box<Store>, Listener),
-}
-
-/// Runs the role until `shutdown`.
-pub async fn run(
-    config: &Config,
-    manager_openapi: ManagerOpenApi,
-    shutdown: CancellationToken,
-) -> Result<(), WebError> {
-    let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
-    let (listener, tls) = listen::open(config.web.listen, config).await?;
-    match WebNode::start(config, &tls, listener, Setup::Member, &shutdown).await? {
-        Some(node) => node.serve(hangups, None, manager_openapi, shutdown).await,
-        None => Ok(()),
-    }
-}
-
-impl WebNode {
-    /// Waits for the database and joins the election. Returns none if `shutdown` came first.
-    pub async fn start(
-        config: &Config,
-        tls: &Tls,
-        listener: Listener,
-        setup: Setup,
-        shutdown: &CancellationToken,
-    ) -> Result<Option<Self>, WebError> {
-        let health = Health::new();
-        let bearer = config.api.bearer().map_err(PipelineError::from)?;
-        let url = public_url(&config.web, &listener)?;
-        // Opening the database migrates it, so the checks that could refuse the start come first.
-        let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
-        let prepared = prepared.founding_if(!matches!(setup, Setup::Member));
-        let proxy = Proxy::with_tls(tls, listener.scheme()).map_err(NodeError::from)?;
-        let (opened, front) = match setup {
-            Setup::Standalone(database, front) => (Some((*database, listener)), Some(front)),
-            _ => (open_database(&config.database, tls, &health, listener, shutdown).await?, None),
-        };
-        let Some((database, listener)) = opened else { return Ok(None) };
-        shared_database::warn_of_separate_files(&database, &config.node);
-        let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
-        let Some((node, listener)) = started.await? else { return Ok(None) };
-        let database = database.of_cluster(&config.node.cluster, node.origin());
-        let (raise, raises) = mpsc::channel(1);
-        let promotion = PromotionConfig {
-            url,
-            managers: config.web.managers.clone(),
-            database: database.clone(),
-            client: node.client().clone(),
-            raise,
-            health: health.clone(),
-            sends_mail: front.is_none(),
-        };
-        let config = config.clone();
-        Ok(Some(Self {
-            config,
-            listener,
-            database,
-            node,
-            promotion,
-            raises,
-            bearer,
-            health,
-            proxy,
-            own_queue: None,
-            lists_read: ListsRead::default(),
-            front,
-        }))
-    }
-
-    /// Lets the menu of the pages count the dead letters of a queue that belongs to this process.
-    #[must_use]
-    pub fn with_own_queue(self, queue: Arc<dyn Broker>) -> Self {
-        Self { own_queue: Some(queue), ..self }
-    }
-
-    /// Lets this node report when it has read all price lists.
-    #[must_use]
-    pub fn with_lists_read(self, lists_read: ListsRead) -> Self {
-        Self { lists_read, ..self }
-    }
-
-    /// Returns the election as this node sees it.
-    pub fn status(&self) -> watch::Receiver<Status> {
-        self.node.driver().status()
-    }
-
-    /// Serves until `shutdown`. Then it hands the leadership over and finishes the requests in flight.
-    pub async fn serve(
-        self,
-        hangups: Hangups,
-        dev: Option<DevControl>,
-        manager_openapi: ManagerOpenApi,
-        shutdown: CancellationToken,
-    ) -> Result<(), WebError> {
-        let Self {
-            config,
-            listener,
-            database,
-            mut node,
-            promotion,
-            raises,
-            bearer,
-            health,
-            proxy,
-            own_queue,
-            lists_read,
-            front,
-        } = self;
-        let (mut status, commander) = (node.driver().status(), node.driver().commander());
-        let scheme = listener.scheme();
-        let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
-        let scheme = front.as_ref().map_or(scheme, Listener::scheme);
-        let url = promotion.url.clone();
-        let stop = CancellationToken::new();
-        let (own_cluster, cluster) = watch::channel(None);
-        let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
-        let mut state =
-            WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health, manager_openapi);
-        state.lists_read = lists_read;
-        if let Some(front) = &front {
-            // If the election has ended, `run` reports why.
-            let _ = commander.rest_disk().await;
-            // After a restore, the fence is ahead. The first election would be in vain, and look like a fault.
-            if let Ok(Some(earlier)) = database.leader().await {
-                let _ = commander.command(Command::RaiseTerm(Term(earlier.token.term))).await;
-            }
-            state = state.standalone(format!("{scheme}://{}", config::reachable(listen::address(front)?)));
-        }
-        let health = state.health.clone();
-        let (cluster, routes) =
-            node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
-        own_cluster.send_replace(Some(cluster.clone()));
-        let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
-        let comparison = stop.run_until_cancelled(Box::pin(comparison));
-        let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
-        let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
-        let previews = managers::preview_routes().into_router().with_state(managers.clone());
-        let previews = require_token(previews, state.bearer.clone());
-        let api = api::router(&state).with_state(state.clone()).merge(previews.clone());
-        let console = Console {
-            web: state.clone(),
-            frames,
-            cluster: cluster.clone(),
-            managers: managers.clone(),
-            api,
-            dev,
-            scheme,
-        };
-        let routes = routes.merge(managers.report_router()).merge(previews).merge(ui::console_routes(console, &stop));
-        let server = async {
-            let served = serve([listener].into_iter().chain(front), state, own_queue, routes, stop.clone()).await;
-            // If the server fails, stop the node.
-            shutdown.cancel();
-            served
-        };
-        let election = async {
-            node.run(&cluster, hangups, async {}, &shutdown).await;
-            stop.cancel();
-        };
-        let watchdog = stop.run_until_cancelled(async {
-            // Nobody can take over from a node that is alone.
-            if status.wait_for(|status| status.members.len() > 1).await.is_ok() {
-                watchdog::run(&own_url, &commander, watchdog::Timing::default()).await;
-            }
-        });
-        let (served, ..) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog, comparison);
-        promoter.await.map_err(ServiceError::Part)?;
-        node.stop().await?;
-        database.close().await;
-        Ok(served.map_err(ServiceError::system("serve HTTP"))?)
-    }
-}
-
-/// Makes the next election exceed each term of the fence that is ahead of it. Ends with the promotion task.
-async fn raise_terms(mut raises: mpsc::Receiver<u64>, commander: &Commander) {
-    while let Some(term) = raises.recv().await {
-        tracing::warn!(term, "the next election is for a term later than the fence's");
-        if let Err(error) = commander.command(Command::RaiseTerm(Term(term))).await {
-            tracing::warn!(term, %error, "cannot raise the term");
-        }
-    }
-}
-
-fn public_url(web: &config::Web, listener: &Listener) -> Result<String, ServiceError> {
-    Ok(match &web.url {
-        Some(url) => url.trim_end_matches('/').to_owned(),
-        None => format!("{}://{}", listener.scheme(), listen::address(listener)?),
-    })
-}

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use symphony_config::Config;
 use symphony_model::{
     records::Token,
     steering::{
@@ -10,16 +11,14 @@ use symphony_model::{
         work::{Orders, Poll, SiteRef},
     },
 };
-use symphony_store::DatabaseError;
+use symphony_protocols::http::Bearer;
+use symphony_store::{DatabaseError, Store};
 use tokio::{
     sync::{MappedMutexGuard, Mutex, MutexGuard, watch},
     time::{Instant, timeout},
 };
 
-use crate::{
-    WebState,
-    definitions::{Defined, DefinedSite},
-};
+use crate::definitions::{Defined, DefinedSite, Definitions};
 
 /// Time without any poll after which the managers must have been away. That says nothing about a single scraper, so the
 /// schedule begins again, as under a new leader.
@@ -29,8 +28,11 @@ const OUTAGE_AFTER: Duration = Duration::from_secs(10);
 const PROGRESS_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// The schedule of this node, while it leads.
-#[derive(Default)]
 pub(crate) struct Work {
+    database: Store,
+    definitions: Definitions,
+    config: Arc<Config>,
+    bearer: Bearer,
     loaded: Mutex<Option<Loaded>>,
     /// The scrapers that were silent at the last look, with the term of that look.
     silent: watch::Sender<(u64, Vec<String>)>,
@@ -49,6 +51,10 @@ struct Loaded {
 }
 
 impl Work {
+    pub(crate) fn new(database: Store, definitions: Definitions, config: Arc<Config>, bearer: Bearer) -> Self {
+        Self { database, definitions, config, bearer, loaded: Mutex::default(), silent: watch::Sender::default() }
+    }
+
     /// Returns the scrapers that have declared a site, and have not been heard lately.
     pub(crate) fn silent_sources(&self, token: &Token) -> Vec<String> {
         let (term, silent) = &*self.silent.borrow();
@@ -56,50 +62,45 @@ impl Work {
     }
 
     /// Renews that list.
-    pub(crate) async fn find_silent_sources(&self, web: &WebState, token: &Token) -> Result<(), DatabaseError> {
-        self.silent.send_replace((token.term, self.load(web, token, false).await?.silent_sources()));
+    pub(crate) async fn find_silent_sources(&self, token: &Token) -> Result<(), DatabaseError> {
+        self.silent.send_replace((token.term, self.load(token, false).await?.silent_sources()));
         Ok(())
     }
 
     /// Stores the sites of a scraper's file. Returns false if another scraper has its id.
     pub(crate) async fn declare(
         &self,
-        web: &WebState,
+
         token: &Token,
         source: &Source,
         process: u32,
         is_start: bool,
     ) -> Result<bool, DatabaseError> {
-        let silent = self.load(web, token, false).await?.silent_sources();
-        let mut loaded = self.load(web, token, true).await?;
+        let silent = self.load(token, false).await?.silent_sources();
+        let mut loaded = self.load(token, true).await?;
         if !is_start && loaded.schedule.is_taken(&source.id, process, loaded.now_ms()) {
             return Ok(false);
         }
-        web.database.declare(token, source, &silent).await?;
-        loaded.follow(web.definitions.current().await?);
+        self.database.declare(token, source, &silent).await?;
+        loaded.follow(self.definitions.current().await?);
         let now_ms = loaded.now_ms();
         loaded.schedule.declared(&source.id, process, is_start, now_ms);
         Ok(true)
     }
 
     /// See [`Schedule::poll`]. No run is handed out before the next leader could know of it.
-    pub(crate) async fn poll(
-        &self,
-        web: &WebState,
-        token: &Token,
-        poll: &Poll,
-    ) -> Result<Option<Orders>, DatabaseError> {
-        let mut loaded = self.load(web, token, true).await?;
+    pub(crate) async fn poll(&self, token: &Token, poll: &Poll) -> Result<Option<Orders>, DatabaseError> {
+        let mut loaded = self.load(token, true).await?;
         let now_ms = loaded.now_ms();
         let Some(mut orders) = loaded.schedule.poll(poll, now_ms) else { return Ok(None) };
-        web.database.save_turns(token, &loaded.schedule.unsaved()).await?;
+        self.database.save_turns(token, &loaded.schedule.unsaved()).await?;
         loaded.schedule.saved();
         for grant in &mut orders.start {
             let site = loaded.defined.as_ref().and_then(|defined| defined.site(&grant.site.id));
             grant.settings = site.filter(|site| site.declared_by.is_empty()).map(|site| site.settings.clone());
         }
-        let preview_token = Some(symphony_pipeline::access::preview_token(&web.bearer));
-        Ok(Some(Orders { reach: web.config.api.reach(), preview_token, ..orders }))
+        let preview_token = Some(symphony_pipeline::access::preview_token(&self.bearer));
+        Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))
     }
 
     /// Tells how far the runs of some sites have come. It does not wait long for a poll that is being stored.
@@ -126,19 +127,14 @@ impl Work {
     }
 
     /// Returns the schedule with the current wishes. `is_asked` says that a scraper asks.
-    async fn load(
-        &self,
-        web: &WebState,
-        token: &Token,
-        is_asked: bool,
-    ) -> Result<MappedMutexGuard<'_, Loaded>, DatabaseError> {
+    async fn load(&self, token: &Token, is_asked: bool) -> Result<MappedMutexGuard<'_, Loaded>, DatabaseError> {
         let mut guard = self.loaded.lock().await;
-        let defined = web.definitions.current().await?;
+        let defined = self.definitions.current().await?;
         let ends_outage = |loaded: &Loaded| is_asked && loaded.asked_at.elapsed() > OUTAGE_AFTER;
         let mut loaded = match guard.take() {
             Some(loaded) if loaded.token == *token && !ends_outage(&loaded) => loaded,
             _ => {
-                let (turns, now_ms) = (web.database.turns().await?, web.database.now_ms().await?);
+                let (turns, now_ms) = (self.database.turns().await?, self.database.now_ms().await?);
                 let (schedule, now) = (Schedule::new(turns, now_ms), Instant::now());
                 let (defined, sources) = Default::default();
                 Loaded { schedule, token: token.clone(), defined, sources, clock: (now, now_ms), asked_at: now }

@@ -3,11 +3,11 @@
 //! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they
 //! know.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{io, sync::Arc};
 
 use axum::{Router, middleware};
 use futures_util::future::try_join_all;
-use symphony_pipeline::{access, gauge::as_gauge};
+use symphony_pipeline::access;
 use symphony_protocols::{
     broker::Broker,
     http::{self, Listener},
@@ -16,15 +16,13 @@ use symphony_protocols::{
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{WebState, database_health, definitions, ticks::every};
+use super::{WebState, database_health};
 use crate::{
-    api::{self, settings},
-    leader::{clock, outbox, price_lists, retention},
+    api::{self},
+    background::{declaration, general_settings, row_counts},
+    leader::{clock, definitions, outbox, price_lists, retention},
     ui::{self, Frames},
 };
-
-/// Time between counts of items and files.
-const COUNT_EVERY: Duration = Duration::from_secs(5);
 
 /// Serves the routes of the web role and those of `others` until `shutdown`. Then it finishes the requests in flight.
 pub async fn serve(
@@ -35,17 +33,17 @@ pub async fn serve(
     shutdown: CancellationToken,
 ) -> io::Result<()> {
     let dependency = web.health.dependency(database_health::DEPENDENCY);
-    let watching = [
+    let tasks = [
         task::spawn(database_health::watch(web.clone(), dependency)),
-        task::spawn(count_rows(web.clone())),
+        task::spawn(row_counts::run(web.clone())),
         task::spawn(clock::run(web.clone())),
         task::spawn(retention::run(web.clone())),
         task::spawn(retention::summarize(web.clone())),
-        task::spawn(definitions::keep_declared(web.clone())),
-        task::spawn(definitions::settle(web.clone())),
+        task::spawn(declaration::run(web.clone())),
+        task::spawn(definitions::run(web.clone())),
         task::spawn(price_lists::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
-        task::spawn(settings::follow(web.clone())),
+        task::spawn(general_settings::run(web.clone())),
     ];
     let routes = router(web.clone(), own_queue)
         .merge(others)
@@ -54,7 +52,7 @@ pub async fn serve(
     let serve = |listener| http::serve(access::named(listener, &web.config), routes.clone(), shutdown.clone());
     let servers: Vec<_> = listeners.into_iter().map(serve).collect();
     let served = try_join_all(servers).await.map(drop);
-    watching.iter().for_each(JoinHandle::abort);
+    tasks.iter().for_each(JoinHandle::abort);
     served
 }
 
@@ -62,20 +60,4 @@ pub async fn serve(
 pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
     let operations = http::operations(&web.health);
     api::router(&web).merge(ui::routes(Frames { web: web.clone(), own_queue })).with_state(web).merge(operations)
-}
-
-/// Counts items and files for the metrics, until dropped.
-async fn count_rows(web: WebState) {
-    let node = web.leadership.current().me.to_string();
-    let items = metrics::gauge!("symphony_items", "node" => node.clone());
-    let files = metrics::gauge!("symphony_files", "node" => node);
-    let mut ticks = every(COUNT_EVERY);
-    loop {
-        ticks.tick().await;
-        if let Ok(counts) = web.database.counts().await {
-            items.set(as_gauge(counts.items));
-            files.set(as_gauge(counts.files));
-        }
-        web.database.rest().await;
-    }
 }

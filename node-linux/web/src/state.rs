@@ -16,7 +16,10 @@ use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle};
-use crate::{alerting::Alerting, schedule::Work};
+use crate::{alerting::Alerting, definitions::Defined, schedule::Work};
+
+/// Most disagreements in the log and in the status.
+const DISAGREEMENTS_MAX: usize = 20;
 
 /// Tells when the leader began its latest search for price lists that found none left to read.
 pub type ListsRead = watch::Sender<Option<Instant>>;
@@ -67,16 +70,19 @@ impl WebState {
         let usual_url = config.web.managers.first().map_or(url, String::as_str).to_owned();
         let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe()));
         let definitions = Definitions::new(&config, database.clone(), leadership.clone());
+        let config = Arc::new(config);
+        let work = Arc::new(Work::new(database.clone(), definitions.clone(), Arc::clone(&config), bearer.clone()));
+
         Self {
             database,
             leadership,
             bearer,
             health,
             manager_openapi,
-            config: Arc::new(config),
+            config,
             alerting,
             definitions,
-            work: Arc::default(),
+            work,
             has_scraped_items: Arc::default(),
             clock_steps: Arc::default(),
             general,
@@ -84,6 +90,16 @@ impl WebState {
             lists_read: ListsRead::default(),
             is_standalone: false,
         }
+    }
+
+    /// Returns the ids of the scrapers that the leader has not heard lately.
+    pub(crate) fn silent_sources(&self) -> Vec<String> {
+        self.leadership.current().promoted.map(|token| self.work.silent_sources(&token)).unwrap_or_default()
+    }
+
+    /// Returns the first of the sentences that say where files disagree.
+    pub(crate) fn disagreements(&self, defined: &Defined) -> Vec<String> {
+        defined.disagreements(&self.silent_sources()).take(DISAGREEMENTS_MAX).collect()
     }
 
     /// Makes it the only node of `symphony serve`, which users reach at `url`.

@@ -8,7 +8,6 @@ use axum::{
     http::StatusCode,
     middleware::{self, Next},
     response::Response,
-    routing::{get, post, put},
 };
 use serde::{Deserialize, Serialize};
 use symphony_protocols::{

@@ -6,7 +6,6 @@ use axum::{
     Router,
     extract::{Query, State},
     response::Response,
-    routing::get,
 };
 use symphony_model::api::LeaderInfo;
 use symphony_protocols::{driver::Status, lease::Lease};

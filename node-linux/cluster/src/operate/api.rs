@@ -6,7 +6,6 @@ use axum::{
     http::{HeaderValue, StatusCode, header},
     middleware::{self, Next},
     response::Response,
-    routing::{get, post},
 };
 use serde::Deserialize;
 use symphony_protocols::{

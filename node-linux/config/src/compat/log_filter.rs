@@ -81,6 +81,8 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_cluster::election::rivals", "symphony_cluster::election::split_brain"),
     ("symphony_cluster::election::survey", "symphony_cluster::election::discovery"),
     ("symphony_cluster::operate::outlast", "symphony_cluster::operate::follower_shutdown"),
+    ("symphony_web::definitions", "symphony_web::background::declaration"),
+    ("symphony_web::definitions", "symphony_web::leader::definitions"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

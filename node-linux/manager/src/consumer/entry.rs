@@ -9,6 +9,8 @@ use symphony_protocols::{
 use symphony_service::format::unknown::Parsed;
 use tokio::time::Instant;
 
+use crate::message::is_about_run;
+
 /// An unacknowledged message and its content.
 pub(super) struct Entry<T = Item> {
     pub(super) delivery: Delivery,
@@ -64,12 +66,6 @@ impl Content {
         // This explains why it is no item of this version.
         Item::from_message(&message.content_type, &message.body).map(|item| Self::Item(item, ItemReading::default()))
     }
-}
-
-/// Returns whether a message has the media type of a run, in any case and with any parameters.
-pub(crate) fn is_about_run(message: &Message) -> bool {
-    let media_type = message.content_type.split(';').next().unwrap_or_default();
-    media_type.trim().eq_ignore_ascii_case(RunMessage::CONTENT_TYPE)
 }
 
 /// Returns the member `reading` of an item's message. Another program may mean something else by it.

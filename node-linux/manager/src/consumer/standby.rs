@@ -19,7 +19,7 @@ use symphony_protocols::{
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Uploader;
-use crate::{pipeline_api::Backlog, write_check::WriteCheck};
+use crate::{backlog::Backlog, write_check::WriteCheck};
 
 /// Name of the lock that is held from the last look at the queue until the subscription.
 const LOCK: &str = "queue consumer";

@@ -18,8 +18,11 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::store::{LetterStore, item_id};
-use crate::{consumer::is_about_run, write_check::WriteCheck};
+use super::store::LetterStore;
+use crate::{
+    message::{is_about_run, item_id},
+    write_check::WriteCheck,
+};
 
 /// Time between checks for letters.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -30,9 +33,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The task that fills a [`LetterStore`].
 pub(crate) struct Collector {
-    pub(super) store: LetterStore,
-    pub(super) check: WriteCheck,
-    pub(super) requests: mpsc::Receiver<oneshot::Sender<()>>,
+    pub(crate) store: LetterStore,
+    pub(crate) check: WriteCheck,
+    pub(crate) requests: mpsc::Receiver<oneshot::Sender<()>>,
 }
 
 impl Collector {

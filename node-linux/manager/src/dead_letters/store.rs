@@ -1,15 +1,12 @@
 //! The place where dead letters are kept.
 //!
 //! AMQP cannot show a message without delivering it, and a policy of the server may delete a message after a few
-//! deliveries. So the letters of a queue on a server are in the database, and the [`Collector`] moves them there. A
+//! deliveries. So the letters of a queue on a server are in the database, and the collector moves them there. A
 //! queue that belongs to this process keeps its letters itself.
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_model::{
-    api::{DeadLetterInfo, DeadList},
-    item::Item,
-};
+use symphony_model::api::{DeadLetterInfo, DeadList};
 use symphony_protocols::broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer};
 use symphony_store::{DatabaseError, LetterFilter, NewLetter, Store, StoredLetter};
 use thiserror::Error;
@@ -18,8 +15,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use super::collector::Collector;
-use crate::write_check::WriteCheck;
+use crate::message::item_id;
 
 /// Longest body that is kept whole, in bytes. It is the default limit of RabbitMQ 4.
 const LETTER_SIZE_MAX: usize = 16 * 1024 * 1024;
@@ -59,11 +55,10 @@ pub(crate) enum LetterError {
 }
 
 impl LetterStore {
-    /// Returns the store, and the task that fills it.
-    pub(crate) fn new(broker: Arc<dyn Broker>, database: Store, check: WriteCheck) -> (Self, Collector) {
+    /// Returns the store, and the receiver of its requests to the collector.
+    pub(crate) fn new(broker: Arc<dyn Broker>, database: Store) -> (Self, mpsc::Receiver<oneshot::Sender<()>>) {
         let (sender, requests) = mpsc::channel(REQUESTS_MAX);
-        let store = Self { broker, database, requests: sender };
-        (store.clone(), Collector { store, check, requests })
+        (Self { broker, database, requests: sender }, requests)
     }
 
     /// Makes a message a dead letter. One that goes straight to the database needs no publication, which RabbitMQ
@@ -195,11 +190,6 @@ impl LetterStore {
         self.database.delete_letter(letter.number).await?;
         Ok(true)
     }
-}
-
-/// Returns the id of the item in a message, if it is one.
-pub(super) fn item_id(message: &Message) -> Option<String> {
-    Some(Item::from_message(&message.content_type, &message.body).ok()?.id)
 }
 
 fn new_letter(DeadLetter { message, reason, rejected_at_ms }: &DeadLetter) -> NewLetter<'_> {

@@ -2,15 +2,11 @@
 
 use axum::{
     Json,
-    extract::{Query, State},
+    extract::State,
     http::header,
     response::{IntoResponse, Response},
 };
 use serde::Serialize;
-use symphony_cluster::election::{
-    probes,
-    waiting::{self, LeaderQuery, Stopping},
-};
 use symphony_model::records::Counts;
 use symphony_protocols::http::health::Readiness;
 use symphony_service::{Routes, openapi::Operation};

@@ -24,10 +24,10 @@ use symphony_service::{
 use symphony_store::ProgramToken;
 
 use super::{authority, failure};
-use crate::{WebState, ticks::every};
+use crate::WebState;
 
-/// Time between checks for general settings that another node has stored.
-const FOLLOW_EVERY: Duration = Duration::from_secs(2);
+/// `Retry-After` if the system has no random numbers for a new token.
+const RETRY_AFTER: Duration = Duration::from_secs(2);
 
 /// Longest name of a token or a channel, in characters.
 pub(crate) const NAME_LEN_MAX: usize = 60;
@@ -114,22 +114,6 @@ pub(crate) fn routes() -> Routes<WebState> {
         )
 }
 
-/// Keeps this node's copy of the general settings, until dropped. So no page waits for them.
-pub(crate) async fn follow(web: WebState) {
-    let mut ticks = every(FOLLOW_EVERY);
-    loop {
-        ticks.tick().await;
-        // A change on this node during the query is the later one.
-        let changes = web.general.subscribe();
-        if let Ok(stored) = web.database.preference::<General>(General::NAME).await
-            && !changes.has_changed().unwrap_or(true)
-        {
-            web.general.send_replace(stored.unwrap_or_default());
-        }
-        web.database.rest().await;
-    }
-}
-
 /// Checks a name that becomes a part of a path.
 pub(crate) fn check_name(name: &str) -> Result<(), Problem> {
     let is_plain = !matches!(name.trim(), "" | "." | "..") && !name.contains(char::is_control);
@@ -188,7 +172,7 @@ async fn add_token(
     JsonBody(TokenRequest { name }): JsonBody<TokenRequest>,
 ) -> Result<Json<NewToken>, Problem> {
     check_name(&name)?;
-    let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), FOLLOW_EVERY))?;
+    let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), RETRY_AFTER))?;
     let token = format!("{TOKEN_PREFIX}{secret}");
     match web.database.add_token(&token, &name).await.map_err(|error| read_failed(&error))? {
         true => Ok(Json(NewToken { token })),

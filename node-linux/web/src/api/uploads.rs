@@ -25,7 +25,7 @@ use super::{
     authority, failure,
     files::{CONTENT_SIZE_MAX, UPLOADS},
 };
-use crate::{WebState, leader::price_lists};
+use crate::{WebState, stored_file};
 
 /// What an upload is for.
 #[derive(Default, Deserialize, JsonSchema)]
@@ -63,7 +63,7 @@ pub(crate) async fn read(body: Body) -> Result<Bytes, Problem> {
 
 /// Returns the content of a stored file.
 pub(crate) async fn stored(web: &WebState, sha256: &str) -> Result<Bytes, Problem> {
-    let content = price_lists::content(&web.database, sha256).await.map_err(|error| read_failed(&error))?;
+    let content = stored_file::content(&web.database, sha256).await.map_err(|error| read_failed(&error))?;
     Some(content)
         .filter(|it| !it.is_empty())
         .ok_or_else(|| Problem::not_found("the file is not stored; upload it again"))

@@ -63,7 +63,7 @@ async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<
         |site: SiteRef| SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site };
     Ok(match request {
         WorkRequest::Declare { source, process, is_start } => {
-            if !web.work.declare(web, token, &source, process, is_start).await? {
+            if !web.work.declare(token, &source, process, is_start).await? {
                 return Ok(WorkAnswer::Duplicate);
             }
             let names: Vec<_> = source.entries.into_iter().map(|entry| entry.name).collect();
@@ -71,7 +71,7 @@ async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<
         }
         WorkRequest::Identify { names } => known_sites(&defined, names),
         WorkRequest::Poll(poll) => {
-            web.work.poll(web, token, &poll).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
+            web.work.poll(token, &poll).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
         }
         WorkRequest::Baseline { site, .. } if defined.site(&site.id).is_some_and(|it| it.is_busy) => {
             WorkAnswer::Waiting

@@ -16,7 +16,6 @@ use std::{
 use symphony_model::records::Token;
 use symphony_store::{DatabaseError, FetchedFile};
 
-pub(crate) use self::import::content;
 use super::task::Duty;
 use crate::{WebState, definitions::Feeds};
 
@@ -115,4 +114,9 @@ async fn find_lists(
     search.since_ms = settled_ms;
     search.seen.retain(|file| file.stored_at_ms >= settled_ms);
     Ok(())
+}
+
+/// Returns the error for a list that has passed its check, and then fails to be read.
+fn unreadable() -> DatabaseError {
+    DatabaseError::Unavailable("a checked list cannot be read again".into())
 }

@@ -13,7 +13,7 @@ use super::{
     form::{self, Typed},
     layout::Section,
     list,
-    login::own_page,
+    next_page::own_page,
     operator::{Operator, Submitted, definition_path},
     time,
 };

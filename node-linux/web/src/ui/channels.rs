@@ -10,7 +10,7 @@ use symphony_protocols::http::Problem;
 use super::{
     form::{self, Control, Input, Typed},
     operator::Operator,
-    settings, value,
+    value,
 };
 use crate::api::channels::{ChannelRequest, ChannelUses, ChannelView};
 
@@ -68,7 +68,7 @@ pub(super) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Mark
     };
     let request = ChannelRequest { url: Some(typed.get("url").to_owned()), uses };
     operator.send::<()>(Method::PUT, &path(name), &request).await?;
-    test(name).await.map_err(settings::saved_but_not_sent)
+    test(name).await.map_err(form::saved_but_not_sent)
 }
 
 pub(super) async fn read(operator: &Operator) -> Result<Vec<ChannelView>, Problem> {

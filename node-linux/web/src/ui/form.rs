@@ -184,6 +184,12 @@ pub(super) fn success(text: &str) -> Markup {
     html! { p.banner.good role="status" { (text) } }
 }
 
+/// Adds to the reason why a test has failed that the form was saved all the same.
+pub(super) fn saved_but_not_sent(problem: Problem) -> Problem {
+    let detail = format!("saved, but the test has failed: {}", problem.detail.as_ref().unwrap_or(&problem.title));
+    problem.with_detail(detail)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

@@ -6,6 +6,7 @@ use maud::{DOCTYPE, Markup, html};
 use symphony_protocols::{broker::Broker, direction::is_mark};
 use tokio::time::timeout;
 
+use super::assets::STYLE_URL;
 use crate::{WebState, leadership::Leadership};
 
 /// Highest number of problems in the menu.
@@ -84,7 +85,7 @@ pub(super) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
                 meta name="color-scheme" content="light dark";
                 title { (title) " · Symphony" }
                 link rel="icon" type="image/svg+xml" href="/app/icon.svg";
-                link rel="stylesheet" href=(*super::STYLE_URL);
+                link rel="stylesheet" href=(*STYLE_URL);
             }
             body {
                 a.skip href="#main" { "Skip to content" }

@@ -13,7 +13,9 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Console, DevControl, Page, SCRIPT_URL, cluster,
+    Console, DevControl, Page,
+    assets::SCRIPT_URL,
+    cluster,
     layout::{self, Section},
     pipeline, time,
 };

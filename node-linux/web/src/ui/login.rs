@@ -1,4 +1,4 @@
-//! The login, the link that sets the password, and the logout.
+//! The login, and the link that sets the password.
 //!
 //! The API token always logs in. So does the password, once a user has chosen one.
 
@@ -29,7 +29,7 @@ use symphony_store::CredentialKind;
 use super::{
     Console, Page, form,
     layout::{self, Frame},
-    problems::authorize,
+    next_page::own_page,
     time, value,
 };
 use crate::WebState;
@@ -37,9 +37,6 @@ use crate::WebState;
 /// Lifetime of a session on a public server, and on a private one.
 const LIFETIME: Duration = Duration::from_secs(8 * 3600);
 const PRIVATE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
-
-/// The page after a login that names no other.
-const DEFAULT_PAGE: &str = "/app/problems";
 
 const FORGOTTEN: &str = "On the server, `symphony password` prints a link that sets a new password.";
 const CLUSTER_HINT: &str = "To choose a password, run `symphony password` on a manager, and open the link that it prints. With \
@@ -164,39 +161,6 @@ pub(super) async fn set_password(
     begun.await.unwrap_or_else(|problem| render_invitation(&console, &form, Some(&problem)).refused(&problem))
 }
 
-#[derive(Deserialize)]
-pub(super) struct LogoutForm {
-    csrf: String,
-}
-
-/// `POST /app/logout`.
-pub(super) async fn log_out(
-    State(console): State<Console>,
-    headers: HeaderMap,
-    Form(form): Form<LogoutForm>,
-) -> Result<Response, Page> {
-    authorize(&console, &headers, &form.csrf).await?;
-    let web = &console.web;
-    if let Some(session) = Session::of(&web.bearer, &headers).filter(|it| web.config.api.private || it.is_revocable) {
-        let ended = web.database.remove_login(&session.cookie_value()).await;
-        ended.map_err(|error| Page::database_error(&Frame::without_menu(), &error))?;
-    }
-    Ok(set_cookie(
-        &console,
-        &headers,
-        "",
-        Duration::ZERO,
-        if web.config.api.private { "/app/login" } else { DEFAULT_PAGE },
-    ))
-}
-
-/// Returns `next` if it is one of our pages, so that a link cannot send a user elsewhere.
-pub(super) fn own_page(next: Option<&str>) -> &str {
-    let is_plain = |byte: u8| byte.is_ascii_graphic() && byte != b'\\';
-    next.filter(|next| next.starts_with("/app/") && !next.contains("//") && next.bytes().all(is_plain))
-        .unwrap_or(DEFAULT_PAGE)
-}
-
 fn next_page<'a>(console: &Console, next: Option<&'a str>) -> &'a str {
     let next = next.filter(|next| !matches!(*next, "/" | "/app"));
     own_page(next.or(console.web.config.api.private.then_some("/app/")))
@@ -288,7 +252,13 @@ fn is_https(console: &Console, headers: &HeaderMap) -> bool {
     headers.get("x-forwarded-proto").map_or(console.scheme == "https", |scheme| scheme == "https")
 }
 
-fn set_cookie(console: &Console, headers: &HeaderMap, value: &str, lifetime: Duration, next: &str) -> Response {
+pub(super) fn set_cookie(
+    console: &Console,
+    headers: &HeaderMap,
+    value: &str,
+    lifetime: Duration,
+    next: &str,
+) -> Response {
     let (secure, seconds) = (if is_https(console, headers) { "; Secure" } else { "" }, lifetime.as_secs());
     // On a private server, the login also opens the API for reading, and must come with the link in a mail.
     let (path, same_site) = if console.web.config.api.private { ("/", "Lax") } else { ("/app", "Strict") };

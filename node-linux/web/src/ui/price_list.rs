@@ -1,34 +1,27 @@
-//! The page `/app/files/{sha256}/rows` of a stored file, and the price lists on the page of problems.
+//! The page `/app/files/{sha256}/rows`: how a stored file is read as a price list.
 
 use axum::{
-    Extension, Form,
+    Extension,
     extract::{Path, State},
-    http::{HeaderMap, StatusCode},
-    response::Redirect,
+    http::StatusCode,
 };
 use maud::{Markup, html};
-use serde::Deserialize;
 use symphony_feed::Scope;
 use symphony_model::{
     feed::{FeedSettings, ListReport, ListState, PriceList},
     records::StoredFile,
 };
-use symphony_notify::{list_page, many, standing};
-use symphony_pipeline::access::session::Session;
-use symphony_protocols::{http::Problem, task};
+use symphony_notify::{many, standing};
+use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
 use super::{
-    Console, Page, form, items,
+    Page, items,
     layout::{self, Frames, Section},
-    list, operator, problems, time, value,
+    list, time, value,
 };
-use crate::{
-    WebState,
-    api::held_lists::{self, Decision},
-    leader::price_lists,
-};
+use crate::{WebState, stored_file};
 
 /// Largest file without a feed whose first rows are shown, in bytes.
 const GLANCE_SIZE_MAX: u64 = 4 << 20;
@@ -94,7 +87,7 @@ async fn glance(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> 
         );
     };
     let settings = list.map_or_else(FeedSettings::default, |list| list.settings.clone());
-    let content = price_lists::content(&web.database, &file.sha256).await?;
+    let content = stored_file::content(&web.database, &file.sha256).await?;
     // The reading goes on if the client hangs up, so it keeps the permit.
     let read = task::blocking(move || {
         let report = symphony_feed::check(content, &settings, Scope::Glance).0;
@@ -150,86 +143,4 @@ pub(super) fn rows(report: &ListReport, are_stored: bool) -> Markup {
             }
         }
     }
-}
-
-/// Returns sections with the links and lists that need an operator. The buttons need a session.
-pub(super) async fn problems(web: &WebState, session: Option<&Session<'_>>) -> Markup {
-    let (lists, links) = match tokio::try_join!(web.database.troubled_price_lists(), web.database.failing_links()) {
-        Ok(found) => found,
-        Err(error) => return html! { p.banner.bad { "The price lists cannot be shown: " (error) } },
-    };
-    html! {
-        @if !links.is_empty() {
-            section.part #links {
-                h2 { "Links of price lists" }
-                div.card {
-                    ul.entries {
-                        @for link in &links {
-                            li {
-                                div {
-                                    b { (link.feed) }
-                                    p.alarm { "The list cannot be fetched: " (value::prose(&link.error)) "." }
-                                    p.muted { "Next attempt: " (time::full(link.due_at_ms)) }
-                                }
-                            }
-                        }
-                    }
-                }
-            }
-        }
-        @if !lists.is_empty() {
-            section.part #lists {
-                h2 { "Price lists" }
-                form.card method="post" action="/app/problems/lists" {
-                    @if let Some(session) = session { (session.csrf_field()) }
-                    ul.entries {
-                        @for list in &lists {
-                            li {
-                                div {
-                                    b { a href=(list_page(&list.sha256)) { (list.file_name()) } " (" (list.settings.name) ")" }
-                                    p.alarm { (value::prose(&standing(list))) }
-                                }
-                                @if session.is_some() {
-                                    @let (name, label) = if list.state == ListState::Held { ("accept", "Accept") } else { ("retry", "Retry") };
-                                    button.small name=(name) value=(list.id) aria-label={ (label) " " (list.file_name()) } { (label) }
-                                    button.small name="dismiss" value=(list.id) aria-label={ "Dismiss " (list.file_name()) } { "Dismiss" }
-                                }
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// The pressed button has the id of its list.
-#[derive(Deserialize)]
-pub(super) struct DecisionForm {
-    csrf: String,
-    accept: Option<i64>,
-    retry: Option<i64>,
-    dismiss: Option<i64>,
-}
-
-/// `POST /app/problems/lists`.
-pub(super) async fn decide(
-    State(console): State<Console>,
-    headers: HeaderMap,
-    Form(form): Form<DecisionForm>,
-) -> Result<Redirect, Page> {
-    problems::authorize(&console, &headers, &form.csrf).await?;
-    let buttons = [(form.accept, Decision::Accept), (form.retry, Decision::Retry), (form.dismiss, Decision::Dismiss)];
-    let decided = match buttons.into_iter().find_map(|(id, decision)| Some((id?, decision))) {
-        Some((id, decision)) => held_lists::decide(&console.web, id, decision).await,
-        None => Err(Problem::not_found("the form names no list")),
-    };
-
-    let Err(problem) = decided else { return Ok(Redirect::to("/app/problems")) };
-    let status = operator::status(&problem);
-    let reason = match status {
-        StatusCode::NOT_FOUND => "The list no longer waits for a decision.".to_owned(),
-        _ => format!("{} Try again.", form::reason(&problem, &[])),
-    };
-    Err(problems::failure(&console, &headers, status, &reason).await)
 }

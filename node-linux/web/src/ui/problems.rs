@@ -17,13 +17,14 @@ use symphony_model::{
     records::{DeadFile, DeadMail},
 };
 use symphony_pipeline::access::session::Session;
-use symphony_protocols::http::ClientError;
+use symphony_protocols::http::{ClientError, Problem};
 
 use super::{
-    Console, Page,
+    Console, Page, form,
     layout::{self, Section},
-    login, price_list, time, value,
+    list_problems, login, operator, time, value,
 };
+use crate::api::held_lists::{self, Decision};
 
 /// Most entries of each kind on the page.
 const ENTRIES_MAX: usize = 50;
@@ -138,7 +139,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         Some(session) => lists(console, session).await,
         None => numbers_and_login(console).await,
     };
-    let price_lists = price_list::problems(&console.web, session.as_ref()).await;
+    let price_lists = list_problems::sections(&console.web, session.as_ref()).await;
     let main = html! {
         div.heading {
             h1 { "Problems" }
@@ -253,4 +254,35 @@ fn list(category: &Category, DeadList { total, entries }: &DeadList<DeadEntry>, 
             }
         }
     }
+}
+
+/// The pressed button has the id of its list.
+#[derive(Deserialize)]
+pub(super) struct DecisionForm {
+    csrf: String,
+    accept: Option<i64>,
+    retry: Option<i64>,
+    dismiss: Option<i64>,
+}
+
+/// `POST /app/problems/lists`.
+pub(super) async fn decide_list(
+    State(console): State<Console>,
+    headers: HeaderMap,
+    Form(form): Form<DecisionForm>,
+) -> Result<Redirect, Page> {
+    authorize(&console, &headers, &form.csrf).await?;
+    let buttons = [(form.accept, Decision::Accept), (form.retry, Decision::Retry), (form.dismiss, Decision::Dismiss)];
+    let decided = match buttons.into_iter().find_map(|(id, decision)| Some((id?, decision))) {
+        Some((id, decision)) => held_lists::decide(&console.web, id, decision).await,
+        None => Err(Problem::not_found("the form names no list")),
+    };
+
+    let Err(problem) = decided else { return Ok(Redirect::to("/app/problems")) };
+    let status = operator::status(&problem);
+    let reason = match status {
+        StatusCode::NOT_FOUND => "The list no longer waits for a decision.".to_owned(),
+        _ => format!("{} Try again.", form::reason(&problem, &[])),
+    };
+    Err(failure(&console, &headers, status, &reason).await)
 }

@@ -9,9 +9,9 @@ use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     alert::destination,
-    steering::definition::{Definition, DefinitionView, Kind, PLACEHOLDER, SettingsRequest, State},
+    steering::definition::{DefinitionView, Kind, PLACEHOLDER, SettingsRequest, State},
 };
-use symphony_notify::{encoded, many};
+use symphony_notify::many;
 use symphony_pipeline::previews::SampleRequest;
 use symphony_protocols::http::Problem;
 
@@ -23,7 +23,8 @@ use super::{
     layout::Section,
     list::{self, Cursor},
     operator::{Operator, Submitted},
-    settings, time, value,
+    rule_summary::{details, events, url},
+    time,
 };
 use crate::api::previews::RuleTrial;
 
@@ -81,50 +82,8 @@ const RECIPIENTS: [Input; 4] = [
     CHANNELS,
 ];
 
-/// The events in words, with `_` for the value.
-const EVENT_WORDS: [(&str, &str); 8] = [
-    ("price_fell", "the price falls by _ or more"),
-    ("price_below", "the price comes below _"),
-    ("cheaper_than", "another site undercuts _"),
-    ("back_in_stock", "an item is back in stock"),
-    ("out_of_stock", "an item runs out of stock"),
-    ("new", "an item is new"),
-    ("gone", "an item leaves its site"),
-    ("changed", "these fields change: _"),
-];
-const OTHER_WORDS: [(&str, &str); 7] = [
-    ("site", "Only on _."),
-    ("text", "Only with the words “_”."),
-    ("field", "Only with the field _."),
-    ("value", "Its value is “_”."),
-    ("to", "To _."),
-    ("webhook", "To a webhook."),
-    ("notify", "To _."),
-];
-
 fn all_inputs() -> Vec<Input> {
     [&NAME[..], &EVENTS, &CHOICES, &RECIPIENTS].concat()
-}
-
-fn url(name: &str) -> String {
-    format!("/app/rules/{}", encoded(name))
-}
-
-/// Returns what a rule reports, with a link to its page.
-pub(super) fn link(rule: &Definition) -> Markup {
-    html! {
-        (events(&rule.settings)) " " a href=(url(&rule.name)) aria-label={ "Edit the rule " (rule.name) } { "Edit" }
-        @if rule.state == State::Paused { " " span.badge.plain { "paused" } }
-    }
-}
-
-fn events(settings: &Value) -> String {
-    let events = words(settings, &EVENT_WORDS).join(", or when ").replace(" by 0% or more", "");
-    format!("Reports when {events}.")
-}
-
-fn words(settings: &Value, phrases: &[(&str, &str)]) -> Vec<String> {
-    phrases.iter().filter_map(|(key, phrase)| Some(phrase.replace('_', &value::text(settings.get(key)?)))).collect()
 }
 
 /// `GET /app/rules`.
@@ -145,7 +104,7 @@ pub(super) async fn page(
                         h2 { (actions::checkbox(rule)) a href=(url(&rule.name)) { (rule.name) } }
                         @if rule.state == State::Paused { span.badge { "paused" } }
                     }
-                    p.finding { (events(&rule.settings)) " " span.muted { (words(&rule.settings, &OTHER_WORDS).join(" ")) } }
+                    p.finding { (events(&rule.settings)) " " span.muted { (details(&rule.settings)) } }
                 }
             }
         }
@@ -205,7 +164,7 @@ pub(super) async fn submit(Submitted(operator, mut typed): Submitted) -> Respons
             return Ok(None);
         }
         let sample = SampleRequest { rule: Some(typed.get("saved_as").to_owned()), channel: None };
-        let outcome = operator.send_sample(sample).await.map_err(settings::saved_but_not_sent)?;
+        let outcome = operator.send_sample(sample).await.map_err(form::saved_but_not_sent)?;
         Ok(Some(form::success(&format!("Saved. A test was {outcome}."))))
     };
     match Box::pin(outcome).await.transpose() {

@@ -97,12 +97,6 @@ async fn has_configured_server(operator: &Operator) -> bool {
     report.stage(StageName::Mails).is_some_and(|stage| stage.state != StageState::Unknown)
 }
 
-/// Adds to the reason why a test has failed that the form was saved all the same.
-pub(super) fn saved_but_not_sent(problem: Problem) -> Problem {
-    let detail = format!("saved, but the test has failed: {}", problem.detail.as_ref().unwrap_or(&problem.title));
-    problem.with_detail(detail)
-}
-
 /// `GET /app/settings`.
 pub(super) async fn page(operator: Operator) -> Page {
     Box::pin(show(&operator, None)).await
@@ -161,7 +155,7 @@ async fn save_and_test_mail(operator: &Operator, typed: &Typed) -> Result<Markup
     }
 
     let sent = operator.send_sample(SampleRequest::default()).await;
-    let outcome = sent.map_err(|problem| if saves { saved_but_not_sent(problem) } else { problem })?;
+    let outcome = sent.map_err(|problem| if saves { form::saved_but_not_sent(problem) } else { problem })?;
     Ok(form::success(&format!("A test was {outcome}.")))
 }
 

@@ -10,11 +10,11 @@ use symphony_model::{
     listing::ItemSelection,
     steering::definition::{DefinitionView, Kind, SettingsRequest, State},
 };
-use symphony_notify::encoded;
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
 use url::Url;
 
+pub(super) use super::site_card::url;
 use super::{
     Page,
     actions::{self, Action, Done},
@@ -23,7 +23,7 @@ use super::{
     layout::Section,
     list,
     operator::{Operator, Submitted},
-    rules, settings, sites, time, value,
+    rule_summary, settings, site_card, time, value,
 };
 
 /// Items on the page.
@@ -56,11 +56,6 @@ const INPUTS: [Input; 7] = [
         "For shops that need JavaScript. The server must have Chromium.",
     ),
 ];
-
-/// Returns the URL of the page of a site.
-pub(super) fn url(name: &str) -> String {
-    format!("/app/sites/{}", encoded(name))
-}
 
 pub(super) fn breadcrumb(name: &str) -> Markup {
     html! { nav.path aria-label="Breadcrumb" { a href="/app/sites" { "Sites" } " / " a href=(url(name)) { (name) } } }
@@ -101,13 +96,13 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
         div.heading { h1 { (name) } }
         @if reloads || done.since_ms.is_none() { (done.notice()) }
         (actions::of_one(&operator.csrf, &url(name), &site, &links))
-        ul.sites { (sites::card(&site, sites::Place::Alone, now_ms)) }
+        ul.sites { (site_card::card(&site, site_card::Place::Alone, now_ms)) }
         @if !items.rows.is_empty() {
             section.part { h2 { "Items" } (items::table(&items.rows, false, now_ms)) }
         }
         section.part {
             h2 { "Alerts" }
-            @for rule in &rules { p { (rules::link(rule)) } }
+            @for rule in &rules { p { (rule_summary::link(rule)) } }
             @if rules.is_empty() { p.muted { "No rule is for this site alone." } } @else { (settings::missing_mail_server(operator).await) }
             p.action { a.button.small href=(list::url("/app/rule", [("site", name)])) { "Add a rule" } }
         }

@@ -11,7 +11,7 @@ use symphony_model::{
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
-use super::import::content;
+use crate::stored_file;
 
 /// Attempts after which a list is read without the former one, which may be what ends the leaders.
 const ATTEMPTS_MAX: i64 = 2;
@@ -30,7 +30,7 @@ pub(super) async fn read(
         _ => return Ok(Some(FormerList::Unknown)),
     };
 
-    let content = content(database, &sha256).await?;
+    let content = stored_file::content(database, &sha256).await?;
     database.count_list_attempts(token, list.id, list.attempts + 1).await?;
     let settings = list.settings.clone();
     let memory = FeedMemory::Reading(last.reading.clone());

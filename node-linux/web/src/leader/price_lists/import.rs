@@ -2,7 +2,6 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bytes::Bytes;
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     change::FormerList,
@@ -17,14 +16,9 @@ use super::{
     compare, former, late,
     missing::Missing,
     steps::{BATCH_ITEMS, Steps},
+    unreadable,
 };
-use crate::{WebState, alerting::Alerting, definitions::Definitions};
-
-/// Bytes of a file that one query reads.
-const PART_LEN: u32 = 4 << 20;
-
-/// Bytes of a file that does not fit into a node's memory beside the largest comparison.
-const LARGE_SIZE: u64 = 16 << 20;
+use crate::{WebState, alerting::Alerting, definitions::Definitions, stored_file};
 
 /// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
 const READ_ATTEMPTS_MAX: i64 = 3;
@@ -83,28 +77,6 @@ pub(super) async fn import(
     import.store(list, checked, fields, missing, former.as_ref()).await
 }
 
-/// Returns the content of a stored file; nothing if it is deleted.
-pub(crate) async fn content(database: &Store, sha256: &str) -> Result<Bytes, DatabaseError> {
-    let size = database.file(sha256).await?.map_or(0, |file| file.size);
-    if size > LARGE_SIZE {
-        database.forget_offers();
-    }
-    symphony_service::memory::return_freed_memory();
-    let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
-    while (content.len() as u64) < size {
-        let part = database.file_content(sha256, content.len() as u64, PART_LEN).await?;
-        if part.is_empty() {
-            return Ok(Bytes::new());
-        }
-        content.extend(part);
-    }
-    Ok(content.into())
-}
-
-pub(super) fn unreadable() -> DatabaseError {
-    DatabaseError::Unavailable("a checked list cannot be read again".into())
-}
-
 fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
     (ListReport { refusal: Some(reason.to_owned()), ..ListReport::default() }, None)
 }
@@ -132,7 +104,7 @@ impl Import<'_> {
                 "three leaders have ended while they read it: give the web nodes more memory, and retry",
             ));
         }
-        let content = content(database, &list.sha256).await?;
+        let content = stored_file::content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
         let (settings, (sender, stored)) = (list.settings.clone(), oneshot::channel());
         let stored = || stored.blocking_recv().unwrap_or_default();

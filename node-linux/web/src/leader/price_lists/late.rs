@@ -7,7 +7,8 @@ use symphony_model::feed::{FeedMemory, ListFields};
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
-use super::import::{content, unreadable};
+use super::unreadable;
+use crate::stored_file;
 
 /// Most rows of all newer lists together. Their ids are in memory.
 const NEWER_ROWS_MAX: u64 = 100_000;
@@ -26,7 +27,7 @@ pub(super) async fn set_by(
             return Ok(None);
         }
         let memory = list.report.reading.map_or_else(|| memory.clone(), FeedMemory::Reading);
-        let content = content(database, &list.sha256).await?;
+        let content = stored_file::content(database, &list.sha256).await?;
         let checking = move || symphony_feed::check_next(content, &list.settings, Scope::Whole, &memory);
         let Ok((_, Some(checked))) = task::blocking(checking).await else { return Ok(None) };
         fields = task::blocking(move || with_items_of(checked, fields)).await.ok().flatten().ok_or_else(unreadable)?;

@@ -1,0 +1,15 @@
+//! Tells what a message of the queue is about: a run, or an item.
+
+use symphony_model::{item::Item, run::RunMessage};
+use symphony_protocols::broker::Message;
+
+/// Returns whether a message has the media type of a run, in any case and with any parameters.
+pub(crate) fn is_about_run(message: &Message) -> bool {
+    let media_type = message.content_type.split(';').next().unwrap_or_default();
+    media_type.trim().eq_ignore_ascii_case(RunMessage::CONTENT_TYPE)
+}
+
+/// Returns the id of the item in a message, if it is one.
+pub(crate) fn item_id(message: &Message) -> Option<String> {
+    Some(Item::from_message(&message.content_type, &message.body).ok()?.id)
+}

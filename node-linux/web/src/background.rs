@@ -1,0 +1,5 @@
+//! The tasks that every web node runs, whether it leads or not.
+
+pub(crate) mod declaration;
+pub(crate) mod general_settings;
+pub(crate) mod row_counts;

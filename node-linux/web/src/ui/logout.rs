@@ -1,0 +1,36 @@
+//! `POST /app/logout`: ends the session.
+
+use std::time::Duration;
+
+use axum::{Form, extract::State, http::HeaderMap, response::Response};
+use serde::Deserialize;
+use symphony_pipeline::access::session::Session;
+
+use super::login::set_cookie;
+use crate::ui::{Console, Page, layout::Frame, next_page::DEFAULT_PAGE, problems::authorize};
+
+#[derive(Deserialize)]
+pub(super) struct LogoutForm {
+    csrf: String,
+}
+
+/// `POST /app/logout`.
+pub(super) async fn log_out(
+    State(console): State<Console>,
+    headers: HeaderMap,
+    Form(form): Form<LogoutForm>,
+) -> Result<Response, Page> {
+    authorize(&console, &headers, &form.csrf).await?;
+    let web = &console.web;
+    if let Some(session) = Session::of(&web.bearer, &headers).filter(|it| web.config.api.private || it.is_revocable) {
+        let ended = web.database.remove_login(&session.cookie_value()).await;
+        ended.map_err(|error| Page::database_error(&Frame::without_menu(), &error))?;
+    }
+    Ok(set_cookie(
+        &console,
+        &headers,
+        "",
+        Duration::ZERO,
+        if web.config.api.private { "/app/login" } else { DEFAULT_PAGE },
+    ))
+}
