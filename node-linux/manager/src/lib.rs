@@ -1,35 +1,40 @@
-//! Role `manager`: delivers items from the queue and files from the FTP server to the leader, and leads users there.
+//! Role `manager`: uploads items from the queue and files from the FTP server to the leader, and leads users there.
+//!
+//! - `role`: starts and stops all tasks.
+//! - `consumer`: moves items from the queue to the leader. `dead_letters` keeps the messages that cannot be stored, and
+//!   `audit` finds those that the queue has lost.
+//! - `files`, `links`: fetch files from the FTP server, and price lists from URLs.
+//! - `mails`, `mail_server`, `webhooks`: send the rows of the outbox.
+//! - `relay`: passes the scrapers' requests for work on to the leader.
+//! - `api`: the HTTP routes. `compat` has their responses for earlier releases.
+//! - `known_leader`, `leader_search`, `write_check`: which node leads, and whether it can store anything.
+//! - `health`, `retention`: check the dependencies, and delete old data.
+//! - `backlog`, `message`, `metric_help`: helpers.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+mod api;
 mod audit;
 mod backlog;
 pub mod compat;
 mod consumer;
-mod dead_api;
 mod dead_letters;
 mod files;
 mod health;
 mod known_leader;
-mod leader_api;
 mod leader_search;
 mod links;
-mod live;
 mod mail_server;
 mod mails;
 mod message;
 pub mod metric_help;
-mod pipeline_api;
-mod previews;
-mod redirect;
 mod relay;
 mod retention;
 mod role;
-mod scraper_previews;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
 mod tests;
-mod trace_api;
-mod unavailable;
 mod webhooks;
 mod write_check;
 
@@ -40,10 +45,11 @@ use symphony_service::{listen, openapi::Tag};
 use symphony_store::Store;
 use tokio_util::sync::CancellationToken;
 
+use self::api::{dead, leader, trace};
 pub use self::{
+    api::previews::{Fetchers, Preview},
     files::media_type,
     links::Download,
-    previews::{Fetchers, Preview},
     role::ManagerRole,
 };
 
@@ -55,9 +61,9 @@ pub fn openapi(leader_api: LeaderApi) -> serde_json::Value {
     ];
     tags.extend(leader_api.tags);
     tags.extend([
-        Tag::new("Problems", dead_api::routes().into_operations()),
-        Tag::new("Traces", trace_api::routes().into_operations()),
-        Tag::new("Leader", leader_api::routes().into_operations()),
+        Tag::new("Problems", dead::routes().into_operations()),
+        Tag::new("Traces", trace::routes().into_operations()),
+        Tag::new("Leader", leader::routes().into_operations()),
     ]);
     symphony_service::openapi::document("Symphony manager", "A manager passes items and files on to the leader.", tags)
 }

@@ -23,28 +23,30 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     audit::Audit,
-    dead_api,
     dead_letters::{self, Collector, LetterStore},
     files::Files,
-    leader_api,
     links::Links,
-    live::LivePages,
     mail_server::MailServers,
-    pipeline_api::PipelineSources,
     relay::Relay,
     retention,
-    scraper_previews::ScraperPreviews,
-    trace_api,
     webhooks::Webhooks,
     write_check::WriteCheck,
 };
 use crate::{
+    api::{
+        dead,
+        forward::Traffic,
+        leader,
+        live::LivePages,
+        pipeline::PipelineSources,
+        previews::{Errands, Fetchers},
+        scraper_previews::ScraperPreviews,
+        trace,
+    },
     consumer::{Pump, Timeouts, Uploader},
     health,
     known_leader::Route,
     leader_search::Finder,
-    previews::{Errands, Fetchers},
-    redirect::Traffic,
 };
 
 /// The manager and its dependencies. It does not close the broker and the database, because others may use them.
@@ -271,7 +273,7 @@ impl Startup {
             proxy,
             relay_bearer: config.api.private.then(|| bearer.clone()),
         };
-        let announcements = leader_api::routes().into_router().with_state(self.route.clone());
+        let announcements = leader::routes().into_router().with_state(self.route.clone());
         let reads = items::routes()
             .merge(changes::routes())
             .route(openapi::own_document(), move || async move { Json(crate::openapi(leader_api())) });
@@ -289,15 +291,12 @@ impl Startup {
     /// Returns the routes that need the API token even for reading.
     fn private_router(&self) -> Result<Router, ManagerError> {
         let ManagerRole { config, database, bearer, tls, .. } = &self.role;
-        let dead = dead_api::DeadEntries {
-            letters: self.letters.clone(),
-            database: database.clone(),
-            route: self.route.clone(),
-        };
-        let traces = trace_api::TraceSources { database: database.clone(), letters: self.letters.clone() };
+        let dead =
+            dead::DeadEntries { letters: self.letters.clone(), database: database.clone(), route: self.route.clone() };
+        let traces = trace::TraceSources { database: database.clone(), letters: self.letters.clone() };
         let router = Router::new()
-            .merge(dead_api::routes().into_router().with_state(dead))
-            .merge(trace_api::routes().into_router().with_state(traces));
+            .merge(dead::routes().into_router().with_state(dead))
+            .merge(trace::routes().into_router().with_state(traces));
 
         let Some(fetchers) = self.role.fetchers else { return Ok(router) };
         let scrapers = if fetchers.is_beside_scraper { Vec::new() } else { config.manager.scrapers.clone() };

@@ -6,6 +6,9 @@
 //! - `preferences`: the values that the Settings page stores.
 //! - `stages`: the report on the pipeline.
 //! - `database`: the wait for the database at the start.
+//! - `wording`: the texts of mails about leaders and files.
+//! - `ftp`: the role `ftp`.
+//! - `cached`, `gauge`, `origin`, `paging`, `problem`: helpers for handlers and metrics.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 

@@ -5,7 +5,6 @@
 
 mod authority;
 pub(crate) mod channels;
-mod cluster;
 pub(crate) mod comparison;
 pub(crate) mod definitions;
 mod failure;
@@ -16,6 +15,7 @@ mod items;
 pub(crate) mod previews;
 mod runs;
 pub(crate) mod settings;
+mod status;
 mod uploads;
 pub(crate) mod watches;
 mod work;
@@ -75,7 +75,7 @@ fn groups() -> Vec<Group> {
         .merge(channels::routes())
         .map_operations(|operation| operation.fails(421, "This node does not lead."));
     let this_node =
-        cluster::routes().also_document(election::probes::operations()).also_document(election::api::operations());
+        status::routes().also_document(election::probes::operations()).also_document(election::api::operations());
 
     vec![
         Group::new("Items", symphony_pipeline::items::routes().merge(items::routes())),

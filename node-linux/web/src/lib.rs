@@ -1,9 +1,23 @@
 //! Role `web`: takes part in the election, and serves the items and files of the shared database.
+//!
+//! A module uses only modules of its own line and of the lines below it:
+//!
+//! - `node`, `server`: start and stop the node, its tasks and its HTTP server.
+//! - `ui`: the pages under `/app`. Their forms call the API.
+//! - `api`: the routes under `/v1`.
+//! - `leader`: the tasks of the leader, such as reading price lists. `background`: the tasks of every node.
+//! - `managers`: requests from this node to the managers.
+//! - `state`: the handles that all handlers and tasks share.
+//! - `schedule`: which scraper runs which site. `alerting`: the links in alerts.
+//! - `definitions`: this node's copy of the sites, feeds and rules.
+//! - `leadership`: raises the fence after a won election, and says whether this node may write.
+//! - `stored_file`, `ticks`, `error`, `metric_help`: helpers.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod alerting;
 mod api;
 mod background;
-mod database_health;
 mod definitions;
 mod error;
 mod leader;
@@ -13,12 +27,10 @@ pub mod metric_help;
 mod node;
 mod schedule;
 mod server;
-mod shared_database;
 mod state;
 mod stored_file;
 mod ticks;
 mod ui;
-mod watchdog;
 
 pub use self::{
     api::leader_api,

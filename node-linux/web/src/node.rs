@@ -18,15 +18,14 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    api, database_health,
+    api,
+    background::{database_health, shared_database, watchdog},
     error::WebError,
     leadership::{self, PromotionConfig},
     managers::{self, Managers},
     server::serve,
-    shared_database,
     state::{ListsRead, ManagerOpenApi, WebState},
     ui::{self, Console, DevControl, Frames},
-    watchdog,
 };
 
 /// A web node that takes part in the election, but does not answer requests yet.

@@ -16,10 +16,10 @@ use symphony_protocols::{
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::{WebState, database_health};
+use super::WebState;
 use crate::{
-    api::{self},
-    background::{declaration, general_settings, row_counts},
+    api,
+    background::{database_health, declaration, general_settings, row_counts},
     leader::{clock, definitions, outbox, price_lists, retention},
     ui::{self, Frames},
 };

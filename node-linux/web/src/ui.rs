@@ -1,50 +1,21 @@
 //! HTML pages under `/app`. They work without scripts and load nothing from other sites.
+//!
+//! - `products`, `tracking`, `stored_files`, `status`, `account`: the pages, by subject.
+//! - `api_reference`, `logout`: the API page, and the end of a session.
+//! - `forms`, `widgets`, `frame`: the parts that pages are built from.
+//!
+//! This file has the paths of the pages.
 
-mod actions;
-mod add;
-mod api;
-mod assets;
-mod changes;
-mod channels;
-mod chart;
-mod cluster;
-mod compare;
-mod console;
-mod feeds;
-mod fields;
-mod files;
-mod form;
-mod import;
-mod item;
-mod item_trace;
-mod items;
-mod layout;
-mod list;
-mod list_problems;
-mod live;
-mod login;
+mod account;
+mod api_reference;
+mod forms;
+mod frame;
 mod logout;
-mod next_page;
-mod offer;
-mod operator;
-mod overview;
-mod pipeline;
-mod price_history;
-mod price_list;
-mod problems;
-mod response;
-mod rule_summary;
-mod rules;
-mod same_product;
-mod settings;
-mod site;
-mod site_card;
-mod sites;
-mod time;
-mod timeline;
-mod value;
-mod watch;
-mod watch_submit;
+mod products;
+mod status;
+mod stored_files;
+mod tracking;
+mod widgets;
 
 use axum::{
     Extension, Router,
@@ -57,9 +28,18 @@ use symphony_model::listing::comparison::ComparisonSelection;
 use symphony_pipeline::export;
 use tokio_util::sync::CancellationToken;
 
-pub use self::console::DevControl;
-pub(super) use self::{console::Console, layout::Frames, time::in_own_zone};
-use self::{layout::Section, live::LivePage, overview::Overviews, response::Page};
+pub use self::forms::console::DevControl;
+use self::{
+    account::{login, settings},
+    forms::actions,
+    frame::{assets, layout::Section, response::Page},
+    products::{changes, compare, item, items, same_product, watch_submit},
+    status::{live::LivePage, problems},
+    stored_files::{files, price_list},
+    tracking::{add, feeds, import, rules, site, sites},
+    widgets::overview::Overviews,
+};
+pub(super) use self::{forms::console::Console, frame::layout::Frames, widgets::time::in_own_zone};
 use super::WebState;
 
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
@@ -82,7 +62,7 @@ pub(crate) fn routes(frames: Frames) -> Router<WebState> {
         .route("/app/files/{sha256}", get(crate::api::files::content))
         .route("/app/files/{sha256}/rows", get(price_list::page))
         .merge(assets::routes())
-        .merge(api::routes())
+        .merge(api_reference::routes())
         .route("/app/{*other}", get(not_found))
         .layer(Extension(frames))
 }

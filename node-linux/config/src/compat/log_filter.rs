@@ -83,6 +83,13 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_cluster::operate::outlast", "symphony_cluster::operate::follower_shutdown"),
     ("symphony_web::definitions", "symphony_web::background::declaration"),
     ("symphony_web::definitions", "symphony_web::leader::definitions"),
+    ("symphony_manager::dead_api", "symphony_manager::api::dead"),
+    ("symphony_manager::leader_api", "symphony_manager::api::leader"),
+    ("symphony_manager::redirect", "symphony_manager::api::forward"),
+    ("symphony_web::database_health", "symphony_web::background::database_health"),
+    ("symphony_web::shared_database", "symphony_web::background::shared_database"),
+    ("symphony_web::ui::response", "symphony_web::ui::frame::response"),
+    ("symphony_web::watchdog", "symphony_web::background::watchdog"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

@@ -3,8 +3,8 @@
 //! A product gets its own site. It can then be paused, checked and removed alone, and a rule for the site follows it to
 //! a new address. Sites of one host still take turns.
 
-pub(crate) mod addresses;
 mod changedetection;
+pub(crate) mod urls;
 
 use std::collections::{HashMap, HashSet};
 
@@ -144,7 +144,7 @@ async fn of_file(
     let content = uploads::read(body).await?;
     let read = move || {
         let _permit = permit;
-        changedetection::read(&content).unwrap_or_else(|| addresses::read(&content, alerts))
+        changedetection::read(&content).unwrap_or_else(|| urls::read(&content, alerts))
     };
     let read = task::blocking(read).await.map_err(|error| error.to_string()).flatten();
     let (mut sites, left_out) = read.map_err(Problem::unprocessable)?;
@@ -215,7 +215,7 @@ fn prepare(wanted: Vec<WantedSite>, defined: &Defined, config: &Config) -> (Vec<
     };
     let (mut sites, mut left_out) = (Vec::new(), Vec::new());
     for wanted in wanted {
-        let address = addresses::without_account(wanted.address());
+        let address = urls::without_account(wanted.address());
         match prepare(wanted) {
             Ok(site) => sites.push(site),
             Err(reason) => left_out.push(Omission::new(address, reason)),

@@ -6,8 +6,12 @@ use axum::{Form, extract::State, http::HeaderMap, response::Response};
 use serde::Deserialize;
 use symphony_pipeline::access::session::Session;
 
-use super::login::set_cookie;
-use crate::ui::{Console, Page, layout::Frame, next_page::DEFAULT_PAGE, problems::authorize};
+use super::{
+    account::login::set_cookie,
+    forms::{console::Console, next_page::DEFAULT_PAGE},
+    frame::{layout::Frame, response::Page},
+    status::problems::authorize,
+};
 
 #[derive(Deserialize)]
 pub(super) struct LogoutForm {

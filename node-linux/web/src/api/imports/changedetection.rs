@@ -13,7 +13,7 @@ use zip::ZipArchive;
 
 use super::{
     Omission, WantedSite,
-    addresses::{self, Found},
+    urls::{self, Found},
 };
 
 /// Most bytes of JSON that are unpacked.
@@ -105,7 +105,7 @@ impl Backup {
         let (mut sites, mut left_out) = (Vec::new(), Vec::new());
         for watch in self.watches.values() {
             let mut omitted = Vec::new();
-            let what = addresses::without_account(at(watch, "/url").as_str().unwrap_or_default());
+            let what = urls::without_account(at(watch, "/url").as_str().unwrap_or_default());
             match self.site(watch, &mut omitted) {
                 Ok(site) => sites.push(site),
                 Err(reason) => left_out.push(Omission::new(&what, reason)),
@@ -130,7 +130,7 @@ impl Backup {
         } else if at(watch, "/browser_steps").as_array().is_some_and(|steps| steps.iter().any(is_step)) {
             return Err("it needs steps in a browser".into());
         }
-        let mut wanted = WantedSite::of_product(&addresses::parse(address)?);
+        let mut wanted = WantedSite::of_product(&urls::parse(address)?);
         let tags: Vec<_> = at(watch, "/tags").as_array().into_iter().flatten().filter_map(|id| self.tag(id)).collect();
         let titles = tags.iter().filter_map(|tag| at(tag, "/title").as_str()).chain(at(watch, "/tag").as_str());
         let titles = titles.flat_map(|title| title.split(',')).map(str::trim).filter(|title| !title.is_empty());
@@ -169,7 +169,7 @@ impl Backup {
 }
 
 fn rule(restock: &Value, currency: &Value, omitted: &mut Vec<&str>) -> Map<String, Value> {
-    let mut rule = addresses::usual_rule();
+    let mut rule = urls::usual_rule();
     let number = |key| {
         Some(at(restock, key)).filter(|it| is_set(it)).map(|it| it.as_str().map_or(it.to_string(), str::to_owned))
     };

@@ -1,0 +1,113 @@
+//! Leads users to the leader: redirects or forwards `/app/…`, and forwards requests that steer.
+
+use std::time::Duration;
+
+use axum::{
+    Router,
+    body::{Body, HttpBody as _},
+    extract::{Request, State},
+    http::{HeaderName, HeaderValue, StatusCode, header},
+    response::{IntoResponse as _, Response},
+    routing::{any, get},
+};
+use symphony_config as config;
+use symphony_model::records::Leader;
+use symphony_protocols::http::{
+    Problem, Proxy, ProxyError,
+    target::{TargetError, target},
+};
+
+use super::leader::no_leader;
+use crate::known_leader::{Route, SUPERSEDED};
+
+/// `Retry-After` while no leader is known.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// Leads users to the leader.
+#[derive(Clone)]
+pub(crate) struct Traffic {
+    pub(crate) route: Route,
+    pub(crate) way: config::RouteMode,
+    pub(crate) proxy: Proxy,
+}
+
+impl Traffic {
+    /// Returns the routes `/app/…` for any method, `/`, and the paths of the leader's API.
+    pub(crate) fn router(self, leader_paths: &[String]) -> Router {
+        // After a redirect to another host, clients leave the token out.
+        let api = leader_paths.iter().fold(Router::new(), |router, path| router.route(path, any(lead)));
+        let api = api.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });
+        Router::new()
+            .route("/", get(|| async { redirect("/app/") }))
+            .route("/app", get(|| async { redirect("/app/") }))
+            .route("/app/", any(lead))
+            .route("/app/{*path}", any(lead))
+            .with_state(self)
+            .merge(api)
+    }
+}
+
+async fn lead(State(traffic): State<Traffic>, request: Request) -> Result<Response, Problem> {
+    let leader = traffic.route.current().ok_or_else(|| {
+        traffic.route.doubt();
+        no_leader()
+    })?;
+    match traffic.way {
+        config::RouteMode::Redirect => Ok(redirect(&target(&leader.url, request.uri()).map_err(not_understood)?)),
+        config::RouteMode::Proxy => {
+            let answer = forward(&traffic, leader, request).await;
+            if matches!(&answer, Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST) {
+                traffic.route.doubt();
+            }
+            answer.map_err(|error| not_forwarded(&traffic.route, error))
+        }
+    }
+}
+
+/// Forwards a request to `leader`. If a later leader is known before the response begins, that one gets the request,
+/// unless repeating it could do harm.
+async fn forward(traffic: &Traffic, mut leader: Leader, request: Request) -> Result<Response, ProxyError> {
+    let (head, mut body) = request.into_parts();
+    let is_repeatable = head.method.is_safe() && body.is_end_stream();
+    loop {
+        let request = Request::from_parts(head.clone(), std::mem::replace(&mut body, Body::empty()));
+        tokio::select! {
+            answer = traffic.proxy.forward(&leader.url, request) => return answer,
+            () = traffic.route.superseded(&leader) => {}
+        }
+        let next = traffic.route.current().filter(|_| is_repeatable);
+        leader = next.ok_or_else(|| ProxyError::Unreachable(SUPERSEDED.into()))?;
+    }
+}
+
+/// Returns a 307, which keeps the method and the body and is not cached.
+fn redirect(location: &str) -> Response {
+    let Ok(location) = HeaderValue::from_str(location) else {
+        return not_understood(TargetError::Unencoded).into_response();
+    };
+    let headers: [(HeaderName, HeaderValue); 2] =
+        [(header::LOCATION, location), (header::CACHE_CONTROL, HeaderValue::from_static("no-store"))];
+    (StatusCode::TEMPORARY_REDIRECT, headers).into_response()
+}
+
+fn not_understood(error: TargetError) -> Problem {
+    Problem::bad_request(error.to_string())
+}
+
+fn not_forwarded(route: &Route, error: ProxyError) -> Problem {
+    let status = match error {
+        ProxyError::Target(error) => return not_understood(error),
+        ProxyError::Timeout(_) => StatusCode::GATEWAY_TIMEOUT,
+        _ => {
+            route.doubt();
+            StatusCode::BAD_GATEWAY
+        }
+    };
+    tracing::debug!(%error, "a request was not forwarded");
+    let mut problem = Problem::new(status).with_detail(match error {
+        ProxyError::Timeout(_) => "the leader did not answer in time",
+        _ => "the leader cannot be reached",
+    });
+    problem.retry_after = Some(RETRY_AFTER);
+    problem
+}

@@ -1,0 +1,171 @@
+//! Requests for which a user waits, and which need the way out that only managers have: previews and samples.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{
+    Json, Router,
+    extract::{DefaultBodyLimit, State},
+    http::StatusCode,
+};
+use futures_util::future::BoxFuture;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use symphony_client::WebClient;
+use symphony_config::{AlertSettings, Config, Site, definition::checked, list_link, mail_client};
+use symphony_model::{
+    alert::Channel,
+    feed::{
+        FeedSettings,
+        link::{LinkValidators, file_name, upload_path},
+    },
+    records::FileState,
+    steering::{
+        definition::{Kind, SettingsRequest},
+        preview::SitePreview,
+    },
+};
+use symphony_notify::{Notices, sample};
+use symphony_pipeline::{
+    preferences::{General, MailServer},
+    previews::{self, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},
+    problem::read_failed,
+};
+use symphony_protocols::{http::Problem, smtp::MailSettings, task, tls::Tls, unix_time::now_ms};
+use symphony_service::{Routes, format::request::JsonBody};
+use symphony_store::Store;
+use tokio::{sync::Semaphore, time::timeout};
+
+use super::{scraper_previews::ScraperPreviews, unavailable::unavailable};
+use crate::{
+    files::{Delivery, upload, with_sha256},
+    known_leader::Route,
+    links::Download,
+};
+
+/// Lists that are in memory at once.
+static LINKS: Semaphore = Semaphore::const_new(1);
+
+/// Longest time for a link and for a sample. The request itself ends after a minute.
+const LINK_TIMEOUT: Duration = Duration::from_secs(40);
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Reads the first pages of a site. The last argument is `scraper.browser`.
+pub type Preview = for<'a> fn(&'a Site, &'a Tls, Option<&'a str>) -> BoxFuture<'a, Result<SitePreview, String>>;
+
+/// The scraper's client, so that the same rules hold for all requests to shops and suppliers.
+#[derive(Clone, Copy)]
+pub struct Fetchers {
+    /// Fetches the list of a feed with a `url`.
+    pub download: Download,
+    /// Reads a site before it is saved, if no scraper does.
+    pub preview: Preview,
+    /// Whether the scraper runs in this process, so that `preview` sees the same.
+    pub is_beside_scraper: bool,
+}
+
+pub(crate) struct Errands {
+    pub(crate) fetchers: Fetchers,
+    pub(crate) scrapers: ScraperPreviews,
+    pub(crate) config: Config,
+    pub(crate) tls: Tls,
+    /// For the mail server of the page Settings.
+    pub(crate) outside_tls: Tls,
+    pub(crate) database: Store,
+    pub(crate) client: WebClient,
+    pub(crate) route: Route,
+}
+
+impl Errands {
+    pub(crate) fn router(self) -> Router {
+        Routes::new()
+            .route(previews::site_operation(), site)
+            .route(previews::link_operation(), link)
+            .route(previews::sample_operation(), send)
+            .into_router()
+            .layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX))
+            .with_state(Arc::new(self))
+    }
+
+    /// Checks settings as if they were saved. `[secret]` stands for a secret of the definition with their name.
+    async fn checked(&self, kind: Kind, SettingsRequest(mut keys): SettingsRequest) -> Result<Value, Problem> {
+        let name = keys.entry("name").or_insert_with(|| "preview".into()).as_str().unwrap_or_default().to_owned();
+        let (before, config) = (self.stored(kind, &name).await?.unwrap_or_default(), self.config.clone());
+        let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
+        settings.map_err(|error| error.to_string()).flatten().map_err(Problem::unprocessable)
+    }
+
+    async fn stored(&self, kind: Kind, name: &str) -> Result<Option<Value>, Problem> {
+        let catalog = self.database.catalog(kind, &[name]).await.map_err(|error| read_failed(&error))?;
+        Ok(catalog.get(kind, name).map(|definition| definition.settings.clone()))
+    }
+}
+
+async fn site(
+    State(errands): State<Arc<Errands>>,
+    JsonBody(keys): JsonBody<SettingsRequest>,
+) -> Result<Json<SitePreview>, Problem> {
+    let Errands { fetchers, scrapers, config, tls, .. } = &*errands;
+    let settings = errands.checked(Kind::Site, keys).await?;
+    let own = async {
+        let site = Site::of_settings(&settings).map_err(Problem::unprocessable)?.limited_to(&config.api.reach());
+        (fetchers.preview)(&site, tls, config.scraper.browser.as_deref()).await.map_err(Problem::unprocessable)
+    };
+    scrapers.read(&settings, own).await.map(Json)
+}
+
+async fn link(
+    State(errands): State<Arc<Errands>>,
+    JsonBody(keys): JsonBody<SettingsRequest>,
+) -> Result<Json<Upload>, Problem> {
+    let Errands { fetchers, config, tls, database, client, route, .. } = &*errands;
+    let feed = FeedSettings::deserialize(errands.checked(Kind::Feed, keys).await?).ok();
+    let link = feed.as_ref().and_then(list_link).ok_or_else(|| Problem::unprocessable("url: give the address"))?;
+    let link = link.limited_to(&config.api.reach());
+    let failed = |reason: &str| Problem::unprocessable(format!("url: the list cannot be fetched: {reason}"));
+    let _turn = LINKS.acquire().await;
+    let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
+    let fetched = fetched.map_err(|_| failed("it takes too long"))?.map_err(|failure| failed(&failure.reason))?;
+    let content = fetched.ok_or_else(|| failed("the answer is empty"))?.content;
+    let (content, sha256) = with_sha256(content).await.map_err(|error| unavailable(error.to_string()))?;
+    let path = upload_path("", &file_name(&link.url));
+    let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
+    match upload((client, route), &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
+        Delivery::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
+        Delivery::Refused(reason) => return Err(failed(&reason)),
+    }
+    Ok(Json(Upload { sha256, path: file.path }))
+}
+
+async fn send(
+    State(errands): State<Arc<Errands>>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
+) -> Result<Json<SentSample>, Problem> {
+    let Errands { config, tls, outside_tls, database, .. } = &*errands;
+    // By itself, serde would take a list for the struct too.
+    let request = SampleRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
+    let usual = database.usual_channels().await.map_err(|error| read_failed(&error))?;
+    let channels = match (request.rule, request.channel) {
+        (Some(name), _) => {
+            let stored = errands.stored(Kind::Rule, &name).await?.and_then(|it| AlertSettings::deserialize(it).ok());
+            let rule = stored.ok_or_else(|| Problem::not_found(format!("there is no rule {name:?}")))?.rule(0);
+            Channel { rule: name, ..rule.channel }.split(usual.iter().filter(|it| it.alerts), Duration::ZERO)
+        }
+        (None, Some(name)) => {
+            let url = usual.into_iter().find(|it| it.name == name).map(|it| it.url);
+            let url = url.ok_or_else(|| Problem::not_found(format!("there is no channel {name:?}")))?;
+            Channel { notify: vec![url], ..Channel::default() }.split([].into_iter(), Duration::ZERO)
+        }
+        (None, None) => vec![Channel { rule: "test".to_owned(), ..Channel::default() }],
+    };
+    let stored = tokio::try_join!(database.preference(MailServer::NAME), database.preference(General::NAME));
+    let (server, general): (Option<MailServer>, Option<General>) = stored.map_err(|error| read_failed(&error))?;
+    let tls = if server.is_some() { outside_tls } else { tls };
+    let mail = server.map(|server| server.settings()).or_else(|| mail_client(&config.mail));
+    let mail = mail.map(|mail| MailSettings { timeout: SAMPLE_TIMEOUT, ..mail });
+    let mail = mail.ok_or("there is no mail server; name one on the page Settings");
+    let pages = config.web.public_url.clone().or(general.and_then(|general| general.public_url));
+    match sample::send((mail, tls), &Notices::new(&pages.unwrap_or_default()), &channels, None).await {
+        Ok(outcome) => Ok(Json(SentSample { outcome })),
+        Err(reason) => Err(Problem::new(StatusCode::FAILED_DEPENDENCY).with_detail(reason)),
+    }
+}

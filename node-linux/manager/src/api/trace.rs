@@ -1,0 +1,93 @@
+//! `GET /v1/trace?item=…`: the steps of an item, from the database and the dead letters.
+
+use axum::{
+    Json,
+    extract::{Query, State},
+};
+use serde::Deserialize;
+use symphony_model::{
+    api::{TraceResponse, TraceStep, TraceStepKind},
+    records::{Trace, TracedFile, TracedMessage},
+};
+use symphony_protocols::http::Problem;
+use symphony_service::{Routes, openapi::Operation};
+use symphony_store::Store;
+
+use super::unavailable::unavailable;
+use crate::dead_letters::LetterStore;
+
+/// The places where an item leaves traces.
+#[derive(Clone)]
+pub(crate) struct TraceSources {
+    pub(crate) database: Store,
+    pub(crate) letters: LetterStore,
+}
+
+pub(crate) fn routes() -> Routes<TraceSources> {
+    Routes::new().route(
+        Operation::get::<TraceResponse>("/v1/trace", "List the steps of an item through the pipeline")
+            .needs_token()
+            .query::<TraceQuery>()
+            .fails(404, "The item is unknown."),
+        trace,
+    )
+}
+
+#[derive(Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TraceQuery {
+    /// Id of the item.
+    item: String,
+}
+
+async fn trace(
+    State(TraceSources { database, letters }): State<TraceSources>,
+    Query(TraceQuery { item }): Query<TraceQuery>,
+) -> Result<Json<TraceResponse>, Problem> {
+    let stored = database.trace(&item).await.map_err(unavailable)?;
+    let dead = letters.of_item(&item).await.map_err(unavailable)?;
+    let mut steps = stored.map(steps).unwrap_or_default();
+    steps.extend(dead.into_iter().map(|letter| {
+        let detail = format!("message {}: {}", letter.message_id, letter.reason);
+        TraceStep { step: TraceStepKind::Dead, at_ms: letter.rejected_at_ms, detail }
+    }));
+    if steps.is_empty() {
+        return Err(Problem::not_found(format!("nobody has seen an item {item:?}")));
+    }
+    let mut trace = TraceResponse { item, steps };
+    trace.sort();
+    Ok(Json(trace))
+}
+
+fn steps(trace: Trace) -> Vec<TraceStep> {
+    let messages = trace.messages.into_iter().flat_map(of_message);
+    messages.chain(trace.files.into_iter().flat_map(of_file)).collect()
+}
+
+fn of_message(message: TracedMessage) -> Vec<TraceStep> {
+    let TracedMessage { message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, .. } = message;
+    let times = [
+        (TraceStepKind::Scraped, scraped_at_ms),
+        (TraceStepKind::Queued, queued_at_ms),
+        (TraceStepKind::Delivered, delivered_at_ms),
+    ];
+    let by = if message_id.is_empty() { "a message no longer kept".into() } else { format!("message {message_id}") };
+    let mut steps: Vec<_> = times
+        .into_iter()
+        .filter(|(_, at_ms)| at_ms.is_some())
+        .map(|(step, at_ms)| TraceStep { step, at_ms, detail: by.clone() })
+        .collect();
+    let detail = format!("{by}, in term {term}");
+    steps.push(TraceStep { step: TraceStepKind::Stored, at_ms: Some(stored_at_ms), detail });
+    steps
+}
+
+fn of_file(file: TracedFile) -> Vec<TraceStep> {
+    let TracedFile { path, stored_at_ms, mail, mail_settled_at_ms } = file;
+    let filed = TraceStep { step: TraceStepKind::Filed, at_ms: Some(stored_at_ms), detail: path.clone() };
+    let mailed = mail.map(|state| {
+        let detail = if state == "sent" { path } else { format!("{path}: mail {state}") };
+        TraceStep { step: TraceStepKind::Mailed, at_ms: mail_settled_at_ms, detail }
+    });
+    std::iter::once(filed).chain(mailed).collect()
+}

@@ -1,0 +1,128 @@
+//! Raises an alarm on a follower that could not continue its leader's work, because it has another database or a
+//! read-only one.
+//!
+//! The follower compares the [pulse](Store::pulse) in its database with the one that the leader reads. If the
+//! leader does not tell, the follower must at least find that leader at the fence.
+
+use std::{collections::BTreeSet, net::IpAddr, time::Duration};
+
+use serde::Deserialize;
+use symphony_client::WebClient;
+use symphony_cluster::operate::Cluster;
+use symphony_config::{self as config, MemberKind};
+use symphony_model::records::Token;
+use symphony_store::Store;
+use tokio::time::sleep;
+
+use crate::WebState;
+
+/// Time between comparisons while their result stays the same.
+const COMPARE_EVERY: Duration = Duration::from_secs(10);
+/// Time until the next comparison after one that is unclear or not confirmed.
+const REPEAT_AFTER: Duration = Duration::from_secs(1);
+/// Differences of the pulse in a row that raise the alarm. One can come from a failover of the database.
+const PULSE_DIFFERENCES_MIN: u32 = 3;
+/// The same for the fence, which a new leader may need many seconds to raise.
+const FENCE_DIFFERENCES_MIN: u32 = 15;
+/// Longest wait for the leader.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
+
+const ADVICE: &str =
+    "give all web nodes and managers the same database.url, on PostgreSQL if they run on several machines";
+
+/// What the leader answers to `GET /v1/status`.
+#[derive(Deserialize)]
+struct LeaderStatus {
+    node: u16,
+    /// Earlier releases have none.
+    pulse: Option<String>,
+}
+
+enum Comparison {
+    Same,
+    /// The text of the alarm, and how many differences in a row raise it.
+    Different(String, u32),
+}
+
+/// Compares the databases, until dropped. The node stays ready, because nothing tells which database is the right one.
+pub(crate) async fn watch(web: WebState, cluster: Cluster, client: WebClient) {
+    let alarm = web.health.side_task("shared_database");
+    alarm.up();
+    let mut differences = 0;
+    loop {
+        let pause = match compare(&web, &cluster, &client).await {
+            Some(Comparison::Same) => {
+                differences = 0;
+                alarm.up();
+                COMPARE_EVERY
+            }
+            Some(Comparison::Different(reason, needed)) if differences + 1 >= needed => {
+                alarm.down(reason);
+                COMPARE_EVERY
+            }
+            Some(Comparison::Different(..)) => {
+                differences += 1;
+                REPEAT_AFTER
+            }
+            None => REPEAT_AFTER,
+        };
+        sleep(pause).await;
+    }
+}
+
+/// Warns at the start if the voters seem to be on several machines, which cannot share a SQLite file.
+pub(crate) fn warn_of_separate_files(database: &Store, node: &config::Node) {
+    let voters = node.members.iter().filter(|member| member.kind == MemberKind::Voter);
+    let hosts =
+        voters.filter_map(|member| member.address.rsplit_once(':')).map(|(host, _)| host.trim_matches(['[', ']']));
+    let is_loopback = |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    let machines: BTreeSet<_> = hosts.map(|host| if is_loopback(host) { "localhost" } else { host }).collect();
+    if database.is_sqlite() && machines.len() > 1 {
+        tracing::warn!(
+            "database.url names a SQLite file, but the members have different hosts; web nodes on several machines \
+             need one PostgreSQL database, or items vanish at a failover"
+        );
+    }
+}
+
+/// Returns none if there is no leader, or the database does not answer.
+async fn compare(web: &WebState, cluster: &Cluster, client: &WebClient) -> Option<Comparison> {
+    let (leadership, database) = (web.leadership.current(), &web.database);
+    let leader = leadership.leader?;
+    if leader == leadership.me {
+        return Some(Comparison::Same);
+    }
+    if let Some(reason) = database.why_unwritable().await.ok()? {
+        let reason = format!("as leader, this node could not write: {reason}");
+        return Some(Comparison::Different(reason, PULSE_DIFFERENCES_MIN));
+    }
+    let before = database.pulse().await.ok()?;
+    if let Some(pulse) = pulse_of(leader, leadership.leader_url.as_deref(), cluster, client).await {
+        if pulse == before || pulse == database.pulse().await.ok()? {
+            return Some(Comparison::Same);
+        }
+        let reason = format!(
+            "this node and its leader, node {leader}, use different databases, so items vanish at a failover; {ADVICE}"
+        );
+        return Some(Comparison::Different(reason, PULSE_DIFFERENCES_MIN));
+    }
+    let token = Token { term: leadership.term, holder: leader };
+    if database.leader().await.ok()?.is_some_and(|fence| fence.token == token) {
+        return Some(Comparison::Same);
+    }
+    let reason = format!(
+        "the leader, node {leader}, has not written to this node's database: it cannot write, or the two use different \
+         databases, and items vanish at a failover; {ADVICE}"
+    );
+    Some(Comparison::Different(reason, FENCE_DIFFERENCES_MIN))
+}
+
+/// Asks the leader at its URL among the members, and then at its URL in the fence. Either may be a wrong guess.
+async fn pulse_of(leader: u16, fence_url: Option<&str>, cluster: &Cluster, client: &WebClient) -> Option<String> {
+    const PATH: &str = "/v1/status";
+    let is_leader = |status: &LeaderStatus| status.node == leader;
+    if let Some(status) = cluster.fetch_from(leader, PATH, LEADER_TIMEOUT).await.ok().filter(is_leader) {
+        return status.pulse;
+    }
+    client.get_json(fence_url?, PATH, LEADER_TIMEOUT).await.ok().filter(is_leader)?.pulse
+}

@@ -1,0 +1,113 @@
+//! The part "Channels" of the page Settings: adds, tests and removes the notification services of the usual recipients.
+
+use axum::http::Method;
+use maud::{Markup, html};
+use symphony_model::alert::Destination;
+use symphony_notify::encoded;
+use symphony_pipeline::previews::SampleRequest;
+use symphony_protocols::http::Problem;
+
+use crate::{
+    api::channels::{ChannelRequest, ChannelUses, ChannelView},
+    ui::{
+        forms::{
+            form::{self, Control, Input, Typed},
+            operator::Operator,
+        },
+        widgets::value,
+    },
+};
+
+const PATH: &str = "/v1/channels";
+
+pub(crate) const INPUTS: [Input; 5] = [
+    Input::new("url", "URL of a new channel", Control::Secret, "Such as `ntfy://TOPIC`. It is not shown again."),
+    Input::new("channel", "Its name", Control::Text, "Empty for that of its service."),
+    Input::new("alerts", "Send it the alerts that name no recipient", Control::Checkbox, ""),
+    Input::new("problems", "Tell it of sites, products and lists that cannot be read", Control::Checkbox, ""),
+    Input::new("instead_of_mail", "Send no mails about these", Control::Checkbox, ""),
+];
+
+const SPELLINGS: [(&str, &str); 9] = [
+    ("ntfy", "`ntfy://TOPIC`, or `ntfys://USER:PASSWORD@HOST/TOPIC`"),
+    ("Telegram", "`tgram://BOT_TOKEN/CHAT_ID`"),
+    ("Discord", "the URL of a webhook, as Discord shows it"),
+    ("Slack", "the URL of an incoming webhook, or `slack://BOT_TOKEN/CHANNEL`"),
+    ("Microsoft Teams", "the URL of a workflow, as Teams shows it"),
+    ("Gotify", "`gotifys://HOST/TOKEN`"),
+    ("Pushover", "`pover://USER_KEY@APP_TOKEN`"),
+    ("Matrix", "`matrixs://TOKEN@HOST/#ROOM`"),
+    ("Others, through an Apprise server", "`apprises://HOST/KEY`"),
+];
+
+/// Returns whether a form is this one.
+pub(crate) fn is_own(typed: &Typed) -> bool {
+    typed.get("action") == "add_channel" || typed.has("test_channel") || typed.has("remove_channel")
+}
+
+/// Carries out the form, and returns the notice of the success.
+pub(crate) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
+    let path = |name: &str| format!("{PATH}/{}", encoded(name));
+    let test = async |name: &str| {
+        let outcome = operator.send_sample(SampleRequest { rule: None, channel: Some(name.to_owned()) }).await?;
+        Ok(form::success(&format!("A test was {outcome}.")))
+    };
+    if typed.has("test_channel") {
+        return test(typed.verbatim("test_channel")).await;
+    } else if typed.has("remove_channel") {
+        operator.ask::<()>(Method::DELETE, &path(typed.verbatim("remove_channel"))).await?;
+        return Ok(form::success("The channel is removed."));
+    }
+    let destinations =
+        Destination::of_url(typed.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
+    let (service, known) = (destinations.first().map_or("", |it| it.service.name()), read(operator).await?);
+    let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));
+    let free = names.find(|name| known.iter().all(|channel| channel.name != *name)).unwrap_or_default();
+    let name = typed.filled("channel").unwrap_or(&free);
+
+    let uses = ChannelUses {
+        alerts: typed.has("alerts"),
+        problems: typed.has("problems"),
+        instead_of_mail: typed.has("instead_of_mail"),
+    };
+    let request = ChannelRequest { url: Some(typed.get("url").to_owned()), uses };
+    operator.send::<()>(Method::PUT, &path(name), &request).await?;
+    test(name).await.map_err(form::saved_but_not_sent)
+}
+
+pub(crate) async fn read(operator: &Operator) -> Result<Vec<ChannelView>, Problem> {
+    operator.ask(Method::GET, PATH).await
+}
+
+/// Returns the content of the form.
+pub(crate) fn form(channels: &[ChannelView], mut typed: Typed) -> Markup {
+    typed.set("url", "");
+    html! {
+        p { "A channel brings alerts to your phone or your chat." }
+        (form::inputs(&INPUTS, &typed))
+        details {
+            summary { "URLs of each service" }
+            ul { @for (service, spelling) in SPELLINGS { li { b { (service) ": " } (value::prose(spelling)) } } }
+        }
+        div.toolbar { button name="action" value="add_channel" { "Add it and send a test" } }
+        ul.entries {
+            @for ChannelView { name, service, uses } in channels {
+                li {
+                    div { b { (name) } p.muted { (service) " gets " (words(*uses)) "." } }
+                    button.small name="test_channel" value=(name) aria-label={ "Test " (name) } { "Test" }
+                    button.small name="remove_channel" value=(name) aria-label={ "Remove " (name) } { "Remove" }
+                }
+            }
+        }
+    }
+}
+
+fn words(ChannelUses { alerts, problems, instead_of_mail }: ChannelUses) -> String {
+    let what = match (alerts, problems) {
+        (true, true) => "alerts and problems",
+        (true, false) => "alerts",
+        (false, true) => "problems",
+        (false, false) => return "nothing".to_owned(),
+    };
+    if instead_of_mail { format!("{what}, instead of mails") } else { what.to_owned() }
+}

@@ -1,0 +1,277 @@
+//! The page `/app/settings`: channels, the mail server, the time zone, the tokens of programs, and the password.
+
+use axum::{
+    http::Method,
+    response::{IntoResponse as _, Redirect, Response},
+};
+use maud::{Markup, html};
+use serde_json::{Value, json};
+use symphony_model::pipeline::{StageName, StageState};
+use symphony_notify::encoded;
+use symphony_pipeline::{
+    preferences::{Encryption, General, MailServer},
+    previews::SampleRequest,
+};
+use symphony_protocols::http::Problem;
+
+use super::channels;
+use crate::{
+    api::settings::{NewToken, PasswordRequest, TokenRequest, TokenView},
+    ui::{
+        forms::{
+            form::{self, Control, Input, Typed},
+            operator::{Operator, Submitted},
+        },
+        frame::{layout::Section, response::Page},
+        widgets::{time, value},
+    },
+};
+
+const MAIL_PATH: &str = "/v1/settings/mail";
+const GENERAL_PATH: &str = "/v1/settings/general";
+
+const ENCRYPTIONS: &[(&str, &str)] =
+    &[("starttls", "STARTTLS (port 587)"), ("tls", "TLS (port 465)"), ("none", "None (port 25)")];
+
+const MAIL: [Input; 7] = [
+    Input::new("host", "Mail server", Control::Text, "Such as `smtp.example.org`."),
+    Input::new("encryption", "Encryption", Control::Choice(ENCRYPTIONS), ""),
+    Input::new("port", "Port", Control::Number, "Empty for the usual one."),
+    Input::new("user", "User", Control::Text, ""),
+    Input::new(
+        "password",
+        "Password of the account",
+        Control::Secret,
+        "Gmail and iCloud want an app password. Outlook takes no passwords: use another provider, or a channel.",
+    ),
+    Input::new("to", "Recipients", Control::Words, "With commas between them."),
+    Input::new(
+        "from",
+        "Sender",
+        Control::Text,
+        "Empty for the user if that is an address, or else the first recipient.",
+    ),
+];
+
+const GENERAL: [Input; 2] = [
+    Input::new("time_zone", "Time zone", Control::Text, ""),
+    Input::new(
+        "public_url",
+        "Address of these pages",
+        Control::Text,
+        "For the links in mails, unless `web.public_url` is set.",
+    ),
+];
+
+const TOKEN: [Input; 1] = [Input::new("name", "Name of a new token", Control::Text, "")];
+
+const PASSWORD: [Input; 2] = [
+    Input::new("current", "Present password", Control::Secret, ""),
+    Input::new("new", "New password", Control::Secret, ""),
+];
+
+/// The form that was sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Channels,
+    Mail,
+    General,
+    Tokens,
+    Password,
+}
+
+/// Returns a warning if no alert can reach the usual recipients.
+pub(crate) async fn missing_mail_server(operator: &Operator) -> Markup {
+    let database = &operator.console.web.database;
+    let (stored, channels) =
+        tokio::join!(database.preference::<MailServer>(MailServer::NAME), database.usual_channels());
+    let has_channel = channels.is_ok_and(|channels| channels.iter().any(|channel| channel.alerts));
+    html! {
+        @if matches!(stored, Ok(None)) && !has_channel && !has_configured_server(operator).await {
+            p.remark {
+                "To get alerts, " a href="/app/settings#channels" { "add a channel" } " for your phone, or "
+                a href="/app/settings#mail" { "name a mail server" } "."
+            }
+        }
+    }
+}
+
+async fn has_configured_server(operator: &Operator) -> bool {
+    let report = operator.console.managers.pipeline().await;
+    report.stage(StageName::Mails).is_some_and(|stage| stage.state != StageState::Unknown)
+}
+
+/// `GET /app/settings`.
+pub(crate) async fn page(operator: Operator) -> Page {
+    Box::pin(show(&operator, None)).await
+}
+
+/// `POST /app/settings`.
+pub(crate) async fn submit(Submitted(operator, typed): Submitted) -> Response {
+    let part = match typed.get("action") {
+        _ if channels::is_own(&typed) => Part::Channels,
+        "general" => Part::General,
+        "add_token" | "" => Part::Tokens,
+        "password" => Part::Password,
+        _ => Part::Mail,
+    };
+    match Box::pin(carry_out(&operator, part, &typed)).await {
+        Ok(_) if part == Part::Password => Redirect::to("/app/login").into_response(),
+        outcome => Box::pin(show(&operator, Some((part, &typed, outcome)))).await.into_response(),
+    }
+}
+
+/// Sends a form to the API, and returns the notice of the success.
+async fn carry_out(operator: &Operator, part: Part, typed: &Typed) -> Result<Markup, Problem> {
+    match (part, typed.get("action")) {
+        (Part::Channels, _) => return channels::carry_out(operator, typed).await,
+        (Part::Mail, "test_mail") => return save_and_test_mail(operator, typed).await,
+        (Part::Mail, "forget_mail") => operator.ask::<()>(Method::DELETE, MAIL_PATH).await?,
+        (Part::Mail, _) => operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(typed)?).await?,
+        (Part::General, _) => {
+            let request = General {
+                time_zone: typed.filled("time_zone").map(str::to_owned),
+                public_url: typed.filled("public_url").map(str::to_owned),
+            };
+            operator.send::<()>(Method::PUT, GENERAL_PATH, &request).await?;
+        }
+        (Part::Tokens, "add_token") => return add_token(operator, typed).await,
+        (Part::Tokens, _) => {
+            operator.ask::<()>(Method::DELETE, &format!("/v1/tokens/{}", encoded(typed.verbatim("revoke")))).await?;
+            return Ok(form::success("The token is revoked."));
+        }
+        (Part::Password, _) => {
+            let request = PasswordRequest {
+                current: typed.verbatim("current").to_owned(),
+                new: typed.verbatim("new").to_owned(),
+            };
+            operator.send::<()>(Method::PUT, "/v1/password", &request).await?;
+        }
+    }
+    Ok(form::success("Saved."))
+}
+
+/// Sends a test mail. A form without a host saves nothing, and tests the present server.
+async fn save_and_test_mail(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
+    let saves = typed.has("host");
+    if saves {
+        operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(typed)?).await?;
+    }
+
+    let sent = operator.send_sample(SampleRequest::default()).await;
+    let outcome = sent.map_err(|problem| if saves { form::saved_but_not_sent(problem) } else { problem })?;
+    Ok(form::success(&format!("A test was {outcome}.")))
+}
+
+fn mail_server(typed: &Typed) -> Result<MailServer, Problem> {
+    let port = typed.filled("port").map(str::parse).transpose();
+    let port = port.map_err(|_| Problem::unprocessable("port: expected a number such as 587"))?;
+    let encryption = match typed.get("encryption") {
+        "" | "starttls" => Encryption::Starttls,
+        "tls" => Encryption::Tls,
+        "none" => Encryption::None,
+        _ => return Err(Problem::unprocessable("encryption: expected starttls, tls or none")),
+    };
+    let recipients = typed.get("to").split(',').map(str::trim).filter(|address| !address.is_empty());
+
+    Ok(MailServer {
+        host: typed.get("host").to_owned(),
+        port,
+        encryption,
+        user: typed.filled("user").map(str::to_owned),
+        password: typed.has("password").then(|| typed.verbatim("password").to_owned()),
+        from: typed.filled("from").map(str::to_owned),
+        to: recipients.map(str::to_owned).collect(),
+    })
+}
+
+async fn add_token(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
+    let request = TokenRequest { name: typed.get("name").to_owned() };
+    let NewToken { token } = operator.send(Method::POST, "/v1/tokens", &request).await?;
+    Ok(html! {
+        p.banner.good role="status" { "Copy the token now, as it is not shown again: " code #new-token { (token) } }
+    })
+}
+
+async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Problem>)>) -> Page {
+    let stored = tokio::try_join!(
+        operator.ask::<Value>(Method::GET, MAIL_PATH),
+        operator.ask::<Value>(Method::GET, GENERAL_PATH),
+        operator.ask::<Vec<TokenView>>(Method::GET, "/v1/tokens"),
+        channels::read(operator),
+    );
+    let refusal = sent.as_ref().and_then(|(.., outcome)| outcome.as_ref().err());
+    let (mail, general, tokens, known) = match stored {
+        Ok(stored) => stored,
+        Err(_) if refusal.is_some() => Default::default(),
+        Err(problem) => return operator.failure(&problem).await,
+    };
+    let typed = |part, stored: &Value, inputs: &[Input]| match &sent {
+        Some((sent, typed, Err(_))) if *sent == part => (*typed).clone(),
+        _ => Typed::of(stored, inputs),
+    };
+    let section = |part: Part, id: &str, title: &str, inputs: &[Input], content: Markup| {
+        html! {
+            section.part id=(id) {
+                h2 { (title) }
+                @match sent.as_ref().filter(|(sent, ..)| *sent == part) {
+                    Some((.., Ok(notice))) => (notice),
+                    Some((.., Err(problem))) => (form::refusal(Some(problem), inputs)),
+                    None => {}
+                }
+                form.card.panel method="post" action={ "/app/settings#" (id) } { (operator.csrf) (content) }
+            }
+        }
+    };
+    let usual = json!({"encryption": "starttls"});
+    let uses_configured_server = mail.is_null() && has_configured_server(operator).await;
+    let uses = json!({"alerts": true, "problems": true, "instead_of_mail": mail.is_null() && !uses_configured_server});
+    let channels_form = channels::form(&known, typed(Part::Channels, &uses, &channels::INPUTS));
+    let mail_form = html! {
+        @if uses_configured_server {
+            p { (value::prose("The server of `[mail]` in the configuration is used, unless you name another one here.")) }
+        }
+        (form::inputs(&MAIL, &typed(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL)))
+        div.toolbar {
+            button name="action" value="test_mail" { "Save and send a test" }
+            button.quiet name="action" value="mail" { "Save" }
+            @if !mail.is_null() { button.quiet name="action" value="forget_mail" { "Forget this server" } }
+        }
+    };
+    let general = typed(Part::General, &general, &GENERAL);
+    let general_form = html! {
+        div.inputs { (time::zone_choice(general.get("time_zone"))) @for input in GENERAL.iter().skip(1) { (input.render(&general)) } }
+        div.toolbar { button name="action" value="general" { "Save" } }
+    };
+    let tokens_form = html! {
+        p { "A program sends a token as " code { "Authorization: Bearer TOKEN" } " to " a href="/app/api" { "the API" } "." }
+        (form::inputs(&TOKEN, &typed(Part::Tokens, &Value::Null, &TOKEN)))
+        div.toolbar { button name="action" value="add_token" { "Make a token" } }
+        ul.entries {
+            @for TokenView { name, created_at_ms } in &tokens {
+                li {
+                    div { b { (name) } }
+                    (time::ago(*created_at_ms, time::now_ms()))
+                    button.small name="revoke" value=(name) aria-label={ "Revoke " (name) } { "Revoke" }
+                }
+            }
+        }
+    };
+    let web = &operator.console.web;
+    // On a public server, a login with the API token outlasts the password.
+    let password_button = if web.config.api.private { "Change it, and log out everywhere" } else { "Change it" };
+    let password_form = html! {
+        (form::inputs(&PASSWORD, &typed(Part::Password, &Value::Null, &PASSWORD)))
+        div.toolbar { button name="action" value="password" { (password_button) } }
+    };
+    let has_password = web.config.api.private || matches!(web.database.password_hash().await, Ok(Some(_)));
+    let main = html! {
+        div.heading { h1 { "Settings" } form method="post" action="/app/logout" { (operator.csrf) button.small { "Log out" } } }
+        (section(Part::Channels, "channels", "Channels", &channels::INPUTS, channels_form))
+        (section(Part::Mail, "mail", "Mail", &MAIL, mail_form))
+        (section(Part::General, "general", "Times and links", &GENERAL, general_form))
+        (section(Part::Tokens, "tokens", "Tokens for programs", &TOKEN, tokens_form))
+        @if has_password { (section(Part::Password, "login", "Password", &PASSWORD, password_form)) }
+    };
+    operator.page(Section::Settings, "Settings", main, refusal).await
+}

@@ -1,0 +1,193 @@
+//! `POST /app/actions`: the buttons that check, pause, resume or remove sites, feeds and rules, also several at once.
+
+use axum::{
+    http::Method,
+    response::{IntoResponse as _, Redirect, Response},
+};
+use maud::{Markup, html};
+use serde::{Deserialize, de::IgnoredAny};
+use symphony_model::steering::definition::{DefinitionView, Kind, State};
+use symphony_protocols::http::Problem;
+
+use super::{
+    form::{self, Typed},
+    next_page::own_page,
+    operator::{Operator, Submitted, definition_path},
+};
+use crate::ui::{
+    frame::layout::Section,
+    widgets::{list, time},
+};
+
+/// Most definitions in one request. A page lists no more.
+const CHOSEN_MAX: usize = 200;
+
+/// What a button does.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Action {
+    Check,
+    Pause,
+    Resume,
+    Remove,
+    Save,
+}
+
+/// The query of the page that follows an action.
+#[derive(Default, Deserialize)]
+pub(crate) struct Done {
+    done: Option<Action>,
+    /// When a check was asked for.
+    pub(crate) since_ms: Option<i64>,
+}
+
+impl Action {
+    /// Returns the word in forms and paths, the label of the button, and the notice afterwards.
+    fn words(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Self::Check => ("check", "Check now", "A run begins in a moment."),
+            Self::Pause => ("pause", "Pause", "Paused."),
+            Self::Resume => ("resume", "Resume", "Resumed."),
+            Self::Remove => ("remove", "Remove", "Removed."),
+            Self::Save => ("save", "Save", "Saved."),
+        }
+    }
+
+    /// Returns the redirect to a page that reports the action.
+    pub(crate) fn redirect(self, page: &str) -> Response {
+        let since = if self == Self::Check { format!("&since_ms={}", time::now_ms()) } else { String::new() };
+        let separator = if page.contains('?') { '&' } else { '?' };
+        Redirect::to(&format!("{page}{separator}done={}{since}", self.words().0)).into_response()
+    }
+}
+
+impl Done {
+    pub(crate) fn notice(&self) -> Markup {
+        html! { @if let Some(action) = self.done { (form::success(action.words().2)) } }
+    }
+}
+
+/// Returns a form around a list whose entries have a [`checkbox`]. It leads `back` to its page.
+pub(crate) fn of_list(csrf: &Markup, back: &str, kind: Kind, list: &Markup) -> Markup {
+    let actions = [Action::Check, Action::Pause, Action::Resume, Action::Remove];
+    html! {
+        form method="post" action="/app/actions" {
+            (csrf)
+            input type="hidden" name="back" value=(back);
+            div.toolbar {
+                span.muted { "With the chosen:" }
+                @for action in actions.into_iter().filter(|action| kind == Kind::Site || *action != Action::Check) { (button(action)) }
+            }
+            (list)
+        }
+    }
+}
+
+/// Returns the checkbox that chooses a definition.
+pub(crate) fn checkbox(definition: &DefinitionView) -> Markup {
+    html! { input.choice type="checkbox" name=(definition.kind.name()) value=(definition.name) aria-label={ "Choose " (definition.name) }; }
+}
+
+/// Returns the buttons for one definition.
+pub(crate) fn of_one(csrf: &Markup, back: &str, definition: &DefinitionView, more: &Markup) -> Markup {
+    html! {
+        form.toolbar method="post" action="/app/actions" {
+            (csrf)
+            input type="hidden" name="back" value=(back);
+            input type="hidden" name=(definition.kind.name()) value=(definition.name);
+            @if definition.state == State::Active && definition.kind == Kind::Site { (button(Action::Check)) }
+            @if definition.state == State::Active { (button(Action::Pause)) }
+            @if definition.state == State::Paused { (button(Action::Resume)) }
+            (more)
+            @if definition.declared_by.is_empty() { (button(Action::Remove)) }
+        }
+        @if let Some(file) = definition.declared_by.first() {
+            p.banner.plain { "It comes from the configuration file of " (file.label) ". Edit or remove it there, and restart." }
+        }
+    }
+}
+
+fn button(action: Action) -> Markup {
+    html! { button.small name="action" value=(action.words().0) { (action.words().1) } }
+}
+
+pub(crate) async fn run(Submitted(operator, typed): Submitted) -> Response {
+    let back = own_page(typed.filled("back"));
+    let chosen = Kind::ALL.into_iter().flat_map(|kind| typed.all(kind.name()).map(move |name| (kind, name)));
+    let chosen: Vec<_> = chosen.take(CHOSEN_MAX).collect();
+    let Ok(action) = Action::deserialize(serde_json::json!(typed.get("action"))) else {
+        return operator.failure(&Problem::bad_request("there is no such button")).await.into_response();
+    };
+    if action == Action::Remove && !typed.has("confirmed") && !chosen.is_empty() {
+        return operator
+            .page(Section::Other, "Remove", question(&operator, &typed, &chosen), None)
+            .await
+            .into_response();
+    }
+    let mut failures =
+        Vec::from_iter(chosen.is_empty().then(|| Problem::unprocessable("tick at least one entry first")));
+    for &(kind, name) in &chosen {
+        let failure = Box::pin(carry_out(&operator, action, kind, name)).await.err();
+        failures.extend(failure.map(|problem| {
+            let detail = format!("“{name}”: {}", problem.detail.as_ref().unwrap_or(&problem.title));
+            problem.with_detail(detail)
+        }));
+    }
+    if let Some(first) = failures.first() {
+        let main = html! {
+            div.heading { h1 { "That did not work" @if failures.len() < chosen.len() { " for all" } } }
+            @for problem in &failures { (form::refusal(Some(problem), &[])) }
+            p { a.button href=(back) { "Back" } }
+        };
+        return operator.page(Section::Other, "That did not work", main, Some(first)).await.into_response();
+    }
+    // The page of a removed definition is gone, and its list is one step up.
+    let list = back.rsplit_once('/').map(|(list, _)| list).filter(|list| action == Action::Remove && *list != "/app");
+    action.redirect(list.unwrap_or(back))
+}
+
+async fn carry_out(operator: &Operator, action: Action, kind: Kind, name: &str) -> Result<(), Problem> {
+    let path = definition_path(kind, name);
+    match action {
+        Action::Check if kind != Kind::Site => Err(Problem::unprocessable("only a site can be checked")),
+        Action::Remove => {
+            let rules = own_rules(operator, kind, name).await;
+            operator.ask::<IgnoredAny>(Method::DELETE, &path).await?;
+            for rule in rules {
+                operator.ask::<IgnoredAny>(Method::DELETE, &definition_path(Kind::Rule, &rule)).await?;
+            }
+            Ok(())
+        }
+        _ => operator.ask::<IgnoredAny>(Method::POST, &format!("{path}/{}", action.words().0)).await.map(drop),
+    }
+}
+
+/// Returns the rules that were added with a site. They have the name that it had then.
+async fn own_rules(operator: &Operator, kind: Kind, name: &str) -> Vec<String> {
+    let (Kind::Site, Ok(defined)) = (kind, operator.console.web.definitions.current().await) else { return Vec::new() };
+    let own =
+        defined.rules_of(name).filter(|rule| rule.declarations.is_empty() && defined.present_name(&rule.name) == name);
+    own.map(|rule| rule.name.clone()).collect()
+}
+
+fn question(operator: &Operator, typed: &Typed, chosen: &[(Kind, &str)]) -> Markup {
+    html! {
+        div.heading { h1 { "Remove" } }
+        form.card.panel method="post" action="/app/actions" {
+            (operator.csrf)
+            (typed.hidden(&["back"]))
+            input type="hidden" name="confirmed" value="true";
+            ul { @for (kind, name) in chosen { li { (name) input type="hidden" name=(kind.name()) value=(name); } } }
+            @if chosen.iter().any(|(kind, _)| kind.has_items()) {
+                p {
+                    "The items are no longer tracked, and the alert that was added with a site goes too. Their history "
+                    "stays: " a href=(list::url("/app/", [("gone", "true")])) { "see it under gone items" } "."
+                }
+            }
+            div.toolbar {
+                button name="action" value="remove" { "Remove" }
+                a.button.quiet href=(own_page(typed.filled("back"))) { "Cancel" }
+            }
+        }
+    }
+}

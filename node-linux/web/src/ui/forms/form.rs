@@ -1,0 +1,218 @@
+//! Forms for the keys of a site, a feed, a rule or a setting: their inputs, what was typed, and why it was refused.
+
+use maud::{Markup, html};
+use serde_json::{Map, Value};
+use symphony_protocols::http::Problem;
+
+use crate::ui::widgets::value;
+
+/// The usual times between runs.
+pub(crate) const INTERVALS: &[(&str, &str)] = &[
+    ("15m", "Every 15 minutes"),
+    ("1h", "Every hour"),
+    ("6h", "Every 6 hours"),
+    ("1day", "Every day"),
+    ("7days", "Every week"),
+];
+
+/// The fields of a form, as they were typed.
+#[derive(Clone, Default)]
+pub(crate) struct Typed(pub(crate) Vec<(String, String)>);
+
+/// The input for one key.
+#[derive(Clone, Copy)]
+pub(crate) struct Input {
+    pub(crate) key: &'static str,
+    pub(crate) label: &'static str,
+    /// Parts between backticks are code.
+    pub(crate) hint: &'static str,
+    pub(crate) control: Control,
+}
+
+/// How a value is typed. An empty input removes its key.
+#[derive(Clone, Copy)]
+pub(crate) enum Control {
+    Text,
+    /// Text that is neither shown nor trimmed.
+    Secret,
+    Number,
+    /// A list with an element on each line.
+    Lines,
+    /// A list with commas between its elements.
+    Words,
+    /// The same with numbers.
+    Numbers,
+    Checkbox,
+    /// Values with their labels. Another present value is offered too.
+    Choice(&'static [(&'static str, &'static str)]),
+}
+
+impl Typed {
+    /// Returns the fields that show some settings.
+    pub(crate) fn of(settings: &Value, inputs: &[Input]) -> Self {
+        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let field = |input: &Input| {
+            let separator = if matches!(input.control, Control::Lines) { "\n" } else { ", " };
+            let typed = match settings.get(input.key)? {
+                Value::Null | Value::Bool(false) => return None,
+                Value::Array(values) if values.is_empty() && matches!(input.control, Control::Numbers) => {
+                    "none".to_owned()
+                }
+                Value::Array(values) => values.iter().map(text).collect::<Vec<_>>().join(separator),
+                value => text(value),
+            };
+            Some((input.key.to_owned(), typed))
+        };
+        Self(inputs.iter().filter_map(field).collect())
+    }
+
+    /// Returns a field without the spaces around it; empty if it is missing.
+    pub(crate) fn get(&self, key: &str) -> &str {
+        self.verbatim(key).trim()
+    }
+
+    pub(crate) fn verbatim(&self, key: &str) -> &str {
+        self.all(key).next().unwrap_or_default()
+    }
+
+    pub(crate) fn filled(&self, key: &str) -> Option<&str> {
+        Some(self.get(key)).filter(|text| !text.is_empty())
+    }
+
+    pub(crate) fn has(&self, key: &str) -> bool {
+        self.filled(key).is_some()
+    }
+
+    /// Returns all fields of one name.
+    pub(crate) fn all<'a>(&'a self, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+        let key = key.to_owned();
+        self.0.iter().filter(move |(own, _)| *own == key).map(|(_, text)| text.as_str())
+    }
+
+    pub(crate) fn set(&mut self, key: &str, text: impl Into<String>) {
+        self.0.retain(|(own, _)| own != key);
+        self.0.push((key.to_owned(), text.into()));
+    }
+
+    /// Returns hidden fields that pass some values on to the next request.
+    pub(crate) fn hidden(&self, keys: &[&str]) -> Markup {
+        html! { @for key in keys.iter().filter(|key| self.has(key)) { input type="hidden" name=(key) value=(self.get(key)); } }
+    }
+
+    /// Returns the settings `before` with the values of the inputs. The API checks them.
+    pub(crate) fn over(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
+        let number = |text: &str| text.parse::<u64>().map_or_else(|_| text.into(), Value::from);
+        let mut keys = before.as_object().cloned().unwrap_or_default();
+        for &Input { key, control, .. } in inputs {
+            keys.remove(key);
+            let Some(text) = self.filled(key) else { continue };
+            let parts =
+                |separators: &'static [char]| text.split(separators).map(str::trim).filter(|part| !part.is_empty());
+            let value = match control {
+                Control::Text | Control::Choice(_) => text.into(),
+                Control::Secret => self.verbatim(key).into(),
+                Control::Number => number(text),
+                Control::Lines => parts(&['\n']).collect(),
+                Control::Words => parts(&[',']).collect(),
+                Control::Numbers => parts(&[',', ' ']).filter(|part| *part != "none").map(number).collect(),
+                Control::Checkbox => true.into(),
+            };
+            keys.insert(key.to_owned(), value);
+        }
+        keys
+    }
+}
+
+impl Input {
+    pub(crate) const fn new(key: &'static str, label: &'static str, control: Control, hint: &'static str) -> Self {
+        Self { key, label, hint, control }
+    }
+
+    pub(crate) fn render(&self, typed: &Typed) -> Markup {
+        let Self { key, label, hint, control } = *self;
+        let (text, described) = (typed.verbatim(key), (!hint.is_empty()).then(|| format!("{key}-hint")));
+        let described = described.as_deref();
+        html! {
+            div.field.wide[matches!(control, Control::Lines | Control::Checkbox)] {
+                @if !matches!(control, Control::Checkbox) { label for=(key) { (label) } }
+                @match control {
+                    Control::Checkbox => label.check {
+                        input type="checkbox" name=(key) value="true" checked[typed.has(key)] aria-describedby=[described];
+                        (label)
+                    },
+                    Control::Lines => textarea id=(key) name=(key) rows="3" spellcheck="false" autocapitalize="none"
+                        aria-describedby=[described] { (text) },
+                    Control::Choice(choices) => select id=(key) name=(key) aria-describedby=[described] {
+                        @if choices.iter().all(|(value, _)| *value != text) {
+                            option value=(text) selected { @if text.is_empty() { "As usual" } @else { (text) } }
+                        }
+                        @for (value, label) in choices { option value=(value) selected[*value == text] { (label) } }
+                    },
+                    Control::Secret => input id=(key) type="password" name=(key) value=(text) autocomplete="new-password"
+                        aria-describedby=[described];,
+                    _ => input id=(key) type="text" name=(key) value=(text) autocomplete="off" autocapitalize="none"
+                        inputmode=[matches!(control, Control::Number).then_some("numeric")] aria-describedby=[described];,
+                }
+                @if let Some(id) = described { p.hint id=(id) { (value::prose(hint)) } }
+            }
+        }
+    }
+}
+
+/// Returns inputs side by side, as far as they fit.
+pub(crate) fn inputs(inputs: &[Input], typed: &Typed) -> Markup {
+    html! { div.inputs { @for input in inputs { (input.render(typed)) } } }
+}
+
+/// Returns the reason of a refusal as a sentence. The API begins it with a key, and people know the label of its input.
+pub(crate) fn reason(problem: &Problem, inputs: &[Input]) -> String {
+    let detail = problem.detail.as_deref().unwrap_or(&problem.title);
+    let labelled = detail.split_once(": ").and_then(|(key, rest)| {
+        let input = inputs.iter().find(|input| key.split('[').next() == Some(input.key))?;
+        Some(format!("{}: {rest}", input.label))
+    });
+    format!("{}.", value::capitalized(labelled.as_deref().unwrap_or(detail)).trim_end_matches('.'))
+}
+
+/// Returns the notice of a refusal, if there is one.
+pub(crate) fn refusal(problem: Option<&Problem>, inputs: &[Input]) -> Markup {
+    html! { @if let Some(problem) = problem { p.banner.bad role="alert" { (value::prose(&reason(problem, inputs))) } } }
+}
+
+/// Returns the notice of a success.
+pub(crate) fn success(text: &str) -> Markup {
+    html! { p.banner.good role="status" { (text) } }
+}
+
+/// Adds to the reason why a test has failed that the form was saved all the same.
+pub(crate) fn saved_but_not_sent(problem: Problem) -> Problem {
+    let detail = format!("saved, but the test has failed: {}", problem.detail.as_ref().unwrap_or(&problem.title));
+    problem.with_detail(detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_form_gives_back_what_it_shows_and_keeps_other_keys() {
+        let input = |key, control| Input::new(key, "", control, "");
+        let inputs = [
+            input("start", Control::Lines),
+            input("tags", Control::Words),
+            input("rows", Control::Numbers),
+            input("no_rows", Control::Numbers),
+            input("port", Control::Number),
+            input("browser", Control::Checkbox),
+            input("password", Control::Secret),
+        ];
+        let settings = json!({
+            "start": ["https://a.example/1,2", "https://a.example/3"], "tags": ["living room", "oak"], "rows": [3, 4],
+            "no_rows": [], "port": 25, "browser": true, "password": " spaced ", "retries": 1,
+        });
+        assert_eq!(json!(Typed::of(&settings, &inputs).over(&settings, &inputs)), settings);
+        assert_eq!(json!(Typed::default().over(&settings, &inputs)), json!({"retries": 1}));
+    }
+}

@@ -1,0 +1,11 @@
+//! The page to which a login or a button leads afterwards.
+
+/// The page after a login that names no other.
+pub(crate) const DEFAULT_PAGE: &str = "/app/problems";
+
+/// Returns `next` if it is one of our pages, so that a link cannot send a user elsewhere.
+pub(crate) fn own_page(next: Option<&str>) -> &str {
+    let is_plain = |byte: u8| byte.is_ascii_graphic() && byte != b'\\';
+    next.filter(|next| next.starts_with("/app/") && !next.contains("//") && next.bytes().all(is_plain))
+        .unwrap_or(DEFAULT_PAGE)
+}

@@ -1,0 +1,265 @@
+//! The user behind a request for a page that steers, and the way from a form to the API.
+//!
+//! A form changes nothing by itself. It becomes the request that a program would send, and this node or its leader
+//! answers that.
+
+use axum::{
+    Form,
+    body::{Body, Bytes, to_bytes},
+    extract::{FromRequest, FromRequestParts, Multipart, Request},
+    http::{self, Extensions, HeaderMap, Method, StatusCode, header, request::Parts},
+    response::{IntoResponse, Response},
+};
+use maud::Markup;
+use serde::{Serialize, de::DeserializeOwned};
+use symphony_model::{
+    records::Page as Rows,
+    steering::definition::{DefinitionView, Kind, SettingsRequest},
+};
+use symphony_notify::encoded;
+use symphony_pipeline::{
+    access::{self, session::Session},
+    previews::{SampleRequest, SentSample},
+};
+use symphony_protocols::http::Problem;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tower_service::Service as _;
+
+use super::{
+    console::Console,
+    form::{self, Typed},
+};
+use crate::{
+    api::files::CONTENT_SIZE_MAX,
+    ui::{
+        frame::{
+            layout::{self, Section},
+            response::Page,
+        },
+        widgets::list,
+    },
+};
+
+/// Largest answer of the API, and largest text in a form with a file, in bytes.
+const ANSWER_SIZE_MAX: usize = 16 << 20;
+const TEXT_SIZE_MAX: usize = 16 << 10;
+
+/// Forms with a file that are in memory at once.
+static FILES: Semaphore = Semaphore::const_new(1);
+
+/// A user who is logged in. Others are led to the login.
+pub(crate) struct Operator {
+    pub(crate) console: Console,
+    pub(crate) headers: HeaderMap,
+    /// The hidden field that each form needs.
+    pub(crate) csrf: Markup,
+    /// With the address of the client.
+    extensions: Extensions,
+}
+
+/// A form from one of our pages.
+pub(crate) struct Submitted(pub(crate) Operator, pub(crate) Typed);
+
+/// The same with the field `file`. The field `csrf` must come before it.
+pub(crate) struct SubmittedFile {
+    pub(crate) operator: Operator,
+    pub(crate) typed: Typed,
+    /// Name and content; none if no file was chosen.
+    pub(crate) file: Result<Option<(String, Bytes)>, Problem>,
+    /// Keep it until the content is dropped.
+    pub(crate) turn: Option<SemaphorePermit<'static>>,
+}
+
+impl FromRequestParts<Console> for Operator {
+    type Rejection = Response;
+
+    async fn from_request_parts(head: &mut Parts, console: &Console) -> Result<Self, Response> {
+        let Some(session) = Session::of(&console.web.bearer, &head.headers) else {
+            return Err(access::to_login(&head.method, &head.uri));
+        };
+        let (headers, extensions) = (head.headers.clone(), access::client_of(&head.extensions));
+        Ok(Self { console: console.clone(), headers, csrf: session.csrf_field(), extensions })
+    }
+}
+
+impl FromRequest<Console> for Submitted {
+    type Rejection = Response;
+
+    async fn from_request(request: Request, console: &Console) -> Result<Self, Response> {
+        let (operator, request) = Operator::of(request, console).await?;
+        let Form(fields) = Form::from_request(request, console).await.map_err(IntoResponse::into_response)?;
+        let typed = Typed(fields);
+        operator.check(&typed).await?;
+        Ok(Self(operator, typed))
+    }
+}
+
+impl FromRequest<Console> for SubmittedFile {
+    type Rejection = Response;
+
+    async fn from_request(request: Request, console: &Console) -> Result<Self, Response> {
+        let (operator, request) = Operator::of(request, console).await?;
+        let mut form = Multipart::from_request(request, console).await.map_err(IntoResponse::into_response)?;
+        let (mut typed, mut file, mut turn) = (Typed::default(), Ok(None), None);
+        while let Ok(Some(mut part)) = form.next_field().await {
+            let (key, name) = (part.name().unwrap_or_default().to_owned(), part.file_name().map(str::to_owned));
+            if name.is_some() && turn.is_none() {
+                operator.check(&typed).await?;
+                turn = FILES.acquire().await.ok();
+            }
+            let (mut content, size_max) = (Vec::new(), if name.is_some() { CONTENT_SIZE_MAX } else { TEXT_SIZE_MAX });
+            let is_whole = loop {
+                match part.chunk().await {
+                    Ok(Some(chunk)) if content.len() + chunk.len() <= size_max => content.extend_from_slice(&chunk),
+                    Ok(None) => break true,
+                    _ => break false,
+                }
+            };
+            match name {
+                _ if !is_whole || typed.0.len() > 100 => {
+                    let detail = format!("file: it is incomplete, or larger than {} MiB", CONTENT_SIZE_MAX >> 20);
+                    file = Err(Problem::unprocessable(detail));
+                    break;
+                }
+                Some(name) => file = Ok((!name.is_empty()).then(|| (name, content.into()))),
+                None => typed.0.push((key, String::from_utf8_lossy(&content).into_owned())),
+            }
+        }
+        operator.check(&typed).await?;
+        Ok(Self { operator, typed, file, turn })
+    }
+}
+
+impl Operator {
+    /// Returns a page. With a `refusal`, it has the status of that.
+    pub(crate) async fn page(&self, section: Section, title: &str, main: Markup, refusal: Option<&Problem>) -> Page {
+        let page = Page::ok(layout::page(&self.console.frames.read(section).await, title, &main));
+        Page { status: refusal.map_or(StatusCode::OK, status), is_personal: true, ..page }
+    }
+
+    /// Returns a page that has nothing but the reason why a request has failed.
+    pub(crate) async fn failure(&self, problem: &Problem) -> Page {
+        let frame = self.console.frames.read(Section::Other).await;
+        Page::error(&frame, status(problem), "That did not work", &form::reason(problem, &[]))
+    }
+
+    /// Sends a request without a body.
+    pub(crate) async fn ask<T: DeserializeOwned>(&self, method: Method, path: &str) -> Result<T, Problem> {
+        self.call(http::Request::builder().method(method).uri(path), Body::empty()).await
+    }
+
+    /// Sends a request with JSON.
+    pub(crate) async fn send<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: &(impl Serialize + Sync),
+    ) -> Result<T, Problem> {
+        self.with_json(http::Request::builder().method(method).uri(path), body).await
+    }
+
+    /// Sends a test alert, and returns where it went, in words.
+    pub(crate) async fn send_sample(&self, request: SampleRequest) -> Result<String, Problem> {
+        let SentSample { outcome } = self.send(Method::POST, "/v1/samples", &request).await?;
+        Ok(outcome)
+    }
+
+    /// Posts a file.
+    pub(crate) async fn upload<T: DeserializeOwned>(&self, path: &str, content: Bytes) -> Result<T, Problem> {
+        self.call(http::Request::post(path), content.into()).await
+    }
+
+    pub(crate) async fn definition(&self, kind: Kind, name: &str) -> Result<DefinitionView, Problem> {
+        self.ask(Method::GET, &definition_path(kind, name)).await
+    }
+
+    /// Returns a page of definitions.
+    pub(crate) async fn definitions(&self, kind: Kind, cursor: Option<&str>) -> Result<Rows<DefinitionView>, Problem> {
+        self.ask(Method::GET, &list::url(&kind.path(), cursor.map(|cursor| ("cursor", cursor)))).await
+    }
+
+    /// Replaces the definition that has this `version`, or else adds one.
+    pub(crate) async fn save(
+        &self,
+        kind: Kind,
+        name: &str,
+        version: Option<&str>,
+        settings: &SettingsRequest,
+    ) -> Result<DefinitionView, Problem> {
+        if matches!(name, "" | "." | "..") {
+            return Err(Problem::unprocessable("name: give it a name"));
+        }
+        let request = http::Request::put(definition_path(kind, name));
+        let request = match version {
+            Some(version) => request.header(header::IF_MATCH, version),
+            None => request.header(header::IF_NONE_MATCH, "*"),
+        };
+        self.with_json(request, settings).await
+    }
+
+    async fn of(request: Request, console: &Console) -> Result<(Self, Request), Response> {
+        let (mut head, body) = request.into_parts();
+        Ok((Self::from_request_parts(&mut head, console).await?, Request::from_parts(head, body)))
+    }
+
+    /// Refuses a form that another site has sent. Its values are not shown, so that nobody is lured into saving them.
+    async fn check(&self, typed: &Typed) -> Result<(), Response> {
+        match Session::check(&self.console.web.bearer, &self.headers, typed.get("csrf")) {
+            Ok(()) => Ok(()),
+            Err(reason) => {
+                Err(self.failure(&Problem::new(StatusCode::FORBIDDEN).with_detail(reason)).await.into_response())
+            }
+        }
+    }
+
+    async fn with_json<T: DeserializeOwned>(
+        &self,
+        request: http::request::Builder,
+        body: &(impl Serialize + Sync),
+    ) -> Result<T, Problem> {
+        let body = serde_json::to_vec(body).map_err(|error| Problem::bad_request(error.to_string()))?;
+        self.call(request.header(header::CONTENT_TYPE, "application/json"), body.into()).await
+    }
+
+    async fn call<T: DeserializeOwned>(&self, request: http::request::Builder, body: Body) -> Result<T, Problem> {
+        let request = request.header(header::AUTHORIZATION, self.console.web.bearer.header()).body(body);
+        let body = Box::pin(self.answer(request.map_err(|error| Problem::bad_request(error.to_string()))?)).await?;
+        serde_json::from_slice(if body.is_empty() { b"null" } else { &body }).map_err(|error| unreachable(&error))
+    }
+
+    /// Returns the body of a successful answer.
+    async fn answer(&self, mut request: Request) -> Result<Bytes, Problem> {
+        let Console { web, api, managers, .. } = &self.console;
+        let leadership = web.leadership.current();
+        let response = match leadership.leader_url.filter(|_| leadership.leader != Some(leadership.me)) {
+            Some(url) => managers.proxy.forward(&url, request).await.map_err(|error| unreachable(&error))?,
+            None => {
+                *request.extensions_mut() = self.extensions.clone();
+                let Ok(response) = api.clone().call(request).await;
+                response
+            }
+        };
+        let status = response.status();
+        let body = to_bytes(response.into_body(), ANSWER_SIZE_MAX).await.map_err(|error| unreachable(&error))?;
+        match status {
+            _ if status.is_success() => Ok(body),
+            StatusCode::MISDIRECTED_REQUEST => Err(unreachable(&"no node leads at this moment")),
+            _ => Err(serde_json::from_slice(&body)
+                .unwrap_or_else(|_| Problem::new(status).with_detail(String::from_utf8_lossy(&body)))),
+        }
+    }
+}
+
+/// Returns the path of a definition in the API.
+pub(crate) fn definition_path(kind: Kind, name: &str) -> String {
+    format!("{}/{}", kind.path(), encoded(name))
+}
+
+pub(crate) fn status(problem: &Problem) -> StatusCode {
+    StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY)
+}
+
+fn unreachable(cause: &dyn std::fmt::Display) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE)
+        .with_detail(format!("the leader does not answer ({cause}); try again"))
+}

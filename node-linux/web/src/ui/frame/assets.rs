@@ -1,0 +1,40 @@
+//! The style sheet, the script and the icon. They are compiled into the program.
+
+use std::sync::LazyLock;
+
+use axum::{Router, http::header, response::IntoResponse, routing::get};
+use sha2::{Digest, Sha256};
+
+use crate::WebState;
+
+const STYLE: &str = concat!(
+    include_str!("../../../assets/style.css"),
+    include_str!("../../../assets/console.css"),
+    include_str!("../../../assets/offers.css"),
+    include_str!("../../../assets/forms.css")
+);
+
+pub(crate) static STYLE_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/style.css", STYLE));
+
+const SCRIPT: &str = include_str!("../../../assets/live.js");
+
+pub(crate) static SCRIPT_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/live.js", SCRIPT));
+
+const ICON: &str = include_str!("../../../assets/icon.svg");
+
+pub(crate) fn routes() -> Router<WebState> {
+    Router::new()
+        .route("/app/style.css", get(|| async { asset("text/css; charset=utf-8", STYLE) }))
+        .route("/app/live.js", get(|| async { asset("text/javascript; charset=utf-8", SCRIPT) }))
+        .route("/app/icon.svg", get(|| async { asset("image/svg+xml", ICON) }))
+}
+
+/// Returns the URL of an asset. It contains a hash, so that browsers fetch a new version at once.
+fn versioned(path: &str, content: &str) -> String {
+    let hash = hex::encode(Sha256::digest(content));
+    format!("{path}?{}", hash.get(..12).unwrap_or(&hash))
+}
+
+fn asset(media_type: &'static str, text: &'static str) -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "max-age=86400")], text)
+}

@@ -1,0 +1,102 @@
+//! A page as an HTTP response: its status, its security headers, and the error pages.
+
+use axum::{
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use maud::{Markup, html};
+use symphony_protocols::http::Problem;
+use symphony_store::DatabaseError;
+
+use super::layout::{self, Frame};
+
+/// Allows our own style sheet and icon, and nothing else. Each page adds what it needs.
+const CONTENT_SECURITY_POLICY: &str =
+    "default-src 'none'; style-src 'self'; base-uri 'none'; frame-ancestors 'none'; img-src 'self'";
+
+/// An HTML response.
+pub(crate) struct Page {
+    pub(crate) status: StatusCode,
+    pub(crate) markup: Markup,
+    /// Only a live page may run a script. These are the other origins that it may call, separated by spaces.
+    pub(crate) live_origins: Option<String>,
+    /// Whether it has pictures from shops. They are a part of the page, so the browser asks nobody for them.
+    pub(crate) shows_pictures: bool,
+    /// Whether it may show secrets or addresses, so that nothing must store it.
+    pub(crate) is_personal: bool,
+    /// Whether the browser loads it again in a moment.
+    pub(crate) reloads: bool,
+}
+
+impl Page {
+    pub(crate) fn ok(markup: Markup) -> Self {
+        let (live_origins, shows_pictures, is_personal, reloads) = Default::default();
+        Self { status: StatusCode::OK, markup, live_origins, shows_pictures, is_personal, reloads }
+    }
+
+    /// Returns the page with the status of a refusal.
+    pub(crate) fn refused(self, problem: &Problem) -> Response {
+        let wait = problem.retry_after.map(|wait| [(header::RETRY_AFTER, wait.as_secs() + 1)]);
+        (wait, Self { status: StatusCode::from_u16(problem.status).unwrap_or(StatusCode::FORBIDDEN), ..self })
+            .into_response()
+    }
+
+    /// Builds an error page with a link to all items.
+    pub(crate) fn error(frame: &Frame, status: StatusCode, title: &str, advice: &str) -> Self {
+        let body = html! {
+            div.notice {
+                h1 { (title) }
+                p { (advice) }
+                p { a.button href="/app/" { "All items" } }
+            }
+        };
+        Self { status, ..Self::ok(layout::page(frame, title, &body)) }
+    }
+
+    pub(crate) fn database_error(frame: &Frame, error: &DatabaseError) -> Self {
+        match error {
+            DatabaseError::Invalid(detail) => Self::error(
+                frame,
+                StatusCode::BAD_REQUEST,
+                "This address is not valid",
+                &format!("The reason: {detail}."),
+            ),
+            error => {
+                tracing::warn!(%error, "cannot render a page");
+                Self::error(
+                    frame,
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "The database is not available",
+                    "No data is lost. Reload the page in a moment.",
+                )
+            }
+        }
+    }
+}
+
+impl IntoResponse for Page {
+    fn into_response(self) -> Response {
+        let mut headers = HeaderMap::new();
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
+        headers.insert(
+            header::CACHE_CONTROL,
+            HeaderValue::from_static(if self.is_personal { "no-store" } else { "no-cache" }),
+        );
+        if self.reloads {
+            headers.insert(header::REFRESH, HeaderValue::from_static("2"));
+        }
+        let pictures = if self.shows_pictures { " data:" } else { "" };
+        let allowed = match self.live_origins {
+            Some(origins) => format!("script-src 'self'; connect-src 'self' {origins}; form-action 'self' {origins}"),
+            None => "form-action 'self'".to_owned(),
+        };
+        let policy = HeaderValue::try_from(format!("{CONTENT_SECURITY_POLICY}{pictures}; {allowed}"));
+        headers.insert(
+            header::CONTENT_SECURITY_POLICY,
+            policy.unwrap_or(HeaderValue::from_static(CONTENT_SECURITY_POLICY)),
+        );
+        headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
+        headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        (self.status, headers, layout::without_marks(self.markup)).into_response()
+    }
+}

@@ -1,0 +1,228 @@
+//! The page `/app/items/{id}`, one item with its prices, its alerts, its fields and its history.
+
+use std::time::Duration;
+
+use axum::{
+    Extension,
+    extract::{Path, Query, State},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse as _, Response},
+};
+use maud::{Markup, html};
+use serde::Deserialize;
+use serde_json::Value;
+use symphony_model::{
+    change::{Change, ChangeQuery},
+    listing::{ItemSelection, ListedItem},
+    records::{Page as Rows, Trace},
+};
+use symphony_store::DatabaseError;
+use tokio::{sync::Semaphore, time::timeout};
+
+use super::{
+    changes, chart, item_trace, items, price_history, same_product,
+    watch::{Refusal, WatchSection},
+};
+use crate::{
+    WebState,
+    ui::{
+        frame::{
+            layout::{self, Frames, Section},
+            response::Page,
+        },
+        widgets::{fields, list, offer, time, value},
+    },
+};
+
+/// Changes that the page shows.
+const CHANGES_SHOWN: Option<u32> = Some(5);
+/// Longest value with a link to other items that have it, in bytes.
+const SHARED_SIZE_MAX: usize = 60;
+/// Traces that are read at once. A trace searches the content of files, which must not occupy the connections of
+/// writes.
+static TRACES: Semaphore = Semaphore::const_new(1);
+/// Longest wait for other traces. After that, the page has no steps.
+const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// Most offers of other sources in the chart.
+const OTHERS_DRAWN: usize = 5;
+
+/// The query of the page.
+#[derive(Clone, Copy, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ItemView {
+    /// Whether the chart has the prices of other sources too.
+    others: bool,
+}
+
+/// `GET /app/items/{id}`.
+pub(crate) async fn page(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Path(id): Path<String>,
+    Query(view): Query<ItemView>,
+    headers: HeaderMap,
+) -> Response {
+    respond(&web, &frames, (&id, view), &headers, None).await
+}
+
+/// Returns the page, with the reason if its form was refused.
+pub(crate) async fn respond(
+    web: &WebState,
+    frames: &Frames,
+    (id, view): (&str, ItemView),
+    headers: &HeaderMap,
+    refusal: Option<&Refusal>,
+) -> Response {
+    let frame = frames.read(Section::Items).await;
+    let page = match Box::pin(content(web, (id, view), headers, refusal)).await {
+        Ok(Some((title, content))) => {
+            let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);
+            Page { status, ..Page::ok(layout::page(&frame, &title, &content)) }
+        }
+        Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "Item not found", "It may be stored under another id."),
+        Err(error) => Page::database_error(&frame, &error),
+    };
+    let mut response = page.into_response();
+    // After a login, the page shows mail addresses.
+    if headers.contains_key(header::COOKIE) {
+        response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    }
+    response
+}
+
+/// Returns the title and the content of the page; none if there is no such item.
+async fn content(
+    web: &WebState,
+    (id, view): (&str, ItemView),
+    headers: &HeaderMap,
+    refusal: Option<&Refusal>,
+) -> Result<Option<(String, Markup)>, DatabaseError> {
+    let Some(row) = web.database.item(id).await? else { return Ok(None) };
+    let trace = async {
+        let Ok(_permit) = timeout(TRACE_WAIT_MAX, TRACES.acquire()).await else { return Ok(None) };
+        web.database.trace(id).await
+    };
+    let (steps, trace) = tokio::try_join!(price_history::history(&web.database, &row), trace)?;
+    let query = ChangeQuery { item: Some(id.to_owned()), limit: CHANGES_SHOWN, ..ChangeQuery::default() };
+    let latest = web.database.latest_changes(&query).await?;
+    let alerts =
+        WatchSection { web, headers, item: &row, price: price_history::latest(&steps), refusal }.render().await?;
+    let (item, now_ms) = (&row.stored.item, time::now_ms());
+    let (offers, _) = same_product::read(&web.database, item).await?;
+    let currency = price_history::latest(&steps).map(|price| &price.currency);
+    let is_rival = |other: &&ListedItem| {
+        let other = &other.stored.item;
+        other.id != item.id && other.price().is_some_and(|(_, price)| Some(&price.currency) == currency)
+    };
+    let mut others = Vec::new();
+    for other in offers.iter().filter(is_rival).take(if view.others { OTHERS_DRAWN } else { 0 }) {
+        others.push((other.stored.item.site.as_str(), price_history::history(&web.database, other).await?));
+    }
+    let switch = html! {
+        @if view.others { a href={ (items::item_url(id)) "#prices" } { "Show only this source" } }
+        @else if offers.iter().any(|it| is_rival(&it)) { a href={ (items::item_url(id)) "?others=true#prices" } { "Show the other sources too" } }
+    };
+    let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result).map(|run| run.finished_at_ms);
+    let title = items::title(&item.title, &item.url);
+    let content = html! {
+        nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
+        article.item {
+            div.heading {
+                h1 { (title) }
+                @if item.price().is_some() { p.price { (items::marked_price(item)) } }
+            }
+            div.offer { p { (value::source(&item.url)) } p { (offer::change(&row)) " " (offer::availability(&row)) } }
+            @if let Some(at_ms) = row.gone_at_ms {
+                p.banner.bad { "This item has left its site. It is missing since the run of " (time::full(at_ms)) ". These are its last values." }
+            }
+            (fields::doubts(item))
+            (chart::prices((&item.site, &steps), &others, &switch, now_ms))
+            (same_product::section(&offers, item, now_ms))
+            (alerts)
+            (details(&row, &query, &latest, trace.as_ref(), (last_run, now_ms)))
+        }
+    };
+    Ok(Some((title.to_owned(), content)))
+}
+
+fn details(
+    row: &ListedItem,
+    query: &ChangeQuery,
+    latest: &Rows<Change>,
+    trace: Option<&Trace>,
+    (last_run_ms, now_ms): (Option<i64>, i64),
+) -> Markup {
+    let (row, item) = (&row.stored, &row.stored.item);
+    let mut shown = fields::in_order(item);
+    // The heading shows the title, but not its source.
+    shown.retain(|(name, field)| field.as_str() != Some(&item.title) || item.source(name).is_some());
+    html! {
+        section.fields aria-labelledby="fields" {
+            h2 #fields { "Fields" }
+            @if shown.is_empty() {
+                p.muted { "The title is the only field." }
+            } @else {
+                dl {
+                    @for (name, field) in &shown {
+                        dt { (fields::label(name)) }
+                        dd { (field_value(name, field)) (similar(name, field)) (fields::source(item, name)) }
+                    }
+                }
+                @if shown.iter().any(|(name, _)| fields::is_guessed(item, name)) { (fields::legend()) }
+            }
+        }
+        @if !latest.rows.is_empty() {
+            section aria-labelledby="changes" {
+                h2 #changes { "Changes" }
+                (changes::table(&latest.rows, false, false, now_ms))
+                div.remarks {
+                    p { @if latest.next.is_some() { a href=(changes::url(query)) { "All changes of this item" } } }
+                    (list::exports("changes", &[("item", &item.id)]))
+                }
+            }
+        }
+        section aria-labelledby="history" {
+            h2 #history { "History" }
+            @match trace {
+                Some(trace) => (item_trace::steps(trace, now_ms)),
+                None => p.muted { "The database is busy. Reload the page to see all steps." },
+            }
+            dl {
+                dt { "First stored" }
+                dd { (time::full(row.first_stored_at_ms)) }
+                dt { "Last changed" }
+                dd { (time::full(row.stored_at_ms)) " (" (time::ago(row.stored_at_ms, now_ms)) ")" }
+                dt { "Revision" }
+                dd { (value::count(row.revision)) ", under term " (row.term) }
+                dt { "These values were found" }
+                dd { (time::full(item.scraped_at_ms)) }
+                @if let Some(at_ms) = last_run_ms { dt { "Last run of its site" } dd { (time::full(at_ms)) } }
+                dt { "Identity" }
+                dd { code { (item.id) } }
+            }
+        }
+        p { a href={ (items::item_url(&item.id)) "/json" } { "This item as JSON" } }
+    }
+}
+
+fn field_value(name: &str, field: &Value) -> Markup {
+    html! {
+        div.value { @if let Some(words) = fields::words(name, field.as_str()) { (words) } @else { (value::full(field)) } }
+    }
+}
+
+fn site_link(site: &str) -> Markup {
+    let query = ItemSelection { site: Some(site.to_owned()), ..items::present() };
+    html! { a href=(items::url(&query)) { (site) } }
+}
+
+/// Returns a link to all items with the same value, if that is a short text such as a category.
+fn similar(name: &str, field: &Value) -> Markup {
+    let Some(text) = field.as_str().filter(|text| text.len() <= SHARED_SIZE_MAX && value::short(field).is_some())
+    else {
+        return html! {};
+    };
+    let query = ItemSelection { field: Some(name.to_owned()), value: Some(text.to_owned()), ..items::present() };
+    html! { " " a.similar href=(items::url(&query)) aria-label={ "Items with the same " (fields::label(name)) } { "see all" } }
+}

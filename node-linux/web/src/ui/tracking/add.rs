@@ -1,0 +1,177 @@
+//! The page `/app/add`: from pasted addresses, over what is read there, to sites with their alerts.
+
+mod many;
+mod one;
+
+use axum::{
+    http::Method,
+    response::{IntoResponse as _, Redirect, Response},
+};
+use maud::{Markup, html};
+use serde_json::{Map, Value, json};
+use symphony_model::{
+    item::Item,
+    price::typed_amount,
+    steering::{definition::SettingsRequest, preview::SitePreview},
+    stock::Stock,
+};
+use symphony_protocols::http::Problem;
+use url::Url;
+
+pub(crate) use self::one::{correct, correction};
+use super::{import, site};
+use crate::{
+    api::imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
+    ui::{
+        account::settings,
+        forms::{
+            form::{self, Control, INTERVALS, Input, Typed},
+            operator::{Operator, Submitted},
+        },
+        frame::{layout::Section, response::Page},
+        products::items,
+        widgets::{fields, offer},
+    },
+};
+
+const ADDRESSES: Input = Input::new(
+    "addresses",
+    "Address of a product or a shop",
+    Control::Lines,
+    "Paste one, or many with one on each line. You will see what is read before anything is saved.",
+);
+
+/// The keys of a site that the user chooses.
+const SITE: [Input; 2] = [
+    Input::new("every", "How often", Control::Choice(INTERVALS), ""),
+    Input::new("tags", "Tags", Control::Words, "Optional, with commas between them."),
+];
+
+const FALLS: Input = Input::new("falls", "the price falls", Control::Checkbox, "");
+const BACK: Input = Input::new("back", "it is back in stock", Control::Checkbox, "");
+const BELOW: Input = Input::new("below", "Only when it is below", Control::Text, "");
+
+/// `GET /app/add`.
+pub(crate) async fn page(operator: Operator) -> Page {
+    first_step(&operator, &Typed::default(), None).await
+}
+
+/// `POST /app/add`.
+pub(crate) async fn submit(Submitted(operator, mut typed): Submitted) -> Response {
+    let urls = match read(typed.get(ADDRESSES.key)) {
+        Ok(urls) => urls,
+        Err(reason) => {
+            return first_step(&operator, &typed, Some(&Problem::unprocessable(reason))).await.into_response();
+        }
+    };
+    if !typed.has("every") {
+        for (key, text) in [("every", "1h"), (FALLS.key, "true"), (BACK.key, "true")] {
+            typed.set(key, text);
+        }
+    }
+    match urls.as_slice() {
+        [url] => Box::pin(one::respond(&operator, typed, url)).await,
+        urls => Box::pin(many::respond(&operator, typed, urls)).await,
+    }
+}
+
+/// Returns each address once.
+fn read(text: &str) -> Result<Vec<Url>, String> {
+    let mut urls = Vec::new();
+    for url in text.split_whitespace().take(IMPORTED_MAX + 1).map(urls::parse) {
+        urls.extend(Some(url?).filter(|url| !urls.contains(url)));
+    }
+    match urls.len() {
+        0 => Err("paste the address of a product's page".to_owned()),
+        1..=IMPORTED_MAX => Ok(urls),
+        _ => Err(format!("add up to {IMPORTED_MAX} addresses at a time")),
+    }
+}
+
+async fn first_step(operator: &Operator, typed: &Typed, refusal: Option<&Problem>) -> Page {
+    let main = html! {
+        div.heading { h1 { "Add a product" } }
+        (form::refusal(refusal, &[]))
+        form.card.panel method="post" action="/app/add" {
+            (operator.csrf)
+            (ADDRESSES.render(typed))
+            div.toolbar { button { "Read it" } }
+        }
+        p.part {
+            "Or " a href="/app/import" { "import addresses from a file or from changedetection.io" }
+            ", or " a href="/app/lists" { "add a supplier’s price list" } "."
+        }
+    };
+    operator.page(Section::Sites, "Add a product", main, refusal).await
+}
+
+async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SitePreview, Problem> {
+    operator.send(Method::POST, "/v1/previews/site", &SettingsRequest(site.clone())).await
+}
+
+/// Adds what the user has chosen to a site. A limit is in `currency`.
+fn with_choices(wanted: WantedSite, typed: &Typed, currency: &str) -> Result<WantedSite, Problem> {
+    let mut rule = Map::new();
+    if let Some(limit) = typed.filled(BELOW.key) {
+        let amount = typed_amount(limit).map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
+        rule.insert("price_below".into(), json!(format!("{amount} {currency}")));
+    } else if typed.has(FALLS.key) {
+        rule.insert("price_fell".into(), json!(0));
+    }
+    rule.extend(typed.has(BACK.key).then(|| ("back_in_stock".into(), json!(true))));
+    Ok(WantedSite {
+        site: typed.over(&wanted.site.into(), &SITE),
+        rule: (!rule.is_empty()).then_some(rule),
+        paused: false,
+    })
+}
+
+/// Adds sites. Leads to the page of a single one, and else tells what became of each.
+async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, Problem> {
+    let report: ImportReport = operator.send(Method::POST, "/v1/imports", &Import { sites }).await?;
+    match (report.added.as_slice(), report.left_out.as_slice()) {
+        ([name], []) => Ok(Redirect::to(&site::url(name)).into_response()),
+        ([], [only]) => Err(Problem::unprocessable(only.reason.clone())),
+        _ => Ok(import::report(operator, &report).await.into_response()),
+    }
+}
+
+/// Returns the inputs for the interval, the tags and the alert. With a currency, a limit can be typed.
+async fn choices(operator: &Operator, typed: &Typed, currency: Option<&str>) -> Markup {
+    html! {
+        fieldset {
+            legend { "Tell me when…" }
+            div.sentence {
+                (FALLS.render(typed))
+                @if let Some(currency) = currency {
+                    span.amount {
+                        label for=(BELOW.key) { "only below" }
+                        input id=(BELOW.key) type="text" name=(BELOW.key) value=(typed.verbatim(BELOW.key))
+                            inputmode="decimal" autocomplete="off" aria-describedby="unit";
+                        span #unit { (currency) }
+                    }
+                }
+            }
+            (BACK.render(typed))
+            (settings::missing_mail_server(operator).await)
+        }
+        (form::inputs(&SITE, typed))
+    }
+}
+
+/// Returns picture, title, price and stock of an item.
+fn summary(item: &Item, picture: Option<&str>) -> Markup {
+    html! {
+        div.product {
+            @if let Some(picture) = picture.filter(|it| it.starts_with("data:image/")) { img src=(picture) alt=""; }
+            div {
+                b { (items::title(&item.title, &item.url)) }
+                p {
+                    @if item.price().is_some() { span.price { (items::marked_price(item)) } } @else { span.alarm { "No price" } }
+                    @if let Some(stock) = Stock::of(item) { " " (offer::stock(stock)) }
+                }
+            }
+        }
+        (fields::doubts(item))
+    }
+}

@@ -1,0 +1,103 @@
+//! Several addresses of products: what is read at each, and which of them to track.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use axum::response::{IntoResponse as _, Response};
+use futures_util::{StreamExt as _, stream};
+use maud::html;
+use symphony_model::steering::preview::SitePreview;
+use symphony_protocols::http::Problem;
+use tokio::time::{Instant, timeout_at};
+use url::Url;
+
+use super::{ADDRESSES, SITE, choices, preview, save, summary, with_choices};
+use crate::{
+    api::imports::WantedSite,
+    ui::{
+        forms::{
+            form::{self, Typed},
+            operator::Operator,
+        },
+        frame::{layout::Section, response::Page},
+        widgets::value,
+    },
+};
+
+/// Addresses that are read before they are saved, and the longest time for that.
+const READ_MAX: usize = 40;
+const READ_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// Shops that are read at once. The pages of one shop are read one after the other.
+const SHOPS_AT_ONCE: usize = 4;
+
+/// Most bytes of pictures in a page.
+const PICTURES_SIZE_MAX: usize = 6 << 20;
+
+pub(super) async fn respond(operator: &Operator, typed: Typed, urls: &[Url]) -> Response {
+    let (is_saving, mut refusal) = (typed.get("action") == "save", None);
+    let is_chosen = |url: &Url| typed.all("chosen").any(|chosen| chosen == url.as_str());
+    if is_saving {
+        let sites =
+            urls.iter().filter(|url| is_chosen(url)).map(|url| with_choices(WantedSite::of_product(url), &typed, ""));
+        let saved = match sites.collect::<Result<Vec<_>, _>>() {
+            Ok(sites) if sites.is_empty() => Err(Problem::unprocessable("tick at least one address")),
+            Ok(sites) => save(operator, sites).await,
+            Err(problem) => Err(problem),
+        };
+        match saved {
+            Ok(response) => return response,
+            Err(problem) => refusal = Some(problem),
+        }
+    }
+    let readings = read(operator, urls).await;
+    let main = html! {
+        div.heading { h1 { "Add " (urls.len()) " products" } }
+        (form::refusal(refusal.as_ref(), &SITE))
+        form.card.panel method="post" action="/app/add" {
+            (operator.csrf)
+            (typed.hidden(&[ADDRESSES.key]))
+            ul.entries.candidates {
+                @for url in urls {
+                    @let reading = readings.get(url);
+                    @let is_ticked = if is_saving { is_chosen(url) } else { !matches!(reading, Some(Err(_))) };
+                    li {
+                        input.choice type="checkbox" name="chosen" value=(url) checked[is_ticked] aria-label={ "Track " (url) };
+                        div {
+                            @match reading {
+                                Some(Ok(read)) => @for item in read.items.iter().take(1) { (summary(item, read.picture.as_deref())) },
+                                Some(Err(reason)) => p.alarm { (value::prose(reason)) " Add it alone to see what you can do." },
+                                None => p.muted { "Not read yet. Its first run will show the price." },
+                            }
+                            p.hint { (value::source(url.as_str())) }
+                        }
+                    }
+                }
+            }
+            (choices(operator, &typed, None).await)
+            div.toolbar { button name="action" value="save" { "Track the chosen" } a.button.quiet href="/app/add" { "Other addresses" } }
+        }
+    };
+    Page { shows_pictures: true, ..operator.page(Section::Sites, "Add products", main, refusal.as_ref()).await }
+        .into_response()
+}
+
+/// Returns the product at each address that there was time for, or why there is none.
+async fn read(operator: &Operator, urls: &[Url]) -> BTreeMap<Url, Result<SitePreview, String>> {
+    let mut shops: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for url in urls.iter().take(READ_MAX) {
+        shops.entry(url.host_str().map(str::to_owned)).or_default().push(url.clone());
+    }
+    let read_one = |url: Url| async move { (preview(operator, &WantedSite::of_product(&url).site).await, url) };
+    let shops: Vec<_> = shops.into_values().map(|urls| stream::iter(urls).then(read_one).boxed()).collect();
+    let mut answers = stream::iter(shops).flatten_unordered(SHOPS_AT_ONCE);
+    let (deadline, mut readings, mut size) = (Instant::now() + READ_TIME_MAX, BTreeMap::new(), 0);
+    while let Ok(Some((answer, url))) = timeout_at(deadline, answers.next()).await {
+        let reading = answer.and_then(|mut read| {
+            size += read.picture.as_ref().map_or(0, String::len);
+            read.picture.take_if(|_| size > PICTURES_SIZE_MAX);
+            read.failure.take().map_or(Ok(read), |failure| Err(Problem::unprocessable(failure)))
+        });
+        readings.insert(url, reading.map_err(|problem| form::reason(&problem, &[])));
+    }
+    readings
+}

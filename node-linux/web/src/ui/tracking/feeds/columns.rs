@@ -1,0 +1,247 @@
+//! The form of a feed: the first rows of its list, and the choice of its columns.
+
+use axum::{
+    extract::{Path, Query},
+    http::Method,
+    response::{IntoResponse as _, Redirect, Response},
+};
+use maud::{Markup, html};
+use serde_json::{Map, Value};
+use symphony_model::{
+    feed::{ColumnRole, ListColumn, ListReport},
+    steering::definition::{DefinitionView, Kind, SettingsRequest},
+};
+use symphony_notify::{list_page, many};
+use symphony_pipeline::previews::Upload;
+use symphony_protocols::http::Problem;
+
+use super::{LINK, file_input, url};
+use crate::{
+    api::previews::ListRequest,
+    ui::{
+        forms::{
+            actions::{self, Action, Done},
+            form::{self, Control, INTERVALS, Input, Typed},
+            operator::{Operator, Submitted},
+        },
+        frame::{layout::Section, response::Page},
+        stored_files::price_list,
+        widgets::{list, value},
+    },
+};
+
+/// The choice for a role that no column has.
+const NO_COLUMN: &str = "-";
+
+const ROLES: [(ColumnRole, &str); 8] = [
+    (ColumnRole::Price, "Price"),
+    (ColumnRole::Name, "Product name"),
+    (ColumnRole::Sku, "Article number"),
+    (ColumnRole::Gtin, "EAN"),
+    (ColumnRole::Availability, "Availability"),
+    (ColumnRole::SalePrice, "Sale price"),
+    (ColumnRole::Currency, "Column of currencies"),
+    (ColumnRole::Url, "Product page"),
+];
+
+const NAME: [Input; 1] = [Input::new("name", "Name of the list", Control::Text, "It cannot be changed later.")];
+const EVERY: [Input; 1] = [Input::new("every", "How often", Control::Choice(INTERVALS), "")];
+
+const READING: [Input; 7] = [
+    Input::new("currency", "Currency", Control::Text, "For prices that name none, such as EUR."),
+    Input::new(
+        "decimal",
+        "Decimal separator",
+        Control::Choice(&[("", "As the prices suggest"), (".", "Point"), (",", "Comma")]),
+        "",
+    ),
+    Input::new("heading_rows", "Rows with the headings", Control::Numbers, "Such as `3`, or `none`."),
+    Input::new(
+        "key",
+        "Columns that identify an item",
+        Control::Words,
+        "Headings or letters. Another choice makes new items.",
+    ),
+    Input::new("sheet", "Sheet of the workbook", Control::Text, ""),
+    Input::new("file", "File in the ZIP file", Control::Text, ""),
+    Input::new(
+        "changes_only",
+        "A list has only the items that have changed",
+        Control::Checkbox,
+        "Missing items are not gone then.",
+    ),
+];
+
+fn all_inputs() -> Vec<Input> {
+    [&NAME[..], &LINK, &EVERY, &READING].concat()
+}
+
+fn field(role: ColumnRole) -> String {
+    format!("column_{}", role.name())
+}
+
+/// `GET /app/lists/{name}`.
+pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(done): Query<Done>) -> Page {
+    let feed = match operator.definition(Kind::Feed, &name).await {
+        Ok(feed) => feed,
+        Err(problem) => return operator.failure(&problem).await,
+    };
+    let mut typed = Typed::of(&feed.settings, &all_inputs());
+    typed.set("version", feed.version.to_string());
+    for (role, _) in ROLES {
+        if let Some(Value::String(column)) = feed.settings.get("columns").and_then(|columns| columns.get(role.name())) {
+            typed.set(&field(role), if column.is_empty() { NO_COLUMN } else { column });
+        }
+    }
+    if let Ok(Some(list)) = operator.console.web.database.latest_price_list(&name).await {
+        typed.set("sha256", list.sha256);
+    }
+    Box::pin(show(&operator, &typed, Some(&feed), Ok(done.notice()))).await
+}
+
+/// `POST /app/list`.
+pub(crate) async fn submit(Submitted(operator, typed): Submitted) -> Response {
+    let mut stored = None;
+    let outcome = async {
+        if typed.has("version") {
+            stored = Some(operator.definition(Kind::Feed, typed.get("name")).await?);
+        }
+        if typed.get("action") == "save" { save(&operator, &typed, stored.as_ref()).await.map(Some) } else { Ok(None) }
+    };
+    match Box::pin(outcome).await {
+        Ok(Some(response)) => response,
+        outcome => Box::pin(show(&operator, &typed, stored.as_ref(), outcome.map(|_| html! {}))).await.into_response(),
+    }
+}
+
+async fn save(operator: &Operator, typed: &Typed, stored: Option<&DefinitionView>) -> Result<Response, Problem> {
+    let (name, keys) = (typed.get("name"), keys(typed, stored));
+    if stored.is_none() && report(operator, typed, None).await?.refusal.is_some() {
+        return Err(Problem::unprocessable("nothing is saved, because the list cannot be read like this"));
+    }
+    operator.save(Kind::Feed, name, typed.filled("version"), &SettingsRequest(keys)).await?;
+    // The manager fetches a link, and a feed with new settings reads its last list again.
+    if stored.is_some() || typed.has("url") {
+        return Ok(Action::Save.redirect("/app/lists"));
+    }
+    let query = [("feed", name), ("name", typed.get("file_name")), ("sha256", typed.get("sha256"))];
+    let Upload { sha256, .. } = operator.ask(Method::POST, &list::url("/v1/uploads", query)).await?;
+    Ok(Redirect::to(&list_page(&sha256)).into_response())
+}
+
+fn keys(typed: &Typed, stored: Option<&DefinitionView>) -> Map<String, Value> {
+    let mut keys = typed.over(stored.map_or(&Value::Null, |feed| &feed.settings), &all_inputs());
+    let mut columns = keys.remove("columns").and_then(|columns| columns.as_object().cloned()).unwrap_or_default();
+    for (role, _) in ROLES {
+        columns.remove(role.name());
+        let chosen = typed.filled(&field(role)).map(|column| if column == NO_COLUMN { "" } else { column });
+        columns.extend(chosen.map(|column| (role.name().to_owned(), column.into())));
+    }
+    keys.insert("columns".into(), columns.into());
+    if !typed.has("url") {
+        keys.retain(|key, _| !matches!(key.as_str(), "every" | "user" | "password"));
+        let has_path = keys.contains_key("path");
+        keys.insert("upload".into(), (!has_path).into());
+    }
+    keys
+}
+
+async fn report(operator: &Operator, typed: &Typed, stored: Option<&DefinitionView>) -> Result<ListReport, Problem> {
+    let request =
+        ListRequest { sha256: typed.get("sha256").to_owned(), settings: SettingsRequest(keys(typed, stored)) };
+    operator.send(Method::POST, "/v1/previews/list", &request).await
+}
+
+pub(super) async fn show(
+    operator: &Operator,
+    typed: &Typed,
+    stored: Option<&DefinitionView>,
+    outcome: Result<Markup, Problem>,
+) -> Page {
+    let read = if typed.has("sha256") { report(operator, typed, stored).await.map(Some) } else { Ok(None) };
+    let report = read.as_ref().ok().and_then(Option::as_ref);
+    let title = stored.map_or("New list", |feed| &feed.name);
+    let is_unread = report.is_some_and(|report| report.refusal.is_some());
+    let main = html! {
+        nav.path aria-label="Breadcrumb" { a href="/app/lists" { "Lists" } }
+        div.heading { h1 { (title) } p.muted { (typed.get("file_name")) } }
+        @match &outcome { Ok(notice) => (notice), Err(problem) => (form::refusal(Some(problem), &all_inputs())) }
+        @if let Some(feed) = stored {
+            (actions::of_one(&operator.csrf, &url(&feed.name), feed, &html! {}))
+            form.card.panel method="post" action=(url(&feed.name)) enctype="multipart/form-data" {
+                (operator.csrf)
+                (file_input("Upload the next list"))
+                div.toolbar { button.quiet { "Upload" } }
+            }
+        }
+        (form::refusal(read.as_ref().err().filter(|_| outcome.is_ok()), &all_inputs()))
+        @if let Some(report) = report { (verdict(report)) (price_list::rows(report, false)) }
+        form.card.panel.part method="post" action="/app/list" {
+            (operator.csrf)
+            (typed.hidden(&["version", "sha256", "file_name"]))
+            fieldset { legend { "Columns" } div.inputs { @for (role, label) in ROLES { (choice(role, label, typed, report)) } } }
+            details open[is_unread || READING.iter().any(|input| typed.has(input.key))] {
+                summary { "More about reading it" }
+                (form::inputs(&READING, typed))
+            }
+            @if typed.has("url") || stored.is_some() { (form::inputs(&[&LINK[..], &EVERY].concat(), typed)) }
+            @if stored.is_some() { (typed.hidden(&["name"])) } @else { (form::inputs(&NAME, typed)) }
+            div.toolbar {
+                @if stored.is_none_or(|feed| feed.declared_by.is_empty()) { button name="action" value="save" { "Save" } }
+                @if typed.has("sha256") { button.quiet name="action" value="show" { "Show the rows again" } }
+            }
+        }
+    };
+    operator.page(Section::Lists, title, main, outcome.as_ref().err()).await
+}
+
+fn verdict(report: &ListReport) -> Markup {
+    html! {
+        @match &report.refusal {
+            Some(refusal) => p.banner.bad { "The list cannot be read yet: " (value::prose(refusal)) "." },
+            None => p.banner.good { "It has " (many(report.items, "item")) "." },
+        }
+    }
+}
+
+/// Returns the choice of the column for a role.
+fn choice(role: ColumnRole, label: &str, typed: &Typed, report: Option<&ListReport>) -> Markup {
+    let (key, columns) = (field(role), report.map(columns).unwrap_or_default());
+    let chosen = typed.get(&key);
+    // A heading still fits when the supplier moves the column.
+    let name = |column: &ListColumn| {
+        let is_unique = columns.iter().filter(|other| other.heading == column.heading).count() == 1;
+        if is_unique && !column.heading.is_empty() { column.heading.clone() } else { column.letter.clone() }
+    };
+    let found = columns.iter().find(|column| column.field == role.name()).filter(|_| chosen.is_empty());
+    html! {
+        div.field {
+            label for=(key) { (label) }
+            select id=(key) name=(key) {
+                option value="" { "Automatic" @if let Some(column) = found { ": " (name(column)) } }
+                option value=(NO_COLUMN) selected[chosen == NO_COLUMN] { "None" }
+                @if !matches!(chosen, "" | NO_COLUMN) && columns.iter().all(|column| name(column) != chosen) {
+                    option selected { (chosen) }
+                }
+                @for column in &columns {
+                    option value=(name(column)) selected[name(column) == chosen] { (column.letter) " " (column.heading) }
+                }
+            }
+        }
+    }
+}
+
+/// Returns the columns of a list. If it was refused before they were found, they are those of its widest row.
+fn columns(report: &ListReport) -> Vec<ListColumn> {
+    if !report.columns.is_empty() {
+        return report.columns.clone();
+    }
+    let filled = |cells: &&Vec<String>| cells.iter().filter(|cell| !cell.is_empty()).count();
+    let widest = report.first_rows.iter().map(|row| &row.cells).rev().max_by_key(filled).into_iter().flatten();
+    let column = |(letter, cell): (char, &String)| ListColumn {
+        letter: letter.into(),
+        heading: cell.clone(),
+        field: String::new(),
+    };
+    ('A'..='Z').zip(widest).map(column).collect()
+}

@@ -1,0 +1,92 @@
+//! The page `/app/import`: addresses from a file, and the report on an import.
+
+use maud::html;
+use symphony_notify::many;
+use symphony_protocols::http::Problem;
+
+use super::site;
+use crate::{
+    api::imports::ImportReport,
+    ui::{
+        forms::{
+            form::{self, Control, INTERVALS, Input, Typed},
+            operator::{Operator, SubmittedFile},
+        },
+        frame::{layout::Section, response::Page},
+        widgets::{list, value},
+    },
+};
+
+const INPUTS: [Input; 2] = [
+    Input::new("every", "How often", Control::Choice(INTERVALS), "The watches of a backup keep their own times."),
+    Input::new(
+        "alerts",
+        "Tell me when a price falls, or a product is back in stock",
+        Control::Checkbox,
+        "The watches of a backup keep their own alerts.",
+    ),
+];
+
+/// `GET /app/import`.
+pub(crate) async fn page(operator: Operator) -> Page {
+    show(&operator, &Typed::of(&serde_json::json!({"every": "1h", "alerts": true}), &INPUTS), None).await
+}
+
+/// `POST /app/import`.
+pub(crate) async fn submit(SubmittedFile { operator, typed, file, turn: _turn }: SubmittedFile) -> Page {
+    let imported = async {
+        let (_, content) = file?.ok_or_else(|| Problem::unprocessable("choose a file"))?;
+        let query = INPUTS.iter().filter_map(|input| Some((input.key, typed.filled(input.key)?)));
+        operator.upload(&list::url("/v1/imports/file", query), content).await
+    };
+    match imported.await {
+        Ok(imported) => report(&operator, &imported).await,
+        Err(problem) => show(&operator, &typed, Some(&problem)).await,
+    }
+}
+
+async fn show(operator: &Operator, typed: &Typed, refusal: Option<&Problem>) -> Page {
+    let main = html! {
+        div.heading { h1 { "Import" } }
+        (form::refusal(refusal, &INPUTS))
+        form.card.panel method="post" action="/app/import" enctype="multipart/form-data" {
+            (operator.csrf)
+            div.field {
+                label for="file" { "File" }
+                input #file type="file" name="file" required aria-describedby="file-hint";
+                p.hint #file-hint {
+                    (value::prose("A text file with the address of a product on each line, a CSV file with the columns `url` \
+                                   and `tags`, or the ZIP file that changedetection.io makes under Backups."))
+                }
+            }
+            (form::inputs(&INPUTS, typed))
+            div.toolbar { button { "Import" } }
+        }
+    };
+    operator.page(Section::Sites, "Import", main, refusal).await
+}
+
+/// Returns the page that tells what was added, and what was left out.
+pub(crate) async fn report(operator: &Operator, ImportReport { added, left_out }: &ImportReport) -> Page {
+    let title = format!("{} added", many(added.len() as u64, "site"));
+    let main = html! {
+        div.heading { h1 { (title) } a.button href="/app/sites" { "All sites" } }
+        @if !left_out.is_empty() {
+            section.part #left-out {
+                h2 { "Left out" }
+                div.card.panel { ul.entries {
+                    @for omission in left_out {
+                        li { div { b { (omission.what) } p { (value::prose(&value::capitalized(&omission.reason))) "." } } }
+                    }
+                } }
+            }
+        }
+        @if !added.is_empty() {
+            section.part #added {
+                h2 { "Added" }
+                ul.chips { @for name in added { li { a href=(site::url(name)) { (name) } } } }
+            }
+        }
+    };
+    operator.page(Section::Sites, &title, main, None).await
+}
