@@ -114,7 +114,8 @@ impl Audit {
             if is_known || state.not_before.is_some_and(|time| Instant::now() < time) || !self.is_quiet().await {
                 continue;
             }
-            (state.complete, state.effort) = (None, Duration::ZERO);
+            state.complete = None;
+            state.effort = Duration::ZERO;
             let mut lost = 0;
             match self.compare(url, &site, state, &mut lost).await {
                 Ok(()) if lost == 0 => (state.complete, state.lost) = (Some((version, Instant::now())), 0),
@@ -129,7 +130,8 @@ impl Audit {
     /// Has the lost items of a site published again, and counts them in `lost`.
     async fn compare(&self, url: &str, site: &str, state: &mut SiteAudit, lost: &mut usize) -> Result<(), AuditError> {
         let path = format!("{PATH}/{}", encode(site));
-        let (mut query, mut dead) = (String::new(), HashSet::new());
+        let mut query = String::new();
+        let mut dead = HashSet::new();
         for _ in 0..PAGES_MAX {
             let begun = Instant::now();
             let page: PublishedPage = self.client.get_json(url, &format!("{path}{query}"), TIMEOUT).await?;

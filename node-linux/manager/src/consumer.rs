@@ -42,9 +42,11 @@ use self::{
 use super::{backlog::Backlog, dead_letters::DeadLetters};
 
 /// Backoff before reading the queue again after messages were returned to it.
-const READ_BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(60));
+const READ_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const READ_BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// Backoff before held messages are tried again, unless others arrive.
-const HOLD_BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(10));
+const HOLD_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const HOLD_BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// Longest time for which messages are held. After 30 minutes, RabbitMQ by default closes their channel.
 const HOLD_TIME_MAX: Duration = Duration::from_secs(20 * 60);
 
@@ -57,13 +59,13 @@ pub(crate) struct Pump {
     /// Messages that are being uploaded, or are held.
     pub(crate) backlog: Backlog,
     pub(crate) is_consuming: watch::Sender<bool>,
-    /// See [`READ_BACKOFF`].
+    /// See [`READ_BACKOFF_MIN`].
     backoff: Backoff,
 }
 
 impl Pump {
     pub(crate) fn new(broker: Arc<dyn Broker>, prefetch: u16, uploader: Uploader, dead_letters: DeadLetters) -> Self {
-        let backoff = Backoff::new(READ_BACKOFF.0, READ_BACKOFF.1);
+        let backoff = Backoff::new(READ_BACKOFF_MIN, READ_BACKOFF_MAX);
         Self {
             broker,
             prefetch: prefetch.max(1),
@@ -102,9 +104,11 @@ impl Pump {
     async fn pump(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
         tracing::info!("this manager consumes the queue");
         self.set_consuming(true);
-        let (mut reader, mut held) = (Reader::new(consumer, self.prefetch), Held::default());
-        let (check, backlog, is_shared) =
-            (self.uploader.check.clone(), self.backlog.clone(), self.broker.server().is_some());
+        let mut reader = Reader::new(consumer, self.prefetch);
+        let mut held = Held::default();
+        let check = self.uploader.check.clone();
+        let backlog = self.backlog.clone();
+        let is_shared = self.broker.server().is_some();
         tokio::select! {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
@@ -129,7 +133,7 @@ impl Pump {
 
     /// Uploads messages until `shutdown`, or until no leader is ready. Leaves those that are not stored in `held`.
     async fn upload_from(&mut self, reader: &mut Reader, held: &mut Held, shutdown: &CancellationToken) {
-        let mut retry = Backoff::new(HOLD_BACKOFF.0, HOLD_BACKOFF.1);
+        let mut retry = Backoff::new(HOLD_BACKOFF_MIN, HOLD_BACKOFF_MAX);
         loop {
             let Batch { items, end, .. } = tokio::select! {
                 biased;

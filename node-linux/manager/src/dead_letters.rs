@@ -35,7 +35,8 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for waiting mails when the manager stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(9);
 /// Backoff between attempts.
-const WAIT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
+const ENQUEUE_BACKOFF_MIN: Duration = Duration::from_millis(200);
+const ENQUEUE_BACKOFF_MAX: Duration = Duration::from_secs(30);
 
 /// Makes dead letters, and sends mails about them. Cheap to clone.
 #[derive(Clone)]
@@ -103,7 +104,7 @@ async fn drained(shutdown: &CancellationToken) {
 }
 
 async fn enqueue(database: &Store, route: &Route, mail: &NewMail) {
-    let mut backoff = Backoff::new(WAIT.0, WAIT.1);
+    let mut backoff = Backoff::new(ENQUEUE_BACKOFF_MIN, ENQUEUE_BACKOFF_MAX);
     for _ in 0..ATTEMPTS_MAX {
         if let Some(leader) = route.current() {
             match timeout(ATTEMPT_TIMEOUT, database.enqueue_mail(&leader.token, mail)).await {

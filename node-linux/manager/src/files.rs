@@ -186,7 +186,7 @@ impl Files {
         let seen = seen?;
         shown?;
         if scan.failure.is_none() {
-            for file in self.cleanup.run(ftp, &scan, (&self.database, &leader.token)).await? {
+            for file in self.cleanup.run(ftp, &scan, &self.database, &leader.token).await? {
                 self.fetch_and_deliver(ftp, &file).await?;
             }
         }
@@ -209,7 +209,7 @@ impl Files {
         }
         let undecided: HashSet<_> =
             waiting.into_iter().chain(&scan.unfinished).map(|file| file.path.as_str()).collect();
-        self.skipped.show((&scan.root, reasons), &undecided, (&self.database, token)).await
+        self.skipped.show(&scan.root, reasons, &undecided, &self.database, token).await
     }
 
     async fn fetch_new(&mut self, ftp: &mut FtpClient, listing: &[RemoteFile]) -> Result<Seen, RoundError> {
@@ -294,7 +294,7 @@ impl Files {
 
     async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
         let (content, sha256) = with_sha256(content).await?;
-        if let Delivery::Refused(reason) = upload((&self.client, &self.route), &state(file), &sha256, content).await? {
+        if let Delivery::Refused(reason) = upload(&self.client, &self.route, &state(file), &sha256, content).await? {
             return self.give_up(file, &reason).await;
         }
         counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
@@ -335,7 +335,8 @@ impl Files {
 
 /// Uploads a file to the leader.
 pub(crate) async fn upload(
-    (client, route): (&WebClient, &Route),
+    client: &WebClient,
+    route: &Route,
     FileState { path, size, modified_at_ms }: &FileState,
     sha256: &str,
     content: Vec<u8>,

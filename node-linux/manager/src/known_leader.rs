@@ -194,7 +194,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_request_is_given_up_only_for_a_later_leader() {
-        let (route, asked) = (Route::new(), leader(5, 1, "http://one"));
+        let route = Route::new();
+        let asked = leader(5, 1, "http://one");
         route.offer(leader(5, 1, "http://one:81")).unwrap();
         let slow = async {
             tokio::time::sleep(FAREWELL * 2).await;

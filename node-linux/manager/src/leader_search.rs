@@ -14,7 +14,8 @@ use crate::known_leader::Route;
 /// Longest request to the database.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Backoff between searches while no leader is known, or it does not act as one.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+const SEARCH_BACKOFF_MIN: Duration = Duration::from_millis(100);
+const SEARCH_BACKOFF_MAX: Duration = Duration::from_secs(2);
 /// Time between searches while a leader is known, in case an announcement was lost.
 const CALM: Duration = Duration::from_secs(15);
 
@@ -31,7 +32,7 @@ pub(crate) struct Finder {
 impl Finder {
     /// Searches at the start, when the route is in doubt, and from time to time, until `shutdown`.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
-        let mut backoff = Backoff::new(PAUSE.0, PAUSE.1);
+        let mut backoff = Backoff::new(SEARCH_BACKOFF_MIN, SEARCH_BACKOFF_MAX);
         let mut routes = self.route.subscribe();
         loop {
             tokio::select! {

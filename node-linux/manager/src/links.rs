@@ -109,13 +109,14 @@ impl Links {
             // The last file that was fetched is the newest, also if the supplier has gone back to an earlier one.
             let modified_at_ms = self.database.now_ms().await?;
             let file = FileState { path: state.path(), size: content.len() as u64, modified_at_ms };
-            match upload((&self.client, &self.route), &file, &sha256, content).await? {
+            match upload(&self.client, &self.route, &file, &sha256, content).await? {
                 // No listing of the FTP server ends the entry of the ledger, if there is no such server.
                 Delivery::Stored(token) => drop(self.database.mark_gone(&token, &[file]).await),
                 Delivery::Refused(reason) => return Ok(Err(format!("the leader refuses the file: {reason}").into())),
             }
         }
-        (state.sha256, state.validators) = (Some(sha256), validators);
+        state.sha256 = Some(sha256);
+        state.validators = validators;
         Ok(Ok(if is_new { "delivered" } else { "unchanged" }))
     }
 }

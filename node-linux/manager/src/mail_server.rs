@@ -44,7 +44,9 @@ impl MailServers {
             let send = async {
                 let Some(mailer) = mailer else { return health.iter().for_each(Dependency::up) };
                 let health = health.get_or_insert_with(|| self.health.side_task("mail")).clone();
-                let (database, route, wake) = (self.database.clone(), self.route.clone(), Arc::clone(&self.wake));
+                let database = self.database.clone();
+                let route = self.route.clone();
+                let wake = Arc::clone(&self.wake);
                 match mailer {
                     Ok(mailer) => Mails { database, mailer, route, health, wake }.run(stop.clone()).await,
                     Err(error) => health.down(error.to_string()),

@@ -27,8 +27,10 @@ use crate::known_leader::Route;
 const EVERY: Duration = Duration::from_secs(1);
 /// Longest time between checks while no mail can be sent.
 const EVERY_MAX: Duration = Duration::from_secs(60);
-/// Number of due mails that counts as a burst, and most mails in a digest.
-const BURST: (u32, u32) = (4, 100);
+/// Number of due mails from which they are sent as one digest.
+const DIGEST_MAILS_MIN: u32 = 4;
+/// Most mails in a digest.
+const DIGEST_MAILS_MAX: u32 = 100;
 /// Pause after a digest, so that a long burst causes few mails.
 const AFTER_DIGEST: Duration = Duration::from_secs(5);
 /// Duration of a claim: longer than sending a mail and storing the outcome.
@@ -44,7 +46,8 @@ const SETTLE_ATTEMPTS_MAX: u32 = 5;
 /// Attempts to send one mail, over about two days.
 const SEND_ATTEMPTS_MAX: u32 = 54;
 /// Backoff between attempts to send a mail.
-const RETRY: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(3600));
+const SEND_BACKOFF_MIN: Duration = Duration::from_secs(5);
+const SEND_BACKOFF_MAX: Duration = Duration::from_secs(3600);
 
 /// Most characters of each mail in a digest.
 const DIGEST_PART_LEN_MAX: usize = 2000;
@@ -155,7 +158,7 @@ impl Mails {
         if !self.database.has_due_mails().await? {
             return Ok(Claimed::Nothing);
         }
-        if let Some(digest) = self.database.claim_digest(token, BURST.0, BURST.1, CLAIM_FOR).await? {
+        if let Some(digest) = self.database.claim_digest(token, DIGEST_MAILS_MIN, DIGEST_MAILS_MAX, CLAIM_FOR).await? {
             return Ok(Claimed::Digest(digest));
         }
         let mail = self.database.claim_mails(token, 1, CLAIM_FOR).await?.into_iter().next();
@@ -290,7 +293,7 @@ pub(crate) fn after_temporary_failure(error: String, attempts_before: u32) -> Ma
 
 /// Returns the wait before the next attempt.
 fn retry_delay(attempts_before: u32) -> Duration {
-    Backoff::after(attempts_before, RETRY.0, RETRY.1).next_wait()
+    Backoff::after(attempts_before, SEND_BACKOFF_MIN, SEND_BACKOFF_MAX).next_wait()
 }
 
 fn count(outcome: &'static str) {
@@ -369,9 +372,9 @@ mod tests {
 
     #[test]
     fn waits_grow_to_an_hour_and_no_further() {
-        assert!(retry_delay(0) <= RETRY.0);
+        assert!(retry_delay(0) <= SEND_BACKOFF_MIN);
         for attempts in [10, 31, 32, 1000, u32::MAX] {
-            assert!(retry_delay(attempts) >= RETRY.1 / 2 && retry_delay(attempts) <= RETRY.1);
+            assert!(retry_delay(attempts) >= SEND_BACKOFF_MAX / 2 && retry_delay(attempts) <= SEND_BACKOFF_MAX);
         }
     }
 }

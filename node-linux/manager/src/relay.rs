@@ -80,7 +80,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_missing_route_means_an_earlier_release_only_while_the_node_leads() {
-        let (web, relay) = (StandIn::start(1, []).await, Relay { client: client(), route: Route::new() });
+        let web = StandIn::start(1, []).await;
+        let relay = Relay { client: client(), route: Route::new() };
         relay.route.offer(web.leader(1)).unwrap();
         assert!(matches!(relay.pass_on(Bytes::new()).await, Err(AskError::Nobody(_))));
         web.set(|script| script.term = 2);

@@ -93,10 +93,13 @@ impl RunningManager {
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let (broker, health, shutdown) = (RecordingBroker::default(), Health::new(), CancellationToken::new());
+        let broker = RecordingBroker::default();
+        let health = Health::new();
+        let shutdown = CancellationToken::new();
         let fetches_files = with.ftp.is_some();
         let mut config = Config { ftp: with.ftp.unwrap_or_default(), retention: with.retention, ..Config::default() };
-        (config.manager.web, config.manager.route) = (with.web, with.route);
+        config.manager.web = with.web;
+        config.manager.route = with.route;
         config.manager.ftp_every = Duration::from_millis(50);
         let manager = ManagerRole {
             config,
@@ -218,7 +221,8 @@ async fn ftp_server(stop: &CancellationToken) -> (TempDir, config::Ftp) {
     .unwrap();
     let address = server.local_address().to_string();
     tokio::spawn(server.serve(stop.clone()));
-    let (user, password) = ("user".into(), "password".to_owned().into());
+    let user = "user".into();
+    let password = "password".to_owned().into();
     (folder, config::Ftp { address, user, password, ..config::Ftp::default() })
 }
 

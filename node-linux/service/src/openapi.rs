@@ -19,7 +19,8 @@ const JSON: &str = "application/json";
 pub fn document(title: &str, description: &str, mut groups: Vec<Tag>) -> Value {
     groups.push(Tag::new("Monitoring", monitoring()));
     let tags: Vec<_> = groups.iter().map(|tag| json!({ "name": tag.name })).collect();
-    let (mut paths, mut schemas) = (json!({}), Map::new());
+    let mut paths = json!({});
+    let mut schemas = Map::new();
     for Tag { name, operations } in groups {
         for mut operation in operations {
             set(&mut operation.object, &["tags"], json!([name]));

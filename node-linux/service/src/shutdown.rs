@@ -93,7 +93,8 @@ mod tests {
     #[tokio::test]
     async fn a_child_ends_with_its_parent_and_not_the_other_way_round() {
         let parent = Shutdown::new();
-        let (first, second) = (parent.child(), parent.child());
+        let first = parent.child();
+        let second = parent.child();
         first.request();
         assert!(first.is_requested() && !parent.is_requested() && !second.is_requested());
         parent.request();

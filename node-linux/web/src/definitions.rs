@@ -21,8 +21,10 @@ pub(crate) struct Definitions(Arc<Shared>);
 struct Shared {
     database: Store,
     leadership: LeadershipHandle,
-    /// The file of this node, and its digest.
-    own: (Source, String),
+    /// The configuration file of this node.
+    source: Source,
+    /// The digest of `source`.
+    digest: String,
     replica: Mutex<Replica>,
 }
 
@@ -30,7 +32,7 @@ impl Definitions {
     pub(crate) fn new(config: &Config, database: Store, leadership: LeadershipHandle) -> Self {
         let source = Source::of_node(leadership.current().me, config.node_entries());
         let digest = source.digest();
-        Self(Arc::new(Shared { database, leadership, own: (source, digest), replica: Mutex::default() }))
+        Self(Arc::new(Shared { database, leadership, source, digest, replica: Mutex::default() }))
     }
 
     /// Returns the definitions with every change that was committed before the call. While nothing changes, it is the
@@ -41,7 +43,7 @@ impl Definitions {
 
     /// Returns the definitions. With a token, it first declares the file of this node, unless the database has it.
     pub(crate) async fn declared(&self, token: Option<Token>) -> Result<Arc<Defined>, DatabaseError> {
-        let Shared { database, own: (source, digest), .. } = &*self.0;
+        let Shared { database, source, digest, .. } = &*self.0;
         let defined = self.read().await?;
         let Some(token) = token.filter(|_| defined.nodes.get(&source.id) != Some(digest)) else { return Ok(defined) };
         database.declare(&token, source, &[]).await?;

@@ -110,7 +110,8 @@ impl LeadershipHandle {
         // Without its driver, a node does not hear of the next leader.
         let is_running = self.election.has_changed().is_ok();
         let fence = self.fence.borrow().clone();
-        let (view, status) = (self.original.as_deref().map(StatusSource::status), self.election.borrow());
+        let view = self.original.as_deref().map(StatusSource::status);
+        let status = self.election.borrow();
         let status = view.as_ref().unwrap_or(&status);
         let leader = status.leader.map(|leader| leader.0);
         // A fence of another term says nothing about this one.
@@ -138,7 +139,8 @@ impl Standings for LeadershipHandle {
     fn standing(&self) -> Standing {
         let now = BootTime::now();
         let leadership = self.current_at(now);
-        let (view, status) = (self.original.as_deref().map(StatusSource::status), self.election.borrow());
+        let view = self.original.as_deref().map(StatusSource::status);
+        let status = self.election.borrow();
         let status = view.as_ref().unwrap_or(&status);
         let is_promoted = leadership.promoted.is_some() && status.term == leadership.term;
         Standing {
@@ -167,7 +169,8 @@ pub fn start(
     shutdown: CancellationToken,
 ) -> (LeadershipHandle, JoinHandle<()>) {
     let PromotionConfig { url, managers, database, client, raise, health, sends_mail } = config;
-    let (fence, announcer) = (DatabaseFence { database, cluster, sends_mail }, Announcer { managers, client });
+    let fence = DatabaseFence { database, cluster, sends_mail };
+    let announcer = Announcer { managers, client };
     let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency("fence") };
     promotion::start(promoter, election, shutdown)
 }

@@ -161,11 +161,14 @@ impl WebNode {
             lists_read,
             front,
         } = self;
-        let (mut status, commander) = (node.driver().status(), node.driver().commander());
+        let status = node.driver().status();
+        let commander = node.driver().commander();
         let scheme = listener.scheme();
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
         let scheme = front.as_ref().map_or(scheme, Listener::scheme);
         let url = promotion.url.clone();
+
+        // Promote this node whenever it wins an election.
         let stop = CancellationToken::new();
         let (own_cluster, cluster) = watch::channel(None);
         let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
@@ -173,14 +176,11 @@ impl WebNode {
             WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health, manager_openapi);
         state.lists_read = lists_read;
         if let Some(front) = &front {
-            // If the election has ended, `run` reports why.
-            let _ = commander.rest_disk().await;
-            // After a restore, the fence is ahead. The first election would be in vain, and look like a fault.
-            if let Ok(Some(earlier)) = database.leader().await {
-                let _ = commander.command(Command::RaiseTerm(Term(earlier.token.term))).await;
-            }
+            prepare_only_node(&commander, &database).await;
             state = state.standalone(format!("{scheme}://{}", config::reachable(listen::address(front)?)));
         }
+
+        // Collect the routes that need the running election or a manager.
         let health = state.health.clone();
         let (cluster, routes) =
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
@@ -202,6 +202,8 @@ impl WebNode {
             scheme,
         };
         let routes = routes.merge(managers.report_router()).merge(previews).merge(ui::console_routes(console, &stop));
+
+        // Run until `shutdown`. The server stops only after the leadership is handed over.
         let server = async {
             let served = serve([listener].into_iter().chain(front), state, own_queue, routes, stop.clone()).await;
             // If the server fails, stop the node.
@@ -212,17 +214,30 @@ impl WebNode {
             node.run(&cluster, hangups, async {}, &shutdown).await;
             stop.cancel();
         };
-        let watchdog = stop.run_until_cancelled(async {
-            // Nobody can take over from a node that is alone.
-            if status.wait_for(|status| status.members.len() > 1).await.is_ok() {
-                watchdog::run(&own_url, &commander, watchdog::Timing::default()).await;
-            }
-        });
+        let watchdog = stop.run_until_cancelled(watch_own_server(status, &own_url, &commander));
         let (served, ..) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog, comparison);
+
         promoter.await.map_err(ServiceError::Part)?;
         node.stop().await?;
         database.close().await;
         Ok(served.map_err(ServiceError::system("serve HTTP"))?)
+    }
+}
+
+/// Prepares the election of `symphony serve`, which has one node.
+async fn prepare_only_node(commander: &Commander, database: &Store) {
+    // If the election has ended, `run` reports why.
+    let _ = commander.rest_disk().await;
+    // After a restore, the fence is ahead. The first election would be in vain, and look like a fault.
+    if let Ok(Some(earlier)) = database.leader().await {
+        let _ = commander.command(Command::RaiseTerm(Term(earlier.token.term))).await;
+    }
+}
+
+/// Runs the watchdog of the HTTP server, as soon as there is another member that could take over.
+async fn watch_own_server(mut status: watch::Receiver<Status>, own_url: &str, commander: &Commander) {
+    if status.wait_for(|status| status.members.len() > 1).await.is_ok() {
+        watchdog::run(own_url, commander, watchdog::Timing::default()).await;
     }
 }
 

@@ -1,4 +1,4 @@
-//! Keeps the leader's [`Schedule`] in step with the definitions, and stores its turns.
+//! Keeps the leader's [`Schedule`] in step with the definitions, and saves it in the database.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -34,7 +34,7 @@ pub(crate) struct Work {
     config: Arc<Config>,
     bearer: Bearer,
     loaded: Mutex<Option<Loaded>>,
-    /// The scrapers that were silent at the last look, with the term of that look.
+    /// The scrapers that were silent at the last check, with the term of that check.
     silent: watch::Sender<(u64, Vec<String>)>,
 }
 
@@ -45,8 +45,9 @@ struct Loaded {
     defined: Option<Arc<Defined>>,
     /// The scrapers that declare a site in them.
     sources: BTreeSet<String>,
-    /// A moment, and the database's time then.
-    clock: (Instant, i64),
+    loaded_at: Instant,
+    /// The database's time at `loaded_at`.
+    loaded_at_ms: i64,
     asked_at: Instant,
 }
 
@@ -61,7 +62,7 @@ impl Work {
         if *term == token.term { silent.clone() } else { Vec::new() }
     }
 
-    /// Renews that list.
+    /// Updates the list that [`Self::silent_sources`] returns.
     pub(crate) async fn find_silent_sources(&self, token: &Token) -> Result<(), DatabaseError> {
         self.silent.send_replace((token.term, self.load(token, false).await?.silent_sources()));
         Ok(())
@@ -134,10 +135,20 @@ impl Work {
         let mut loaded = match guard.take() {
             Some(loaded) if loaded.token == *token && !ends_outage(&loaded) => loaded,
             _ => {
-                let (turns, now_ms) = (self.database.turns().await?, self.database.now_ms().await?);
-                let (schedule, now) = (Schedule::new(turns, now_ms), Instant::now());
-                let (defined, sources) = Default::default();
-                Loaded { schedule, token: token.clone(), defined, sources, clock: (now, now_ms), asked_at: now }
+                let turns = self.database.turns().await?;
+                let now_ms = self.database.now_ms().await?;
+                let schedule = Schedule::new(turns, now_ms);
+                let now = Instant::now();
+
+                Loaded {
+                    schedule,
+                    token: token.clone(),
+                    defined: None,
+                    sources: BTreeSet::new(),
+                    loaded_at: now,
+                    loaded_at_ms: now_ms,
+                    asked_at: now,
+                }
             }
         };
         loaded.follow(defined);
@@ -150,7 +161,7 @@ impl Work {
 
 impl Loaded {
     fn now_ms(&self) -> i64 {
-        self.clock.1.saturating_add(self.clock.0.elapsed().as_millis().try_into().unwrap_or(i64::MAX))
+        self.loaded_at_ms.saturating_add(self.loaded_at.elapsed().as_millis().try_into().unwrap_or(i64::MAX))
     }
 
     fn follow(&mut self, defined: Arc<Defined>) {

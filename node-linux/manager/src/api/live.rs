@@ -34,7 +34,8 @@ const HEAD_START: Duration = Duration::from_millis(250);
 /// Longest wait for a node's response.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Backoff after an event stream has ended.
-const RECONNECT: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+const RECONNECT_MIN: Duration = Duration::from_millis(50);
+const RECONNECT_MAX: Duration = Duration::from_secs(1);
 
 /// Forwards the live pages, whatever `manager.route` says. Cheap to clone.
 #[derive(Clone)]
@@ -73,7 +74,8 @@ impl LivePages {
             answers.push(async move {
                 sleep(HEAD_START * place).await;
                 let mut request = Request::new(Body::empty());
-                (*request.uri_mut(), *request.headers_mut()) = (uri.clone(), headers.clone());
+                *request.uri_mut() = uri.clone();
+                *request.headers_mut() = headers.clone();
                 timeout(TIMEOUT, self.proxy.forward(&node, request)).await
             });
         }
@@ -91,7 +93,7 @@ impl LivePages {
         let headers =
             HeaderMap::from_iter(self.relay_bearer.iter().map(|bearer| (header::AUTHORIZATION, bearer.header())));
         let mut leaders = self.route.subscribe();
-        let mut backoff = Backoff::new(RECONNECT.0, RECONNECT.1);
+        let mut backoff = Backoff::new(RECONNECT_MIN, RECONNECT_MAX);
         loop {
             let relay = async {
                 if let Some(response) = self.get(&uri, &headers).await {

@@ -43,7 +43,8 @@ pub(crate) struct PipelineSources {
 
 impl PipelineSources {
     pub(crate) fn router(self) -> Router {
-        let (sources, latest) = (Arc::new(self), Cached::default());
+        let sources = Arc::new(self);
+        let latest = Cached::default();
         let report = move || async move { Json(latest.get(Box::pin(sources.report())).await) };
         Routes::new().route(openapi::pipeline_report(), report).into_router()
     }
@@ -129,7 +130,8 @@ impl PipelineSources {
 /// Adds the figures of two stages, and keeps the worse state.
 fn sum(one: Stage, other: Stage) -> Stage {
     let add = |one: Option<u64>, other: Option<u64>| one.into_iter().chain(other).reduce(u64::saturating_add);
-    let (per_minute, backlog) = (add(one.per_minute, other.per_minute), add(one.backlog, other.backlog));
+    let per_minute = add(one.per_minute, other.per_minute);
+    let backlog = add(one.backlog, other.backlog);
     let worse = if one.state == StageState::Working || other.state == StageState::Failed { other } else { one };
     Stage { per_minute, backlog, ..worse }
 }

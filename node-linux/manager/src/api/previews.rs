@@ -89,7 +89,8 @@ impl Errands {
     /// Checks settings as if they were saved. `[secret]` stands for a secret of the definition with their name.
     async fn checked(&self, kind: Kind, SettingsRequest(mut keys): SettingsRequest) -> Result<Value, Problem> {
         let name = keys.entry("name").or_insert_with(|| "preview".into()).as_str().unwrap_or_default().to_owned();
-        let (before, config) = (self.stored(kind, &name).await?.unwrap_or_default(), self.config.clone());
+        let before = self.stored(kind, &name).await?.unwrap_or_default();
+        let config = self.config.clone();
         let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
         settings.map_err(|error| error.to_string()).flatten().map_err(Problem::unprocessable)
     }
@@ -129,7 +130,7 @@ async fn link(
     let (content, sha256) = with_sha256(content).await.map_err(|error| unavailable(error.to_string()))?;
     let path = upload_path("", &file_name(&link.url));
     let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
-    match upload((client, route), &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
+    match upload(client, route, &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
         Delivery::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
         Delivery::Refused(reason) => return Err(failed(&reason)),
     }

@@ -29,13 +29,16 @@ impl Pump {
     ) -> Uploaded {
         let uploader = &self.uploader;
         let upload = |batch: Vec<Entry>| async move {
-            let (len, mut held) = (batch.len(), Held::default());
+            let len = batch.len();
+            let mut held = Held::default();
             held.push_items(batch);
             (uploader.upload(&mut held, shutdown).await, len, held)
         };
-        let (mut latest, mut backlog) = (Ids::of(&batch), batch.len());
+        let mut latest = Ids::of(&batch);
+        let mut backlog = batch.len();
         let mut uploads = FuturesOrdered::from_iter([upload(batch)]);
-        let (mut outcome, mut may_overlap) = (Uploaded::Done, true);
+        let mut outcome = Uploaded::Done;
+        let mut may_overlap = true;
         loop {
             self.backlog.set(backlog);
             tokio::select! {

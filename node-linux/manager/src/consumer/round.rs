@@ -64,7 +64,8 @@ impl Uploader {
 impl Round<'_> {
     /// Goes through the messages in their order.
     async fn pass(&mut self) {
-        let (mut left, mut obstacles) = (VecDeque::new(), Obstacles::default());
+        let mut left = VecDeque::new();
+        let mut obstacles = Obstacles::default();
         while !self.is_over
             && let Some((part, must_wait)) = self.held.pop(&obstacles)
         {
@@ -90,7 +91,8 @@ impl Round<'_> {
         let uploader = self.uploader;
         let reason = match uploader.post(&Request::items_of(&items), self.give_up, self.shutdown).await {
             Response::Results(results) => {
-                (self.has_stored_items, self.outcome) = (true, Uploaded::Done);
+                self.has_stored_items = true;
+                self.outcome = Uploaded::Done;
                 uploader.acknowledge(items, results).await;
                 return None;
             }
@@ -142,7 +144,8 @@ impl Round<'_> {
         if !self.is_retry {
             return Some(part);
         }
-        let (uploader, blocks) = (self.uploader, self.held.waits_for(&part));
+        let uploader = self.uploader;
+        let blocks = self.held.waits_for(&part);
         if (counts || (blocks && uploader.is_suspect(id))) && uploader.count_failure(id) {
             return self.reject(part, &uploader.given_up(error)).await;
         }
@@ -164,7 +167,8 @@ impl Round<'_> {
     }
 
     fn end(&mut self, why: Uploaded, messages: Messages) -> Option<Part> {
-        (self.outcome, self.is_over) = (why, true);
+        self.outcome = why;
+        self.is_over = true;
         Some(failed(messages))
     }
 }

@@ -41,13 +41,14 @@ const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for which a queue must seem idle before that is believed. A message ends the wait.
 const IDLE_TIME: Duration = Duration::from_secs(10);
 /// Backoff after an error of the broker.
-const ERROR_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
+const ERROR_BACKOFF_MIN: Duration = Duration::from_millis(100);
+const ERROR_BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// Time for which a manager keeps messages while no leader is ready for it. It outlasts a failover.
 const CUT_OFF_TIME: Duration = Duration::from_secs(10);
 
 /// Waits until a leader is ready and the queue has no consumer, and subscribes.
 pub(super) async fn wait(server: &dyn QueueServer, uploader: &Uploader, prefetch: u16) -> SoleConsumer {
-    let mut backoff = Backoff::new(ERROR_BACKOFF.0, ERROR_BACKOFF.1);
+    let mut backoff = Backoff::new(ERROR_BACKOFF_MIN, ERROR_BACKOFF_MAX);
     let mut watch = Watch { server, check: &uploader.check, latest: None, stalls: 0 };
     loop {
         uploader.leader_ready().await;

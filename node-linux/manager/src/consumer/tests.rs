@@ -53,7 +53,9 @@ impl Running {
     }
 
     fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Store>) -> Self {
-        let (route, health, shutdown) = (Route::new(), Health::new(), CancellationToken::new());
+        let route = Route::new();
+        let health = Health::new();
+        let shutdown = CancellationToken::new();
         let (dead_letters, mails) = dead_letters::channel();
         let uploader = Uploader::new(
             WriteCheck { client: testing::client(), route: route.clone(), database },
@@ -218,7 +220,8 @@ async fn a_duplicate_is_acked_and_a_conflict_is_a_dead_letter() {
 #[tokio::test]
 async fn a_change_of_leader_between_batches_loses_nothing() {
     let broker = filled(20);
-    let (old, new) = (StandIn::start(7, [Mood::Store]).await, StandIn::start(8, []).await);
+    let old = StandIn::start(7, [Mood::Store]).await;
+    let new = StandIn::start(8, []).await;
     old.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = Running::led_by(&old, &broker, long());
     eventually(async || old.posts().len() >= 2 && broker.acked().len() >= BATCH_LEN).await;

@@ -30,9 +30,11 @@ use crate::{dead_letters::DeadLetters, known_leader::Route, write_check::WriteCh
 /// Attempts at one request to a healthy leader before its items are suspected.
 const ATTEMPTS_MAX: u32 = 3;
 /// Backoff between attempts at one request.
-const RETRY_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3));
+const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF_MAX: Duration = Duration::from_secs(3);
 /// Backoff between readiness checks.
-const READINESS_BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+const READINESS_BACKOFF_MIN: Duration = Duration::from_millis(100);
+const READINESS_BACKOFF_MAX: Duration = Duration::from_secs(2);
 /// Most messages whose failures are counted. Beyond that, the counts begin again.
 const SUSPECTS_MAX: usize = 100_000;
 
@@ -107,7 +109,9 @@ impl Uploader {
         deliveries_max: u64,
         timeouts: Timeouts,
     ) -> Self {
-        let (client, route, suspects) = (check.client.clone(), check.route.clone(), Mutex::default());
+        let client = check.client.clone();
+        let route = check.route.clone();
+        let suspects = Mutex::default();
         Self {
             client,
             route,
@@ -129,7 +133,7 @@ impl Uploader {
     /// Waits until a leader is known and ready, which includes its database.
     pub(super) async fn leader_ready(&self) {
         let mut routes = self.route.subscribe();
-        let mut backoff = Backoff::new(READINESS_BACKOFF.0, READINESS_BACKOFF.1);
+        let mut backoff = Backoff::new(READINESS_BACKOFF_MIN, READINESS_BACKOFF_MAX);
         loop {
             // `self.route` keeps the channel open.
             let leader = routes.wait_for(Option::is_some).await.map(|leader| leader.clone());
@@ -184,7 +188,7 @@ impl Uploader {
 
     /// Posts a request until there is a response about its content.
     pub(super) async fn post(&self, request: &Request<'_>, give_up: Instant, shutdown: &CancellationToken) -> Response {
-        let mut backoff = Backoff::new(RETRY_BACKOFF.0, RETRY_BACKOFF.1);
+        let mut backoff = Backoff::new(RETRY_BACKOFF_MIN, RETRY_BACKOFF_MAX);
         let mut failures = 0;
         let mut routes = self.route.subscribe();
         loop {
@@ -245,7 +249,8 @@ impl Uploader {
     }
 
     async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<ItemResult>, ClientError> {
-        let (url, term) = (&leader.url, leader.token.term);
+        let url = &leader.url;
+        let term = leader.token.term;
         match request {
             Request::Items(items) => results_of(items, self.client.store_batch(url, term, items).await?.results),
             Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),

@@ -27,7 +27,8 @@ use crate::{
 /// Time between checks for letters.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Backoff between attempts to store letters that were taken.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
+const KEEP_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const KEEP_BACKOFF_MAX: Duration = Duration::from_secs(30);
 /// Time for the round in progress when the manager stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -85,7 +86,7 @@ impl Collector {
 
     /// Stores letters, however long that takes.
     async fn keep(&self, letters: &[DeadLetter]) {
-        let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+        let mut backoff = Backoff::new(KEEP_BACKOFF_MIN, KEEP_BACKOFF_MAX);
         while let Err(error) = self.store.keep(letters).await {
             tracing::warn!(%error, letters = letters.len(), "dead letters not stored yet");
             sleep(backoff.next_wait()).await;

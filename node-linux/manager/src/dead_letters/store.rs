@@ -132,7 +132,8 @@ impl LetterStore {
         let deadline = Instant::now() + REPLAY_TIMEOUT;
         // Later letters are left alone: a replayed message may have been rejected again.
         let (_, latest) = self.database.count_letters().await?;
-        let (mut replayed, mut after) = (0, 0);
+        let mut replayed = 0;
+        let mut after = 0;
         loop {
             let page = self.database.letters(LetterFilter::Message(id), after, PAGE_LEN.into()).await?;
             let Some(last) = page.last().filter(|_| after < latest) else { return Ok(replayed) };

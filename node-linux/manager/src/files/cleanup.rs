@@ -36,7 +36,8 @@ const PAGE: u32 = 200;
 /// Younger files may be missing in the listing because they were uploaded after it: a round takes up to half an hour.
 const LISTED_WITHIN: Duration = Duration::from_secs(3600);
 /// Backoff after the server refused to delete a file.
-const REFUSED_WAIT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(6 * 3600));
+const REFUSED_WAIT_MIN: Duration = Duration::from_secs(60);
+const REFUSED_WAIT_MAX: Duration = Duration::from_secs(6 * 3600);
 /// Most contents that are remembered as being no reports.
 const LOOKALIKES_MAX: usize = 10_000;
 
@@ -76,7 +77,7 @@ impl Cleanup {
             has_warned_of_last_copy: false,
             next_at: Instant::now(),
             after: None,
-            refusals: Backoff::new(REFUSED_WAIT.0, REFUSED_WAIT.1),
+            refusals: Backoff::new(REFUSED_WAIT_MIN, REFUSED_WAIT_MAX),
             refused_until: None,
         }
     }
@@ -87,7 +88,8 @@ impl Cleanup {
         &mut self,
         ftp: &mut FtpClient,
         scan: &Scan,
-        (database, token): (&Store, &Token),
+        database: &Store,
+        token: &Token,
     ) -> Result<Vec<RemoteFile>, RoundError> {
         let begun = Instant::now();
         if begun < self.next_at {
@@ -102,7 +104,8 @@ impl Cleanup {
         let page = database.ledger(self.after.as_ref(), PAGE).await?;
         let is_last = page.len() < usize::try_from(PAGE).unwrap_or(usize::MAX);
         self.after = page.last().filter(|_| !is_last).cloned();
-        let (mut gone, mut changed) = (Vec::new(), Vec::new());
+        let mut gone = Vec::new();
+        let mut changed = Vec::new();
         for entry in page.into_iter().take_while(|_| begun.elapsed() < ROUND_TIME) {
             let Some(listed) = find(&by_path, &entry.file) else {
                 gone.extend(is_older(entry.stored_at_ms, clock, Some(LISTED_WITHIN)).then_some(entry.file));
@@ -153,7 +156,8 @@ impl Cleanup {
             Uploader::Scraper => report::has_name(path) && is_older(*stored_at_ms, clock, report_age),
             Uploader::Other => is_older(*stored_at_ms, clock, self.retention.ftp_foreign),
         };
-        let (is_report_due, is_other_due) = (is_due(Uploader::Scraper), is_due(Uploader::Other));
+        let is_report_due = is_due(Uploader::Scraper);
+        let is_other_due = is_due(Uploader::Other);
         if !(is_report_due || is_other_due) || self.refused_until.is_some_and(|until| Instant::now() < until) {
             return Ok(None);
         }

@@ -180,7 +180,8 @@ mod tests {
 
     #[test]
     fn a_stalled_upload_waits_for_the_minimum_age_after_its_last_change() {
-        let (mut memory, start) = (Memory::new(Duration::from_secs(60)), Instant::now());
+        let mut memory = Memory::new(Duration::from_secs(60));
+        let start = Instant::now();
         let mut look = |size, seconds| memory.look(&[file("a", size)], start + Duration::from_secs(seconds)).len();
         assert_eq!([look(1, 0), look(1, 59), look(2, 60), look(2, 119), look(2, 120)], [0, 0, 0, 0, 1]);
     }
@@ -195,7 +196,8 @@ mod tests {
 
     #[test]
     fn a_file_that_cannot_be_had_keeps_no_other_and_is_asked_for_ever_more_rarely() {
-        let (mut memory, every) = (Memory::default(), Duration::from_secs(30));
+        let mut memory = Memory::default();
+        let every = Duration::from_secs(30);
         let listing = [file("a", 1), file("b", 1)];
         let mut now = Instant::now();
         let _ = memory.look(&listing, now);
@@ -224,7 +226,8 @@ mod tests {
 
     #[test]
     fn a_file_that_was_given_up_is_done_with_until_it_is_retried() {
-        let (mut memory, listing) = (Memory::default(), [file("a", 1)]);
+        let mut memory = Memory::default();
+        let listing = [file("a", 1)];
         let _ = memory.look(&listing, Instant::now());
         memory.dead.insert(state(&file("a", 1)));
         assert!(memory.is_done_with(&file("a", 1)) && memory.knows_all(&listing));

@@ -45,7 +45,9 @@ impl Scan {
         let root = as_folder(&ftp.absolute(folder)?);
         let mut scan = Self { root: root.clone(), ..Self::default() };
         let is_wanted = |path: &str| selection.wants_file(path.strip_prefix(&root).unwrap_or(path));
-        let (mut waiting, mut listed, begun) = (VecDeque::from([(root.clone(), 0)]), 0, Instant::now());
+        let mut waiting = VecDeque::from([(root.clone(), 0)]);
+        let mut listed = 0;
+        let begun = Instant::now();
         while let Some((path, level)) = waiting.pop_front() {
             if listed == FOLDERS_MAX || scan.len() + waiting.len() > SCANNED_MAX || begun.elapsed() > SCAN_TIME {
                 let reason = "there are too many folders or files to list them all. Lower `ftp.depth`, or add folders \

@@ -34,9 +34,11 @@ impl Skipped {
     /// `reasons` are by path. `root` is the path of `ftp.folder`.
     pub(super) async fn show(
         &mut self,
-        (root, reasons): (&str, BTreeMap<String, String>),
+        root: &str,
+        reasons: BTreeMap<String, String>,
         undecided: &HashSet<&str>,
-        (database, token): (&Store, &Token),
+        database: &Store,
+        token: &Token,
     ) -> Result<(), DatabaseError> {
         let reasons = bounded(root, reasons);
         let before = mem::replace(&mut self.before, reasons.keys().cloned().collect());

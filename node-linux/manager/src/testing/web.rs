@@ -194,7 +194,8 @@ async fn runs(State((_, script)): State<SharedScript>, headers: HeaderMap, Json(
 }
 
 async fn files(State((_, script)): State<SharedScript>, mut form: Multipart) -> Response {
-    let (mut path, mut sha256) = (String::new(), String::new());
+    let mut path = String::new();
+    let mut sha256 = String::new();
     while let Some(field) = form.next_field().await.unwrap() {
         match field.name() {
             Some("path") => path = field.text().await.unwrap(),

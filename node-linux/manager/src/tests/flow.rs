@@ -51,7 +51,8 @@ async fn a_real_queue_arrives_whole_and_once_although_leader_and_manager_change(
     let stored = async |running: &RunningManager| running.database.counts().await.unwrap().items;
 
     let first = RunningManager::start(with()).await;
-    let (stop_one, stop_two) = (CancellationToken::new(), CancellationToken::new());
+    let stop_one = CancellationToken::new();
+    let stop_two = CancellationToken::new();
     web_node(&first.folder, 1, vec![first.url.clone()], &stop_one).await;
     eventually(async || stored(&first).await > 0).await;
     web_node(&first.folder, 2, vec![first.url.clone()], &stop_two).await;

@@ -19,7 +19,8 @@ async fn dead_mails_are_shown_and_tried_again_by_whoever_has_the_token() {
 
     eventually(async || running.get("/v1/leader").await.status() == 200).await;
     let client = testing::client();
-    let (id, next) = (mail.id.to_string(), (mail.id + 1).to_string());
+    let id = mail.id.to_string();
+    let next = (mail.id + 1).to_string();
     let dead = client.list_dead::<DeadMail>(&running.url, DeadKind::Mails, 50).await.unwrap();
     assert_eq!((dead.total, dead.entries[0].id, dead.entries[0].error.as_str()), (1, mail.id, "550 no"));
     let unknown = client.retry_dead(&running.url, DeadKind::Mails, Some(&next)).await.unwrap_err();

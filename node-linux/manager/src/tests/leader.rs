@@ -79,7 +79,8 @@ async fn the_route_is_seeded_from_the_fence() {
 
 #[tokio::test]
 async fn a_leader_that_nobody_announces_is_found() {
-    let (old, new) = (StandIn::start(1, []).await, StandIn::start(2, []).await);
+    let old = StandIn::start(1, []).await;
+    let new = StandIn::start(2, []).await;
     old.set(|script| script.otherwise = Mood::NotLeader(None));
     let running = RunningManager::start(With { fence: Some(old.leader(1)), ..With::default() }).await;
     for id in ["a", "b", "c"] {

@@ -116,7 +116,8 @@ async fn a_request_that_waits_for_a_frozen_leader_is_repeated_with_its_successor
     let frozen = TcpListener::bind("127.0.0.1:0").await.unwrap();
     running.announce(&json!({"term": 1, "node": 1, "url": format!("http://{}", frozen.local_addr().unwrap())})).await;
     let url = format!("{}/app/x", running.url);
-    let (read, write) = (tokio::spawn(browser().get(&url).send()), tokio::spawn(browser().post(&url).send()));
+    let read = tokio::spawn(browser().get(&url).send());
+    let write = tokio::spawn(browser().post(&url).send());
     let _connections = (frozen.accept().await.unwrap(), frozen.accept().await.unwrap());
     let successor = StandIn::start(2, []).await;
     running.announce(&json!({"term": 2, "node": 2, "url": successor.url})).await;

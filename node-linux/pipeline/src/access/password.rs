@@ -74,9 +74,11 @@ impl Passwords {
             let detail = format!("a password has {PASSWORD_LEN_MIN} to {PASSWORD_LEN_MAX} characters");
             return Err(Problem::unprocessable(detail));
         }
-        let (turn, password) = (Arc::clone(&self.0).lock_owned().await, password.to_owned());
+        let turn = Arc::clone(&self.0).lock_owned().await;
+        let password = password.to_owned();
         let hash = move || {
-            let (_turn, mut salt) = (turn, [0; 16]);
+            let _turn = turn;
+            let mut salt = [0; 16];
             getrandom::fill(&mut salt).ok()?;
             Some(Argon2::default().hash_password_with_salt(password.as_bytes(), &salt).ok()?.to_string())
         };

@@ -60,7 +60,8 @@ impl List for ItemSelection {
             "scraped_at",
             "other_fields",
         ];
-        let (client, mut fields) = (output.client(), BTreeMap::<String, bool>::new());
+        let client = output.client();
+        let mut fields = BTreeMap::<String, bool>::new();
         let note_fields = |listed: &ListedItem| {
             for (name, value) in listed.stored.item.values() {
                 if fields.len() < FIELD_COLUMNS_MAX || fields.contains_key(name) {

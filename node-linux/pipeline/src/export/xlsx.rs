@@ -58,7 +58,8 @@ pub(super) fn write(output: &mut dyn Write, headings: &[&str], rows: Rows<'_>) -
 
 fn write_sheets_of(rows_max: usize, output: &mut dyn Write, headings: &[&str], rows: Rows<'_>) -> io::Result<()> {
     let mut archive = ZipArchiveWriter::new(output);
-    let (mut rows, mut number) = (rows.peekable(), 0);
+    let mut rows = rows.peekable();
+    let mut number = 0;
     let [mut types, mut sheets, mut relations] = [const { String::new() }; 3];
     while number == 0 || rows.peek().is_some() {
         number += 1;
@@ -132,7 +133,9 @@ fn sheet(xml: &mut dyn Write, headings: &[&str], rows: &mut Peekable<Rows<'_>>, 
 
 /// Returns a row. The rest of a text that is too long follows in further cells at its end.
 fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
-    let (mut xml, mut continued, mut free) = (String::new(), String::new(), cells.len());
+    let mut xml = String::new();
+    let mut continued = String::new();
+    let mut free = cells.len();
     let text_cell = |xml: &mut String, index: usize, text: &str| {
         let place = column(index);
         *xml += &format!(r#"<c r="{place}{number}" s="{text_style}" t="inlineStr"><is><t xml:space="preserve">"#);
@@ -155,10 +158,14 @@ fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
             Cell::Text(text) => text,
             other => other.into_csv(),
         };
-        let (mut target, mut place, mut rest) = (&mut xml, index, text.as_str());
+        let mut target = &mut xml;
+        let mut place = index;
+        let mut rest = text.as_str();
         while let Some((start, end)) = split(rest) {
             text_cell(target, place, &format!("{start} [continued in column {}]", column(free)));
-            (target, place, rest) = (&mut continued, free, end);
+            target = &mut continued;
+            place = free;
+            rest = end;
             free += 1;
         }
         text_cell(target, place, rest);
@@ -222,7 +229,8 @@ mod tests {
     /// Returns the XML of each sheet.
     fn sheets(workbook: &[u8]) -> Vec<String> {
         let archive = rawzip::ZipArchive::from_slice(workbook).unwrap();
-        let (mut entries, mut sheets) = (archive.entries(), Vec::new());
+        let mut entries = archive.entries();
+        let mut sheets = Vec::new();
         while let Some(entry) = entries.next_entry().unwrap() {
             let mut xml = String::new();
             let data = archive.get_entry(entry.wayfinder()).unwrap().data();
@@ -235,7 +243,8 @@ mod tests {
     #[test]
     fn rows_beyond_a_sheet_go_to_the_next() {
         for (rows, expected) in [(0, &[""][..]), (4, &["01", "23"]), (5, &["01", "23", "4"])] {
-            let (mut workbook, mut rows) = (Vec::new(), (0..rows).map(|row| Ok(vec![Cell::Number(row.to_string())])));
+            let mut workbook = Vec::new();
+            let mut rows = (0..rows).map(|row| Ok(vec![Cell::Number(row.to_string())]));
             write_sheets_of(3, &mut workbook, &["n"], &mut rows).unwrap();
             let values = |xml: &String| xml.split("<v>").skip(1).map(|value| &value[..1]).collect::<String>();
             assert_eq!(sheets(&workbook).iter().map(values).collect::<Vec<_>>(), expected);
@@ -244,8 +253,8 @@ mod tests {
 
     #[test]
     fn a_workbook_that_broke_off_cannot_be_opened() {
-        let (mut workbook, mut rows) =
-            (Vec::new(), [Ok(vec![Cell::text("a")]), Err(io::Error::other("away"))].into_iter());
+        let mut workbook = Vec::new();
+        let mut rows = [Ok(vec![Cell::text("a")]), Err(io::Error::other("away"))].into_iter();
         assert!(write(&mut workbook, &["n"], &mut rows).is_err());
         assert!(rawzip::ZipArchive::from_slice(&workbook).is_err());
     }

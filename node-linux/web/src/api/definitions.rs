@@ -43,7 +43,8 @@ pub(crate) fn routes() -> Routes<WebState> {
 }
 
 fn routes_for_kind(kind: Kind) -> Routes<WebState> {
-    let (word, path) = (kind.name(), kind.path());
+    let word = kind.name();
+    let path = kind.path();
     let named = |operation: Operation| operation.segment::<String>("name", &format!("Name of the {word}."));
     let change = |method, action: &str, summary: String| {
         named(Operation::change::<DefinitionView>(method, &format!("{path}/{{name}}{action}"), &summary))
@@ -166,7 +167,8 @@ async fn put(
     // The secrets that are kept must be those of the version that is replaced.
     let expected = found.map_or(Expected::Absent, |found| Expected::Version(found.version));
     keys.entry("name").or_insert_with(|| name.clone().into());
-    let (before, config) = (found.map(|found| found.settings.clone()).unwrap_or_default(), web.config.clone());
+    let before = found.map(|found| found.settings.clone()).unwrap_or_default();
+    let config = web.config.clone();
     // Compiling patterns may take long.
     let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
     let settings = settings.map_err(|_| Problem::unprocessable("the settings cannot be read"))?;
@@ -183,7 +185,8 @@ async fn remove(
     Path(name): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let (expected, silent) = (expected(&headers)?, web.silent_sources());
+    let expected = expected(&headers)?;
+    let silent = web.silent_sources();
     change(&web, kind, &[&name], |catalog| catalog.remove(kind, &name, expected, &silent)).await
 }
 

@@ -147,7 +147,7 @@ async fn of_file(
         changedetection::read(&content).unwrap_or_else(|| urls::read(&content, alerts))
     };
     let read = task::blocking(read).await.map_err(|error| error.to_string()).flatten();
-    let (mut sites, left_out) = read.map_err(Problem::unprocessable)?;
+    let urls::Found { mut sites, left_out } = read.map_err(Problem::unprocessable)?;
     for wanted in &mut sites {
         wanted.site.entry("every").or_insert_with(|| every.clone().into());
     }
@@ -161,7 +161,8 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
         return Err(Problem::unprocessable(detail));
     }
     let failed = |error| failure::of_write(web, &token, &error);
-    let (defined, config) = (web.definitions.current().await.map_err(failed)?, web.config.clone());
+    let defined = web.definitions.current().await.map_err(failed)?;
+    let config = web.config.clone();
     let prepared = task::blocking(move || prepare(wanted, &defined, &config)).await;
     let (mut sites, mut refused) = prepared.map_err(|_| Problem::unprocessable("the settings cannot be read"))?;
     left_out.append(&mut refused);
@@ -213,7 +214,8 @@ fn prepare(wanted: Vec<WantedSite>, defined: &Defined, config: &Config) -> (Vec<
         tracked.insert(address, name.clone());
         Ok(NewSite { name, site, rule, paused })
     };
-    let (mut sites, mut left_out) = (Vec::new(), Vec::new());
+    let mut sites = Vec::new();
+    let mut left_out = Vec::new();
     for wanted in wanted {
         let address = urls::without_account(wanted.address());
         match prepare(wanted) {

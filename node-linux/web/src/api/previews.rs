@@ -87,7 +87,11 @@ async fn list(
     let permit = UPLOADS.acquire().await;
     let content = uploads::stored(&web, &sha256).await?;
     // The reading goes on if the client hangs up, so it keeps the permit.
-    let report = task::blocking(move || (symphony_feed::check(content, &settings, Scope::Whole).0, permit).0).await;
+    let report = task::blocking(move || {
+        let _permit = permit;
+        symphony_feed::check(content, &settings, Scope::Whole).0
+    })
+    .await;
     let report = report.map_err(|_| Problem::unprocessable("the file is damaged"))?;
     Ok(Json(ListReport { reading: None, ..report }))
 }
@@ -115,7 +119,8 @@ fn read<T: DeserializeOwned>(
 async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseError> {
     web.definitions.current().await?.follow_renames(&mut rule);
     let mut query = ChangeQuery { site: rule.site.clone(), limit: Some(PAGE_LEN), ..ChangeQuery::default() };
-    let (mut changes, mut items) = (Vec::new(), std::collections::HashMap::new());
+    let mut changes = Vec::new();
+    let mut items = std::collections::HashMap::new();
     while changes.len() < TRIED_MAX {
         let page = web.database.latest_changes(&query).await?;
         changes.extend(page.rows);
@@ -129,7 +134,8 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
         items.extend(web.database.items_with_ids(ids).await?.into_iter().map(|item| (item.id.clone(), item)));
     }
     let alerts = dry_run::alerts(&rule, &changes, &items);
-    let (tried, reported) = (changes.len(), alerts.len());
+    let tried = changes.len();
+    let reported = alerts.len();
     Ok(RuleTrial {
         tried,
         reported,

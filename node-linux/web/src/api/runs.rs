@@ -37,7 +37,8 @@ async fn store(
     State(web): State<WebState>,
     Authorized(token, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
 ) -> Result<Json<RunResponse>, Problem> {
-    let (count, max) = (message.gone.len(), RunMessage::GONE_MAX);
+    let count = message.gone.len();
+    let max = RunMessage::GONE_MAX;
     if count > max {
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }

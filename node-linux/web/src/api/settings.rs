@@ -67,7 +67,8 @@ pub(crate) struct PasswordRequest {
 
 pub(crate) fn routes() -> Routes<WebState> {
     let done = |method, path, summary| Operation::new(method, path, summary).needs_token().answers(204, "Success.");
-    let (general, mail) = ("/v1/settings/general", "/v1/settings/mail");
+    let general = "/v1/settings/general";
+    let mail = "/v1/settings/mail";
 
     Routes::new()
         .route(

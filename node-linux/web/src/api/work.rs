@@ -57,7 +57,8 @@ async fn answer(
 }
 
 async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<WorkAnswer, DatabaseError> {
-    let (database, defined) = (&web.database, web.definitions.current().await?);
+    let database = &web.database;
+    let defined = web.definitions.current().await?;
     // A scraper whose file has a former name finds the items all the same.
     let current =
         |site: SiteRef| SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site };
@@ -92,7 +93,9 @@ async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<
             WorkAnswer::Baseline(database.baseline(&site, after).await?)
         }
         WorkRequest::Items { site, mut ids } => {
-            let (name, mut items, mut size) = (current(site).name, Vec::new(), 0);
+            let name = current(site).name;
+            let mut items = Vec::new();
+            let mut size = 0;
             ids.sort_unstable();
             for ids in ids.chunks(ITEMS_AT_ONCE) {
                 for item in database.items_with_ids(ids).await?.into_iter().filter(|item| item.site == name) {

@@ -13,7 +13,8 @@ const EVERY: Duration = Duration::from_secs(1);
 /// Declares the file of this node whenever the database lacks it, until dropped. A follower writes for its leader, so
 /// that the file counts whichever node leads.
 pub(crate) async fn run(web: WebState) {
-    let (mut ticks, mut has_failed) = (every(EVERY), false);
+    let mut ticks = every(EVERY);
+    let mut has_failed = false;
     // The last leader's token holds until the next promotion. So when all nodes restart, no rule outlives its files.
     let mut earlier = web.database.token_of_own_cluster().await.ok().flatten();
     loop {

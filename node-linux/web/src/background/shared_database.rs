@@ -87,7 +87,8 @@ pub(crate) fn warn_of_separate_files(database: &Store, node: &config::Node) {
 
 /// Returns none if there is no leader, or the database does not answer.
 async fn compare(web: &WebState, cluster: &Cluster, client: &WebClient) -> Option<Comparison> {
-    let (leadership, database) = (web.leadership.current(), &web.database);
+    let leadership = web.leadership.current();
+    let database = &web.database;
     let leader = leadership.leader?;
     if leader == leadership.me {
         return Some(Comparison::Same);

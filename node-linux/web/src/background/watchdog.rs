@@ -127,14 +127,16 @@ mod tests {
             sockets.iter().map(|(id, socket)| (NodeId(*id), socket.local_addr().unwrap().to_string())).collect();
         let mut nodes = BTreeMap::new();
         for (id, socket) in sockets {
-            let (keys, members) = (KeyRing::new(Key::new(1, [1; 32])), [1, 2, 3].map(Member::voter));
+            let keys = KeyRing::new(Key::new(1, [1; 32]));
+            let members = [1, 2, 3].map(Member::voter);
             let config = Config::new(ClusterId([9; 16]), NodeId(id), &members, ELECTION, keys, 1).unwrap();
             let store = Store::open(&folder.join(format!("{id}.state"))).unwrap();
             let driver = Driver::start(config, store, socket, udp::resolve(names.clone())).unwrap();
             let address = "127.0.0.1:0".parse().unwrap();
             let mut node = WatchedNode { driver, address, server: CancellationToken::new() };
             node.serve().await;
-            let (url, commander) = (format!("http://{}", node.address), node.driver.commander());
+            let url = format!("http://{}", node.address);
+            let commander = node.driver.commander();
             tokio::spawn(async move { run(&url, &commander, TIMING).await });
             nodes.insert(id, node);
         }

@@ -234,7 +234,8 @@ fn compile<'a, T>(
     rows: impl Iterator<Item = &'a Definition>,
     read: impl Fn(&Definition) -> Result<T, String>,
 ) -> (Vec<T>, Vec<String>) {
-    let (mut usable, mut faults) = (Vec::new(), Vec::new());
+    let mut usable = Vec::new();
+    let mut faults = Vec::new();
     for row in rows {
         match read(row) {
             Ok(compiled) => usable.push(compiled),

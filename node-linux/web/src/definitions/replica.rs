@@ -109,7 +109,8 @@ mod tests {
     #[tokio::test]
     async fn only_what_has_changed_is_read_and_compiled() {
         let folder = tempfile::tempdir().unwrap();
-        let (store, mut replica) = (open(folder.path()).await, Replica::default());
+        let store = open(folder.path()).await;
+        let mut replica = Replica::default();
         add(&store, "a").await;
         names(&mut replica, &store).await;
         let before = replica.defined();
@@ -128,7 +129,8 @@ mod tests {
     #[tokio::test]
     async fn a_restore_is_noticed_even_after_later_changes() {
         let [folder, backup] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (store, mut replica) = (open(folder.path()).await, Replica::default());
+        let store = open(folder.path()).await;
+        let mut replica = Replica::default();
         add(&store, "kept").await;
         store.close().await;
         for file in folder.path().read_dir().unwrap().flatten() {

@@ -20,7 +20,8 @@ const WARN_AFTER: Duration = Duration::from_secs(5);
 /// node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
     let mut duty = Duty::new(&web, EVERY, "cannot carry out a change of a site; trying again");
-    let (mut known, mut warn_at) = (Vec::new(), None);
+    let mut known = Vec::new();
+    let mut warn_at = None;
     loop {
         let token = duty.next().await;
         let turn = async {
@@ -34,7 +35,8 @@ pub(crate) async fn run(web: WebState) {
             let found = web.disagreements(&defined);
             drop(defined);
             if found != known {
-                (known, warn_at) = (found, Some(Instant::now() + WARN_AFTER));
+                known = found;
+                warn_at = Some(Instant::now() + WARN_AFTER);
             } else if warn_at.take_if(|at| *at <= Instant::now()).is_some() {
                 known.iter().for_each(|disagreement| tracing::warn!("configuration files disagree: {disagreement}"));
             }

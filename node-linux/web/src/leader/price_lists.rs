@@ -95,7 +95,8 @@ async fn find_lists(
     if feeds.active().next().is_none() {
         return Ok(());
     }
-    let (settled_ms, mut from_ms) = (database.now_ms().await? - COMMIT_MS, search.since_ms);
+    let settled_ms = database.now_ms().await? - COMMIT_MS;
+    let mut from_ms = search.since_ms;
     loop {
         let files = database.fetched_files(from_ms).await?;
         let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);

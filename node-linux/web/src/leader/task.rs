@@ -20,7 +20,8 @@ pub(crate) struct Duty {
 
 impl Duty {
     pub(crate) fn new(web: &WebState, interval: Duration, complaint: &'static str) -> Self {
-        let (leadership, database) = (web.leadership.clone(), web.database.clone());
+        let leadership = web.leadership.clone();
+        let database = web.database.clone();
         Self { leadership, database, ticks: every(interval), complaint, has_failed: false }
     }
 

@@ -21,7 +21,10 @@ const TEXT_SIZE_MAX: usize = 4 * 1024;
 ///
 /// A sender that `names_format` may be a later version, so its unknown parts are ignored. Those of others are mistakes.
 pub(super) async fn read(mut form: Multipart, names_format: bool) -> Result<NewFile, Problem> {
-    let (mut path, mut modified_at_ms, mut sha256, mut file) = (None, None, None, None);
+    let mut path = None;
+    let mut modified_at_ms = None;
+    let mut sha256 = None;
+    let mut file = None;
     while let Some(part) = form.next_field().await.map_err(|error| of_form(&error))? {
         let name = part.name().unwrap_or_default().to_owned();
         let is_repeated = match name.as_str() {

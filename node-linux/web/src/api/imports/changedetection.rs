@@ -62,7 +62,10 @@ pub(super) fn read(content: &[u8]) -> Option<Result<Found, String>> {
 fn unpack(content: &[u8]) -> Result<Backup, String> {
     let damaged = |error: &dyn std::fmt::Display| format!("the ZIP file is damaged: {error}");
     let mut archive = ZipArchive::new(Cursor::new(content)).map_err(|error| damaged(&error))?;
-    let (mut backup, mut legacy, mut restock, mut room) = (Backup::default(), None, Vec::new(), JSON_SIZE_MAX);
+    let mut backup = Backup::default();
+    let mut legacy = None;
+    let mut restock = Vec::new();
+    let mut room = JSON_SIZE_MAX;
     for index in 0..archive.len() {
         let file = archive.by_index(index).map_err(|error| damaged(&error))?;
         let path = String::from_utf8_lossy(file.name_raw()).into_owned();
@@ -102,7 +105,8 @@ impl Backup {
     }
 
     fn sites(&self) -> Found {
-        let (mut sites, mut left_out) = (Vec::new(), Vec::new());
+        let mut sites = Vec::new();
+        let mut left_out = Vec::new();
         for watch in self.watches.values() {
             let mut omitted = Vec::new();
             let what = urls::without_account(at(watch, "/url").as_str().unwrap_or_default());
@@ -115,7 +119,7 @@ impl Backup {
         }
         let reason = "Symphony begins a history of its own, and sends alerts to the recipients on the page Settings";
         left_out.push(Omission::new("the history and the notification settings", reason));
-        (sites, left_out)
+        Found { sites, left_out }
     }
 
     /// Returns the site for a watch, and adds the parts that it lacks to `omitted`.
@@ -229,7 +233,7 @@ mod tests {
             archive.start_file(*name, SimpleFileOptions::default()).unwrap();
             archive.write_all(json.to_string().as_bytes()).unwrap();
         }
-        let (sites, left_out) = read(archive.finish().unwrap().get_ref()).unwrap().unwrap();
+        let Found { sites, left_out } = read(archive.finish().unwrap().get_ref()).unwrap().unwrap();
         (json!(sites), left_out)
     }
 
@@ -250,7 +254,8 @@ mod tests {
             ("w/watch.json", watch.clone()),
         ]);
         let mut watch = watch;
-        (watch["restock_settings"], settings["application"]["tags"]) = (restock, json!({"t": {"title": "Wood"}}));
+        watch["restock_settings"] = restock;
+        settings["application"]["tags"] = json!({"t": {"title": "Wood"}});
         assert_eq!(found(&[("url-watches.json", json!({"watching": {"w": watch}, "settings": settings}))]), later);
         let site = json!({
             "start": ["https://a.example/oak"], "products_only": true, "tags": ["Wood"], "every": "10800s", "headers": {},

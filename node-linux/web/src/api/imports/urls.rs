@@ -21,8 +21,11 @@ const QUOTED_LEN_MAX: usize = 100;
 const ADDRESS_HEADINGS: [&str; 6] = ["url", "urls", "address", "addresses", "link", "links"];
 const TAG_HEADINGS: [&str; 2] = ["tag", "tags"];
 
-/// The sites of a file, and what it has besides.
-pub(super) type Found = (Vec<WantedSite>, Vec<Omission>);
+/// The sites in a file, and the parts of the file that are not imported.
+pub(super) struct Found {
+    pub(super) sites: Vec<WantedSite>,
+    pub(super) left_out: Vec<Omission>,
+}
 
 /// Reads an address. One that begins with a domain gets `https://`.
 pub(crate) fn parse(text: &str) -> Result<Url, String> {
@@ -59,7 +62,8 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
             "the file has more than {ROWS_MAX} lines; import up to {IMPORTED_MAX} addresses at a time"
         ));
     }
-    let (mut sites, mut left_out) = (Vec::new(), Vec::new());
+    let mut sites = Vec::new();
+    let mut left_out = Vec::new();
     let rows = table(&text, &mut left_out).unwrap_or_else(|| lines(&text));
     for Row { line, address, tags } in rows {
         match parse(&address) {
@@ -77,7 +81,7 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
             "the file has no address; give a text file with one on each line, or CSV with a column `url`".into()
         );
     }
-    Ok((sites, left_out))
+    Ok(Found { sites, left_out })
 }
 
 struct Row {
@@ -105,7 +109,7 @@ fn lines(text: &str) -> Vec<Row> {
 
 /// Returns none unless the text is a table: it has a heading for its addresses, or they stand in cells of their own.
 fn table(text: &str, left_out: &mut Vec<Omission>) -> Option<Vec<Row>> {
-    let Table { headings, rows, address } = [b'\t', b';', b','].into_iter().find_map(|it| Table::of(text, it))?;
+    let Table { headings, rows, address } = [b'\t', b';', b','].into_iter().find_map(|it| Table::parse(text, it))?;
     let width = headings.as_ref().or(rows.first())?.len();
     let tags = headings.as_ref().and_then(|headings| column(headings, &TAG_HEADINGS));
     for place in (0..width).filter(|place| *place != address && Some(*place) != tags) {
@@ -134,7 +138,7 @@ struct Table {
 
 impl Table {
     /// Returns none if the text has no columns with this delimiter.
-    fn of(text: &str, delimiter: u8) -> Option<Self> {
+    fn parse(text: &str, delimiter: u8) -> Option<Self> {
         let mut reader = csv::ReaderBuilder::new();
         let reader = reader.delimiter(delimiter).has_headers(false).flexible(true).trim(csv::Trim::All);
         let records = reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok);
@@ -170,14 +174,15 @@ mod tests {
 
     /// Returns each address with its tags, and what is left out.
     fn found(content: impl AsRef<[u8]>) -> (Vec<String>, Vec<String>) {
-        let (sites, left_out) = read(content.as_ref(), false).unwrap();
+        let Found { sites, left_out } = read(content.as_ref(), false).unwrap();
         let sites = sites.iter().map(|it| format!("{} {}", it.address(), it.site["tags"])).collect();
         (sites, left_out.into_iter().map(|it| it.what).collect())
     }
 
     #[test]
     fn an_address_keeps_its_commas_and_semicolons() {
-        let (both, nothing) = ([format!("{OAK} []"), "https://b.example/ []".to_owned()], Vec::new());
+        let both = [format!("{OAK} []"), "https://b.example/ []".to_owned()];
+        let nothing = Vec::new();
         for text in [format!("{OAK}\r\n\r\n# a note\r\n  b.example  \r\n"), format!("URL\n\"{OAK}\"\nb.example")] {
             assert_eq!(found(&text), (both.to_vec(), nothing.clone()), "{text}");
         }

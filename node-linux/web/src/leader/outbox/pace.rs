@@ -47,10 +47,14 @@ mod tests {
     #[test]
     fn a_sale_that_is_found_item_by_item_is_a_few_messages_and_a_later_alert_leaves_at_once() {
         let channel = Channel { destination: Destination::of_url("ntfy://topic").unwrap().pop(), ..Channel::default() };
-        let (start, mut pace, mut waiting, mut sent) = (Instant::now(), Pace::default(), 0, Vec::new());
+        let start = Instant::now();
+        let mut pace = Pace::default();
+        let mut waiting = 0;
+        let mut sent = Vec::new();
         for second in 0..3000 {
             waiting += u64::from(second < 1000 || second == 2000 || second == 2001);
-            let (now, mut due) = (start + Duration::from_secs(second), vec![String::new()]);
+            let now = start + Duration::from_secs(second);
+            let mut due = vec![String::new()];
             pace.hold_back(&mut due, now);
             if let Some(hash) = due.pop().filter(|_| waiting > 0) {
                 pace.note(hash, &channel, std::mem::take(&mut waiting), now);

@@ -37,6 +37,7 @@ pub(super) async fn import(
     if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
     }
+
     let mut fields = None;
     if list.settings.changes_only {
         fields = late::set_by(database, &newer, &memory).await?;
@@ -44,15 +45,20 @@ pub(super) async fn import(
             return import.set_aside(list, ListState::Outdated).await;
         }
     }
+
     let former = former::read(database, token, &list, import.last.as_ref()).await?;
     let needs_comparison = list.needs_comparison();
     let (report, checked) = import.read(&list, memory).await?;
-    (list.report, list.doubts) = (report, Vec::new());
+    list.report = report;
+    list.doubts = Vec::new();
     let Some(mut checked) = checked else { return import.set_aside(list, ListState::Refused).await };
     if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
         list.doubts = compare::doubts(database, &list, &mut checked, last).await?;
     }
-    let (mut before, mut missing) = (0, Missing::default());
+
+    // Find the stored items that the list lacks.
+    let mut before = 0;
+    let mut missing = Missing::default();
     if !list.settings.changes_only && !checked.has_damaged_key() {
         if let Some(count) = checked.count_if_all_mentioned() {
             before = count;
@@ -70,6 +76,7 @@ pub(super) async fn import(
         list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
         list.stored_row = 0;
     }
+
     if list.must_be_held() {
         return import.set_aside(list, ListState::Held).await;
     }
@@ -106,7 +113,8 @@ impl Import<'_> {
         }
         let content = stored_file::content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
-        let (settings, (sender, stored)) = (list.settings.clone(), oneshot::channel());
+        let settings = list.settings.clone();
+        let (sender, stored) = oneshot::channel();
         let stored = || stored.blocking_recv().unwrap_or_default();
         let checking = task::blocking(move || symphony_feed::check_changes(content, &settings, &memory, stored));
         let loading = async {
@@ -169,7 +177,9 @@ impl Import<'_> {
 
 fn log(list: &PriceList) {
     let PriceList { settings, path, state, effect, report, .. } = list;
-    let (feed, state, refusal) = (&settings.name, state.name(), &report.refusal);
+    let feed = &settings.name;
+    let state = state.name();
+    let refusal = &report.refusal;
     tracing::info!(
         feed,
         path,

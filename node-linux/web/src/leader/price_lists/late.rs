@@ -19,7 +19,8 @@ pub(super) async fn set_by(
     newer: &[i64],
     memory: &FeedMemory,
 ) -> Result<Option<ListFields>, DatabaseError> {
-    let (mut fields, mut rows) = (ListFields::default(), 0);
+    let mut fields = ListFields::default();
+    let mut rows = 0;
     for id in newer {
         let Some(list) = database.price_list(*id).await? else { return Ok(None) };
         rows += list.report.items;

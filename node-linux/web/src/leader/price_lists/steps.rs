@@ -28,8 +28,12 @@ const SHARED_FOR: Duration = Duration::from_secs(10);
 const GAP: Duration = Duration::from_millis(110);
 const GAP_EVERY: Duration = Duration::from_millis(2000);
 
-/// Items with their rows, and whether more follow.
-type Batch = (Vec<(u32, Item)>, bool);
+/// Items that the reading thread sends at once.
+struct Batch {
+    /// Each item with the number of its row.
+    rows: Vec<(u32, Item)>,
+    has_more: bool,
+}
 
 /// The items of a list on their way to the database. The reading ends when this is dropped.
 pub(super) struct Steps {
@@ -55,9 +59,9 @@ impl Steps {
         let mut rows = Vec::new();
         for _ in 0..self.len {
             if self.has_more {
-                let (batch, has_more) = self.received.recv().await?;
-                rows.extend(batch);
-                self.has_more = has_more;
+                let batch = self.received.recv().await?;
+                rows.extend(batch.rows);
+                self.has_more = batch.has_more;
             }
         }
         Some(rows)
@@ -84,11 +88,12 @@ impl Steps {
 }
 
 fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender<Batch>) {
-    let (mut batch, mut size) = (Vec::new(), 0);
+    let mut batch = Vec::new();
+    let mut size = 0;
     let read = checked.items(after, |row, item| {
         if batch.len() >= BATCH_ITEMS || size >= BATCH_SIZE {
             size = 0;
-            if batches.blocking_send((std::mem::take(&mut batch), true)).is_err() {
+            if batches.blocking_send(Batch { rows: std::mem::take(&mut batch), has_more: true }).is_err() {
                 return ControlFlow::Break(());
             }
         }
@@ -98,6 +103,6 @@ fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender
     });
     if read.is_ok() {
         // Without a receiver, there is nothing more to do.
-        let _ = batches.blocking_send((batch, false));
+        let _ = batches.blocking_send(Batch { rows: batch, has_more: false });
     }
 }

@@ -71,7 +71,8 @@ fn start_with(fence: impl Fence) -> TestNode {
     let shutdown = CancellationToken::new();
     let client = WebClient::new(Bearer::new("token-of-the-tests").unwrap()).unwrap();
     let announcer = Announcer { managers: Vec::new(), client };
-    let ((raise, raised), health) = (mpsc::channel(1), Health::new());
+    let (raise, raised) = mpsc::channel(1);
+    let health = Health::new();
     let ownership = health.dependency("fence");
     let promoter = Promoter { url: "http://one".into(), fence, announcer, raise, ownership };
     let (handle, _task) = start(promoter, view, shutdown.clone());

@@ -60,7 +60,8 @@ pub(crate) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Mark
     }
     let destinations =
         Destination::of_url(typed.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
-    let (service, known) = (destinations.first().map_or("", |it| it.service.name()), read(operator).await?);
+    let service = destinations.first().map_or("", |it| it.service.name());
+    let known = read(operator).await?;
     let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));
     let free = names.find(|name| known.iter().all(|channel| channel.name != *name)).unwrap_or_default();
     let name = typed.filled("channel").unwrap_or(&free);

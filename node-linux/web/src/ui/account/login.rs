@@ -113,7 +113,8 @@ pub(crate) async fn log_in(
     headers: HeaderMap,
     Form(form): Form<LoginForm>,
 ) -> Response {
-    let (web, next) = (&console.web, next_page(&console, form.next.as_deref()));
+    let web = &console.web;
+    let next = next_page(&console, form.next.as_deref());
     let begun = async {
         let proof = check_secret(web, client.map(|client| client.ip()), &form.token).await?;
         begin(&console, &headers, proof, next).await
@@ -263,7 +264,8 @@ pub(crate) fn set_cookie(
     lifetime: Duration,
     next: &str,
 ) -> Response {
-    let (secure, seconds) = (if is_https(console, headers) { "; Secure" } else { "" }, lifetime.as_secs());
+    let secure = if is_https(console, headers) { "; Secure" } else { "" };
+    let seconds = lifetime.as_secs();
     // On a private server, the login also opens the API for reading, and must come with the link in a mail.
     let (path, same_site) = if console.web.config.api.private { ("/", "Lax") } else { ("/app", "Strict") };
     let cookie =

@@ -70,7 +70,14 @@ const PASSWORD: [Input; 2] = [
     Input::new("new", "New password", Control::Secret, ""),
 ];
 
-/// The form that was sent.
+/// The form that was sent, with the notice of its success or the reason of its refusal.
+struct SentForm<'a> {
+    part: Part,
+    typed: &'a Typed,
+    outcome: Result<Markup, Problem>,
+}
+
+/// One of the forms on the page.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
     Channels,
@@ -117,7 +124,7 @@ pub(crate) async fn submit(Submitted(operator, typed): Submitted) -> Response {
     };
     match Box::pin(carry_out(&operator, part, &typed)).await {
         Ok(_) if part == Part::Password => Redirect::to("/app/login").into_response(),
-        outcome => Box::pin(show(&operator, Some((part, &typed, outcome)))).await.into_response(),
+        outcome => Box::pin(show(&operator, Some(SentForm { part, typed: &typed, outcome }))).await.into_response(),
     }
 }
 
@@ -193,77 +200,56 @@ async fn add_token(operator: &Operator, typed: &Typed) -> Result<Markup, Problem
     })
 }
 
-async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Problem>)>) -> Page {
+async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     let stored = tokio::try_join!(
         operator.ask::<Value>(Method::GET, MAIL_PATH),
         operator.ask::<Value>(Method::GET, GENERAL_PATH),
         operator.ask::<Vec<TokenView>>(Method::GET, "/v1/tokens"),
         channels::read(operator),
     );
-    let refusal = sent.as_ref().and_then(|(.., outcome)| outcome.as_ref().err());
+    let refusal = sent.as_ref().and_then(|sent| sent.outcome.as_ref().err());
     let (mail, general, tokens, known) = match stored {
         Ok(stored) => stored,
         Err(_) if refusal.is_some() => Default::default(),
         Err(problem) => return operator.failure(&problem).await,
     };
+
+    // A refused form keeps what the user has entered.
     let typed = |part, stored: &Value, inputs: &[Input]| match &sent {
-        Some((sent, typed, Err(_))) if *sent == part => (*typed).clone(),
+        Some(sent) if sent.part == part && sent.outcome.is_err() => sent.typed.clone(),
         _ => Typed::of(stored, inputs),
     };
     let section = |part: Part, id: &str, title: &str, inputs: &[Input], content: Markup| {
         html! {
             section.part id=(id) {
                 h2 { (title) }
-                @match sent.as_ref().filter(|(sent, ..)| *sent == part) {
-                    Some((.., Ok(notice))) => (notice),
-                    Some((.., Err(problem))) => (form::refusal(Some(problem), inputs)),
+                @match sent.as_ref().filter(|sent| sent.part == part).map(|sent| &sent.outcome) {
+                    Some(Ok(notice)) => (notice),
+                    Some(Err(problem)) => (form::refusal(Some(problem), inputs)),
                     None => {}
                 }
                 form.card.panel method="post" action={ "/app/settings#" (id) } { (operator.csrf) (content) }
             }
         }
     };
+
     let usual = json!({"encryption": "starttls"});
     let uses_configured_server = mail.is_null() && has_configured_server(operator).await;
     let uses = json!({"alerts": true, "problems": true, "instead_of_mail": mail.is_null() && !uses_configured_server});
     let channels_form = channels::form(&known, typed(Part::Channels, &uses, &channels::INPUTS));
-    let mail_form = html! {
-        @if uses_configured_server {
-            p { (value::prose("The server of `[mail]` in the configuration is used, unless you name another one here.")) }
-        }
-        (form::inputs(&MAIL, &typed(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL)))
-        div.toolbar {
-            button name="action" value="test_mail" { "Save and send a test" }
-            button.quiet name="action" value="mail" { "Save" }
-            @if !mail.is_null() { button.quiet name="action" value="forget_mail" { "Forget this server" } }
-        }
-    };
+    let mail_form = mail_form(
+        &typed(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL),
+        !mail.is_null(),
+        uses_configured_server,
+    );
     let general = typed(Part::General, &general, &GENERAL);
-    let general_form = html! {
-        div.inputs { (time::zone_choice(general.get("time_zone"))) @for input in GENERAL.iter().skip(1) { (input.render(&general)) } }
-        div.toolbar { button name="action" value="general" { "Save" } }
-    };
-    let tokens_form = html! {
-        p { "A program sends a token as " code { "Authorization: Bearer TOKEN" } " to " a href="/app/api" { "the API" } "." }
-        (form::inputs(&TOKEN, &typed(Part::Tokens, &Value::Null, &TOKEN)))
-        div.toolbar { button name="action" value="add_token" { "Make a token" } }
-        ul.entries {
-            @for TokenView { name, created_at_ms } in &tokens {
-                li {
-                    div { b { (name) } }
-                    (time::ago(*created_at_ms, time::now_ms()))
-                    button.small name="revoke" value=(name) aria-label={ "Revoke " (name) } { "Revoke" }
-                }
-            }
-        }
-    };
+    let general_form = general_form(&general);
+    let tokens_form = tokens_form(&typed(Part::Tokens, &Value::Null, &TOKEN), &tokens);
     let web = &operator.console.web;
     // On a public server, a login with the API token outlasts the password.
     let password_button = if web.config.api.private { "Change it, and log out everywhere" } else { "Change it" };
-    let password_form = html! {
-        (form::inputs(&PASSWORD, &typed(Part::Password, &Value::Null, &PASSWORD)))
-        div.toolbar { button name="action" value="password" { (password_button) } }
-    };
+    let password_form = password_form(&typed(Part::Password, &Value::Null, &PASSWORD), password_button);
+
     let has_password = web.config.api.private || matches!(web.database.password_hash().await, Ok(Some(_)));
     let main = html! {
         div.heading { h1 { "Settings" } form method="post" action="/app/logout" { (operator.csrf) button.small { "Log out" } } }
@@ -274,4 +260,49 @@ async fn show(operator: &Operator, sent: Option<(Part, &Typed, Result<Markup, Pr
         @if has_password { (section(Part::Password, "login", "Password", &PASSWORD, password_form)) }
     };
     operator.page(Section::Settings, "Settings", main, refusal).await
+}
+
+fn mail_form(typed: &Typed, is_stored: bool, uses_configured_server: bool) -> Markup {
+    html! {
+        @if uses_configured_server {
+            p { (value::prose("The server of `[mail]` in the configuration is used, unless you name another one here.")) }
+        }
+        (form::inputs(&MAIL, typed))
+        div.toolbar {
+            button name="action" value="test_mail" { "Save and send a test" }
+            button.quiet name="action" value="mail" { "Save" }
+            @if is_stored { button.quiet name="action" value="forget_mail" { "Forget this server" } }
+        }
+    }
+}
+
+fn general_form(general: &Typed) -> Markup {
+    html! {
+        div.inputs { (time::zone_choice(general.get("time_zone"))) @for input in GENERAL.iter().skip(1) { (input.render(general)) } }
+        div.toolbar { button name="action" value="general" { "Save" } }
+    }
+}
+
+fn tokens_form(typed: &Typed, tokens: &[TokenView]) -> Markup {
+    html! {
+        p { "A program sends a token as " code { "Authorization: Bearer TOKEN" } " to " a href="/app/api" { "the API" } "." }
+        (form::inputs(&TOKEN, typed))
+        div.toolbar { button name="action" value="add_token" { "Make a token" } }
+        ul.entries {
+            @for TokenView { name, created_at_ms } in tokens {
+                li {
+                    div { b { (name) } }
+                    (time::ago(*created_at_ms, time::now_ms()))
+                    button.small name="revoke" value=(name) aria-label={ "Revoke " (name) } { "Revoke" }
+                }
+            }
+        }
+    }
+}
+
+fn password_form(typed: &Typed, password_button: &str) -> Markup {
+    html! {
+        (form::inputs(&PASSWORD, typed))
+        div.toolbar { button name="action" value="password" { (password_button) } }
+    }
 }

@@ -42,14 +42,36 @@ pub(crate) struct Done {
 }
 
 impl Action {
-    /// Returns the word in forms and paths, the label of the button, and the notice afterwards.
-    fn words(self) -> (&'static str, &'static str, &'static str) {
+    /// Returns the word in forms and paths.
+    fn name(self) -> &'static str {
         match self {
-            Self::Check => ("check", "Check now", "A run begins in a moment."),
-            Self::Pause => ("pause", "Pause", "Paused."),
-            Self::Resume => ("resume", "Resume", "Resumed."),
-            Self::Remove => ("remove", "Remove", "Removed."),
-            Self::Save => ("save", "Save", "Saved."),
+            Self::Check => "check",
+            Self::Pause => "pause",
+            Self::Resume => "resume",
+            Self::Remove => "remove",
+            Self::Save => "save",
+        }
+    }
+
+    /// Returns the label of the button.
+    fn label(self) -> &'static str {
+        match self {
+            Self::Check => "Check now",
+            Self::Pause => "Pause",
+            Self::Resume => "Resume",
+            Self::Remove => "Remove",
+            Self::Save => "Save",
+        }
+    }
+
+    /// Returns the notice on the next page.
+    fn notice(self) -> &'static str {
+        match self {
+            Self::Check => "A run begins in a moment.",
+            Self::Pause => "Paused.",
+            Self::Resume => "Resumed.",
+            Self::Remove => "Removed.",
+            Self::Save => "Saved.",
         }
     }
 
@@ -57,13 +79,13 @@ impl Action {
     pub(crate) fn redirect(self, page: &str) -> Response {
         let since = if self == Self::Check { format!("&since_ms={}", time::now_ms()) } else { String::new() };
         let separator = if page.contains('?') { '&' } else { '?' };
-        Redirect::to(&format!("{page}{separator}done={}{since}", self.words().0)).into_response()
+        Redirect::to(&format!("{page}{separator}done={}{since}", self.name())).into_response()
     }
 }
 
 impl Done {
     pub(crate) fn notice(&self) -> Markup {
-        html! { @if let Some(action) = self.done { (form::success(action.words().2)) } }
+        html! { @if let Some(action) = self.done { (form::success(action.notice())) } }
     }
 }
 
@@ -108,7 +130,7 @@ pub(crate) fn of_one(csrf: &Markup, back: &str, definition: &DefinitionView, mor
 }
 
 fn button(action: Action) -> Markup {
-    html! { button.small name="action" value=(action.words().0) { (action.words().1) } }
+    html! { button.small name="action" value=(action.name()) { (action.label()) } }
 }
 
 pub(crate) async fn run(Submitted(operator, typed): Submitted) -> Response {
@@ -158,7 +180,7 @@ async fn carry_out(operator: &Operator, action: Action, kind: Kind, name: &str) 
             }
             Ok(())
         }
-        _ => operator.ask::<IgnoredAny>(Method::POST, &format!("{path}/{}", action.words().0)).await.map(drop),
+        _ => operator.ask::<IgnoredAny>(Method::POST, &format!("{path}/{}", action.name())).await.map(drop),
     }
 }
 

@@ -130,7 +130,8 @@ impl Input {
 
     pub(crate) fn render(&self, typed: &Typed) -> Markup {
         let Self { key, label, hint, control } = *self;
-        let (text, described) = (typed.verbatim(key), (!hint.is_empty()).then(|| format!("{key}-hint")));
+        let text = typed.verbatim(key);
+        let described = (!hint.is_empty()).then(|| format!("{key}-hint"));
         let described = described.as_deref();
         html! {
             div.field.wide[matches!(control, Control::Lines | Control::Checkbox)] {

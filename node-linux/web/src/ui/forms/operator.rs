@@ -1,4 +1,4 @@
-//! The user behind a request for a page that steers, and the way from a form to the API.
+//! The logged-in user who sends a form, and the way from that form to the API.
 //!
 //! A form changes nothing by itself. It becomes the request that a program would send, and this node or its leader
 //! answers that.
@@ -44,6 +44,9 @@ use crate::{
 const ANSWER_SIZE_MAX: usize = 16 << 20;
 const TEXT_SIZE_MAX: usize = 16 << 10;
 
+/// Most text fields in a form with a file. Ours have fewer than ten.
+const FORM_FIELDS_MAX: usize = 100;
+
 /// Forms with a file that are in memory at once.
 static FILES: Semaphore = Semaphore::const_new(1);
 
@@ -53,21 +56,27 @@ pub(crate) struct Operator {
     pub(crate) headers: HeaderMap,
     /// The hidden field that each form needs.
     pub(crate) csrf: Markup,
-    /// With the address of the client.
+    /// Has the client's IP address, by which wrong passwords are counted.
     extensions: Extensions,
 }
 
 /// A form from one of our pages.
 pub(crate) struct Submitted(pub(crate) Operator, pub(crate) Typed);
 
-/// The same with the field `file`. The field `csrf` must come before it.
+/// A form with the field `file`. The field `csrf` must come before it.
 pub(crate) struct SubmittedFile {
     pub(crate) operator: Operator,
     pub(crate) typed: Typed,
-    /// Name and content; none if no file was chosen.
-    pub(crate) file: Result<Option<(String, Bytes)>, Problem>,
+    /// None if no file was chosen.
+    pub(crate) file: Result<Option<ChosenFile>, Problem>,
     /// Keep it until the content is dropped.
     pub(crate) turn: Option<SemaphorePermit<'static>>,
+}
+
+/// The file of a form.
+pub(crate) struct ChosenFile {
+    pub(crate) name: String,
+    pub(crate) content: Bytes,
 }
 
 impl FromRequestParts<Console> for Operator {
@@ -77,7 +86,8 @@ impl FromRequestParts<Console> for Operator {
         let Some(session) = Session::of(&console.web.bearer, &head.headers) else {
             return Err(access::to_login(&head.method, &head.uri));
         };
-        let (headers, extensions) = (head.headers.clone(), access::client_of(&head.extensions));
+        let headers = head.headers.clone();
+        let extensions = access::client_of(&head.extensions);
         Ok(Self { console: console.clone(), headers, csrf: session.csrf_field(), extensions })
     }
 }
@@ -86,7 +96,7 @@ impl FromRequest<Console> for Submitted {
     type Rejection = Response;
 
     async fn from_request(request: Request, console: &Console) -> Result<Self, Response> {
-        let (operator, request) = Operator::of(request, console).await?;
+        let (operator, request) = Operator::authenticate(request, console).await?;
         let Form(fields) = Form::from_request(request, console).await.map_err(IntoResponse::into_response)?;
         let typed = Typed(fields);
         operator.check(&typed).await?;
@@ -98,16 +108,20 @@ impl FromRequest<Console> for SubmittedFile {
     type Rejection = Response;
 
     async fn from_request(request: Request, console: &Console) -> Result<Self, Response> {
-        let (operator, request) = Operator::of(request, console).await?;
+        let (operator, request) = Operator::authenticate(request, console).await?;
         let mut form = Multipart::from_request(request, console).await.map_err(IntoResponse::into_response)?;
-        let (mut typed, mut file, mut turn) = (Typed::default(), Ok(None), None);
+        let mut typed = Typed::default();
+        let mut file = Ok(None);
+        let mut turn = None;
         while let Ok(Some(mut part)) = form.next_field().await {
-            let (key, name) = (part.name().unwrap_or_default().to_owned(), part.file_name().map(str::to_owned));
+            let key = part.name().unwrap_or_default().to_owned();
+            let name = part.file_name().map(str::to_owned);
             if name.is_some() && turn.is_none() {
                 operator.check(&typed).await?;
                 turn = FILES.acquire().await.ok();
             }
-            let (mut content, size_max) = (Vec::new(), if name.is_some() { CONTENT_SIZE_MAX } else { TEXT_SIZE_MAX });
+            let mut content = Vec::new();
+            let size_max = if name.is_some() { CONTENT_SIZE_MAX } else { TEXT_SIZE_MAX };
             let is_whole = loop {
                 match part.chunk().await {
                     Ok(Some(chunk)) if content.len() + chunk.len() <= size_max => content.extend_from_slice(&chunk),
@@ -116,12 +130,12 @@ impl FromRequest<Console> for SubmittedFile {
                 }
             };
             match name {
-                _ if !is_whole || typed.0.len() > 100 => {
+                _ if !is_whole || typed.0.len() > FORM_FIELDS_MAX => {
                     let detail = format!("file: it is incomplete, or larger than {} MiB", CONTENT_SIZE_MAX >> 20);
                     file = Err(Problem::unprocessable(detail));
                     break;
                 }
-                Some(name) => file = Ok((!name.is_empty()).then(|| (name, content.into()))),
+                Some(name) => file = Ok((!name.is_empty()).then(|| ChosenFile { name, content: content.into() })),
                 None => typed.0.push((key, String::from_utf8_lossy(&content).into_owned())),
             }
         }
@@ -197,7 +211,7 @@ impl Operator {
         self.with_json(request, settings).await
     }
 
-    async fn of(request: Request, console: &Console) -> Result<(Self, Request), Response> {
+    async fn authenticate(request: Request, console: &Console) -> Result<(Self, Request), Response> {
         let (mut head, body) = request.into_parts();
         Ok((Self::from_request_parts(&mut head, console).await?, Request::from_parts(head, body)))
     }

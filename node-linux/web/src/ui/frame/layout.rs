@@ -123,7 +123,8 @@ fn menu(frame: &Frame) -> Markup {
 
 /// Returns HTML whose text has no direction marks. Attributes keep theirs, because forms send names back.
 pub(crate) fn without_marks(markup: Markup) -> String {
-    let (mut html, mut is_in_tag) = (markup.into_string(), false);
+    let mut html = markup.into_string();
+    let mut is_in_tag = false;
     // maud escapes angle brackets in text and in attributes.
     html.retain(|char| {
         is_in_tag = char == '<' || (is_in_tag && char != '>');

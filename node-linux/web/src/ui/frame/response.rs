@@ -30,8 +30,14 @@ pub(crate) struct Page {
 
 impl Page {
     pub(crate) fn ok(markup: Markup) -> Self {
-        let (live_origins, shows_pictures, is_personal, reloads) = Default::default();
-        Self { status: StatusCode::OK, markup, live_origins, shows_pictures, is_personal, reloads }
+        Self {
+            status: StatusCode::OK,
+            markup,
+            live_origins: None,
+            shows_pictures: false,
+            is_personal: false,
+            reloads: false,
+        }
     }
 
     /// Returns the page with the status of a refusal.

@@ -113,7 +113,8 @@ async fn content(database: &Store, overviews: &Overviews, query: ChangesQuery) -
     let [site, kind, item, cursor] = [query.site, query.kind, query.item, query.cursor].map(list::filled);
     let unknown = |kind| DatabaseError::Invalid(format!("{kind:?} is no kind of change"));
     let kind = kind.map(|kind| ChangeKind::from_name(&kind).ok_or_else(|| unknown(kind))).transpose()?;
-    let (query, now_ms) = (ChangeQuery { site, kind, item, cursor, limit: None }, time::now_ms());
+    let query = ChangeQuery { site, kind, item, cursor, limit: None };
+    let now_ms = time::now_ms();
     let (page, overview) = tokio::try_join!(database.latest_changes(&query), overviews.latest(database))?;
     let mut falls = Vec::new();
     if query.cursor.is_none() && query.item.is_none() && matches!(query.kind, None | Some(ChangeKind::Changed)) {

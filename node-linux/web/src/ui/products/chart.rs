@@ -1,5 +1,7 @@
 //! The chart of an item's price.
 
+use std::ops::Range;
+
 use maud::{Markup, html};
 use symphony_model::item::Money;
 
@@ -29,7 +31,8 @@ struct Level<'a> {
 /// Returns a section with the prices of a site in its latest currency; nothing if there are none. `others` are further
 /// sites with their prices, and `switch` shows or hides them.
 pub(crate) fn prices(
-    (site, steps): (&str, &[PriceStep]),
+    site: &str,
+    steps: &[PriceStep],
     others: &[(&str, Vec<PriceStep>)],
     switch: &Markup,
     now_ms: i64,
@@ -37,20 +40,24 @@ pub(crate) fn prices(
     let lines: Vec<_> = others.iter().map(|(_, steps)| levels(steps)).collect();
     let levels = levels(steps);
     // Of equal prices, the latest is marked.
-    let (low, high) =
-        (levels.iter().rev().min_by_key(|level| level.micros), levels.iter().max_by_key(|level| level.micros));
+    let low = levels.iter().rev().min_by_key(|level| level.micros);
+    let high = levels.iter().max_by_key(|level| level.micros);
     let (Some(first), Some(low), Some(high)) = (levels.first(), low, high) else { return html! {} };
+
+    // The axes cover the lines of all sites.
     let end_ms = steps.last().map_or(now_ms, |step| step.at_ms.max(now_ms));
     let all = || lines.iter().flatten().chain(&levels);
     let start_ms = all().map(|level| level.start_ms).min().unwrap_or(first.start_ms);
-    let (bottom, top) =
-        (all().min_by_key(|it| it.micros).unwrap_or(low), all().max_by_key(|it| it.micros).unwrap_or(high));
+    let bottom = all().min_by_key(|it| it.micros).unwrap_or(low);
+    let top = all().max_by_key(|it| it.micros).unwrap_or(high);
     let x = |at_ms: i64| position(at_ms as f64, start_ms as f64, end_ms.max(start_ms.saturating_add(1)) as f64);
     let y = |level: &Level<'_>| 100.0 - position(level.micros as f64, bottom.micros as f64, top.micros as f64);
+
     let path = |levels: &[Level<'_>]| {
         line(levels.iter().map(|level| (x(level.start_ms), level.end_ms.map_or(100.0, x), y(level), level.is_last)))
     };
-    let (is_flat, has_range) = (low.micros == high.micros, bottom.micros < top.micros);
+    let is_flat = low.micros == high.micros;
+    let has_range = bottom.micros < top.micros;
     let dot = |level: &Level<'_>, is_lowest: bool| {
         html! {
             circle.lowest[is_lowest] cx=(percent(x(level.start_ms))) cy=(percent(y(level))) r=(if is_lowest { 6 } else { 4 }) {
@@ -58,9 +65,8 @@ pub(crate) fn prices(
             }
         }
     };
-    let gone = steps.iter().enumerate().filter(|(_, step)| step.is_gone);
-    let gone: Vec<_> =
-        gone.map(|(index, step)| (x(step.at_ms), steps.get(index + 1).map_or(100.0, |next| x(next.at_ms)))).collect();
+    let gone = gone_spans(steps, x);
+
     html! {
         section aria-labelledby="prices" {
             h2 #prices { "Price" }
@@ -71,7 +77,7 @@ pub(crate) fn prices(
             div.chart {
                 div.scale.flat[!has_range] { span { (top.price) } @if has_range { span { (bottom.price) } } }
                 svg role="img" aria-label={ "The price over time, between " (bottom.price) " and " (top.price) } {
-                    @for (start, end) in gone.iter().filter(|(start, end)| (end - start) * COLUMNS >= 100.0) {
+                    @for Range { start, end } in gone.iter().filter(|span| (span.end - span.start) * COLUMNS >= 100.0) {
                         rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
                     }
                     svg viewBox="0 0 100 100" preserveAspectRatio="none" {
@@ -85,13 +91,7 @@ pub(crate) fn prices(
                 }
                 p.axis { (time::clock(start_ms, now_ms)) span { "now" } }
             }
-            @if !others.is_empty() {
-                ul.keys aria-label="Lines" {
-                    @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| *site)).enumerate() {
-                        li.{ "line-" (number) } { svg aria-hidden="true" { path d="M0 4H28" {} } (site) }
-                    }
-                }
-            }
+            @if !others.is_empty() { (legend(site, others)) }
             @if !switch.0.is_empty() { p.legend { (switch) } }
             @if !gone.is_empty() { p.legend { "The line ends where the item was gone." } }
             @if steps.iter().filter(|step| step.price.is_some()).count() > levels.len() {
@@ -110,6 +110,23 @@ pub(crate) fn position(value: f64, start: f64, end: f64) -> f64 {
 /// Returns a position as a length in SVG.
 pub(crate) fn percent(position: f64) -> String {
     format!("{position:.2}%")
+}
+
+/// Returns the parts of the time axis in which the item was gone. `x` gives the position of a time.
+fn gone_spans(steps: &[PriceStep], x: impl Fn(i64) -> f64) -> Vec<Range<f64>> {
+    let gone = steps.iter().enumerate().filter(|(_, step)| step.is_gone);
+    gone.map(|(index, step)| x(step.at_ms)..steps.get(index + 1).map_or(100.0, |next| x(next.at_ms))).collect()
+}
+
+/// Returns the name of the site for each line.
+fn legend(site: &str, others: &[(&str, Vec<PriceStep>)]) -> Markup {
+    html! {
+        ul.keys aria-label="Lines" {
+            @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| *site)).enumerate() {
+                li.{ "line-" (number) } { svg aria-hidden="true" { path d="M0 4H28" {} } (site) }
+            }
+        }
+    }
 }
 
 fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
@@ -132,7 +149,9 @@ fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
 /// A price holds until the next one, so the line has steps. The path's length is limited by the [`COLUMNS`].
 fn line(levels: impl Iterator<Item = (f64, f64, f64, bool)>) -> String {
     let column = |x: f64| (x / 100.0 * COLUMNS).round();
-    let (mut path, mut is_broken, mut passed) = (String::new(), true, None::<(f64, f64)>);
+    let mut path = String::new();
+    let mut is_broken = true;
+    let mut passed = None::<(f64, f64)>;
     let mut levels = levels.peekable();
     while let Some((start, end, y, is_last)) = levels.next() {
         let (top, bottom) = passed.take().map_or((y, y), |(top, bottom)| (top.min(y), bottom.max(y)));
@@ -177,6 +196,7 @@ mod tests {
             let y = if index == 33_333 { 100.0 } else { f64::from(index % 50) };
             (f64::from(index) / 1000.0, f64::from(index + 1) / 1000.0, y, false)
         };
+
         let path = line((0..100_000).map(level));
         assert!(path.len() < 30_000 && path.contains("V100.0") && path.ends_with("H100.0"), "{path}");
     }

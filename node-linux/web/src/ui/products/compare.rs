@@ -136,7 +136,8 @@ fn form(selection: &ComparisonSelection, sites: &[String]) -> Markup {
 }
 
 fn result(selection: &ComparisonSelection, comparison: &Comparison, is_first: bool) -> Markup {
-    let (Comparison { sources, rows, next, .. }, parameters) = (comparison, selection.parameters());
+    let Comparison { sources, rows, next, .. } = comparison;
+    let parameters = selection.parameters();
     html! {
         @if rows.is_empty() && is_first {
             div.notice {

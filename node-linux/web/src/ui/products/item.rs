@@ -63,19 +63,20 @@ pub(crate) async fn page(
     Query(view): Query<ItemView>,
     headers: HeaderMap,
 ) -> Response {
-    respond(&web, &frames, (&id, view), &headers, None).await
+    respond(&web, &frames, &id, view, &headers, None).await
 }
 
 /// Returns the page, with the reason if its form was refused.
 pub(crate) async fn respond(
     web: &WebState,
     frames: &Frames,
-    (id, view): (&str, ItemView),
+    id: &str,
+    view: ItemView,
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Response {
     let frame = frames.read(Section::Items).await;
-    let page = match Box::pin(content(web, (id, view), headers, refusal)).await {
+    let page = match Box::pin(content(web, id, view, headers, refusal)).await {
         Ok(Some((title, content))) => {
             let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);
             Page { status, ..Page::ok(layout::page(&frame, &title, &content)) }
@@ -94,7 +95,8 @@ pub(crate) async fn respond(
 /// Returns the title and the content of the page; none if there is no such item.
 async fn content(
     web: &WebState,
-    (id, view): (&str, ItemView),
+    id: &str,
+    view: ItemView,
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Result<Option<(String, Markup)>, DatabaseError> {
@@ -108,7 +110,9 @@ async fn content(
     let latest = web.database.latest_changes(&query).await?;
     let alerts =
         WatchSection { web, headers, item: &row, price: price_history::latest(&steps), refusal }.render().await?;
-    let (item, now_ms) = (&row.stored.item, time::now_ms());
+    let item = &row.stored.item;
+    let now_ms = time::now_ms();
+
     let (offers, _) = same_product::read(&web.database, item).await?;
     let currency = price_history::latest(&steps).map(|price| &price.currency);
     let is_rival = |other: &&ListedItem| {
@@ -123,6 +127,7 @@ async fn content(
         @if view.others { a href={ (items::item_url(id)) "#prices" } { "Show only this source" } }
         @else if offers.iter().any(|it| is_rival(&it)) { a href={ (items::item_url(id)) "?others=true#prices" } { "Show the other sources too" } }
     };
+
     let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result).map(|run| run.finished_at_ms);
     let title = items::title(&item.title, &item.url);
     let content = html! {
@@ -137,10 +142,10 @@ async fn content(
                 p.banner.bad { "This item has left its site. It is missing since the run of " (time::full(at_ms)) ". These are its last values." }
             }
             (fields::doubts(item))
-            (chart::prices((&item.site, &steps), &others, &switch, now_ms))
+            (chart::prices(&item.site, &steps, &others, &switch, now_ms))
             (same_product::section(&offers, item, now_ms))
             (alerts)
-            (details(&row, &query, &latest, trace.as_ref(), (last_run, now_ms)))
+            (details(&row, &query, &latest, trace.as_ref(), last_run, now_ms))
         }
     };
     Ok(Some((title.to_owned(), content)))
@@ -151,9 +156,11 @@ fn details(
     query: &ChangeQuery,
     latest: &Rows<Change>,
     trace: Option<&Trace>,
-    (last_run_ms, now_ms): (Option<i64>, i64),
+    last_run_ms: Option<i64>,
+    now_ms: i64,
 ) -> Markup {
-    let (row, item) = (&row.stored, &row.stored.item);
+    let row = &row.stored;
+    let item = &row.item;
     let mut shown = fields::in_order(item);
     // The heading shows the title, but not its source.
     shown.retain(|(name, field)| field.as_str() != Some(&item.title) || item.source(name).is_some());

@@ -29,7 +29,8 @@ pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<Pr
         prepend(&mut steps, PriceStep { at_ms, price: None, is_gone: true });
     }
     let present = PriceStep { at_ms: item.scraped_at_ms, price: item.price().map(|(_, price)| price), is_gone: false };
-    let (mut present, mut before_all) = (Some(present), None);
+    let mut present = Some(present);
+    let mut before_all = None;
     loop {
         let Page { rows, next } = database.latest_changes(&query).await?;
         for Change { kind, at_ms, values, .. } in rows {

@@ -99,7 +99,8 @@ async fn show(operator: &Operator, id: &str, search: Option<String>, refusal: Op
         found.retain(|row| {
             offers.iter().all(|offer| offer.stored.item.id != row.stored.item.id) && row.stored.item.id != id
         });
-        let (title, url) = (items::title(&own.title, &own.url), format!("{}/match", items::item_url(id)));
+        let title = items::title(&own.title, &own.url);
+        let url = format!("{}/match", items::item_url(id));
         let button = |name: &str, label: &str, row: &ListedItem| {
             let Item { id, site, title, .. } = &row.stored.item;
             html! { button.small name=(name) value=(id) aria-label={ (label) " " (title) " of " (site) } { (label) } }

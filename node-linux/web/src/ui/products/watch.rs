@@ -55,7 +55,8 @@ pub(crate) struct WatchSection<'a> {
 
 impl WatchSection<'_> {
     pub(crate) async fn render(&self) -> Result<Markup, DatabaseError> {
-        let (leadership, path) = (self.web.leadership.current(), items::item_url(&self.item.stored.item.id));
+        let leadership = self.web.leadership.current();
+        let path = items::item_url(&self.item.stored.item.id);
         let elsewhere = leadership.promoted.is_none().then(|| at_the_leader(&leadership, self.headers, &path));
         let content = match Session::of(&self.web.bearer, self.headers) {
             Some(session) => {

@@ -106,7 +106,7 @@ async fn answer(
         Ok(()) => Redirect::to(&format!("{}#alerts", items::item_url(id))).into_response(),
         Err(problem) => {
             let refusal = Refusal { status: operator::status(&problem), reason: explain(&problem), form };
-            item::respond(web, frames, (id, item::ItemView::default()), headers, Some(&refusal)).await
+            item::respond(web, frames, id, item::ItemView::default(), headers, Some(&refusal)).await
         }
     }
 }

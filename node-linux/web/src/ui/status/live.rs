@@ -38,7 +38,7 @@ pub(crate) enum LivePage {
 impl LivePage {
     /// Returns the routes of the page and of its events.
     pub(crate) fn routes(self, console: &Console, stop: &CancellationToken) -> Router<Console> {
-        let (_, _, path) = self.place();
+        let path = self.path();
         let console = console.clone();
         let feed = Feed::start(stop, move |feed| self.publish(console.clone(), feed));
         Router::new()
@@ -46,16 +46,20 @@ impl LivePage {
             .route(&format!("{path}/events"), get(move || async move { feed.subscribe() }))
     }
 
-    /// Returns menu entry, title and path.
-    fn place(self) -> (Section, &'static str, &'static str) {
+    fn path(self) -> &'static str {
         match self {
-            Self::Cluster => (Section::Cluster, "Cluster", "/app/cluster"),
-            Self::Pipeline => (Section::Pipeline, "Pipeline", "/app/pipeline"),
+            Self::Cluster => "/app/cluster",
+            Self::Pipeline => "/app/pipeline",
         }
     }
 
     async fn page(self, console: Console, headers: HeaderMap) -> Page {
-        let (section, title, path) = self.place();
+        let path = self.path();
+        let (section, title) = match self {
+            Self::Cluster => (Section::Cluster, "Cluster"),
+            Self::Pipeline => (Section::Pipeline, "Pipeline"),
+        };
+
         let mut origins: Vec<_> = console.managers.urls.iter().filter_map(|url| origin(url)).collect();
         // A browser that comes through a proxy stays there. It may not even reach the managers' own URLs. The login
         // of a private server holds for one origin.

@@ -52,7 +52,8 @@ fn summary(report: &PipelineReport) -> Markup {
 }
 
 fn card(stage: &Stage) -> Markup {
-    let (name, (tone, state)) = (stage.name.as_str(), look(stage.state));
+    let name = stage.name.as_str();
+    let (tone, state) = look(stage.state);
     let (task, unit) = match stage.name {
         StageName::Site => ("Serves pages", "pages"),
         StageName::Scraper => ("Finds changes", "items"),

@@ -28,7 +28,8 @@ struct TimelinePeriod {
 pub(crate) fn section(report: &ClusterReport, cluster: &Cluster) -> Markup {
     let changes = cluster.known_history();
     let (older, latest) = changes.split_at(changes.len().saturating_sub(CHANGES_MAX));
-    let (periods, now_ms) = (periods(report, latest, cluster.leadership_ended_ms()), report.at_ms);
+    let periods = periods(report, latest, cluster.leadership_ended_ms());
+    let now_ms = report.at_ms;
     html! {
         section.part #timeline {
             h2 { "Timeline" }

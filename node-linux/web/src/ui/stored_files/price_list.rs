@@ -32,7 +32,7 @@ use crate::{
 const GLANCE_SIZE_MAX: u64 = 4 << 20;
 
 /// Such files that are read at once.
-static GLANCES: Semaphore = Semaphore::const_new(1);
+static PREVIEWS: Semaphore = Semaphore::const_new(1);
 
 /// `GET /app/files/{sha256}/rows`.
 pub(crate) async fn page(
@@ -42,21 +42,30 @@ pub(crate) async fn page(
 ) -> Page {
     let frame = frames.read(Section::Files).await;
     match content(&web, &sha256).await {
-        Ok(Some((name, content, reloads))) => Page { reloads, ..Page::ok(layout::page(&frame, &name, &content)) },
+        Ok(Some(FilePage { name, content, reloads })) => {
+            Page { reloads, ..Page::ok(layout::page(&frame, &name, &content)) }
+        }
         Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "File not found", "Retention may have deleted it."),
         Err(error) => Page::database_error(&frame, &error),
     }
 }
 
-/// Returns the name of the file, the page, and whether a list is about to change.
-async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup, bool)>, DatabaseError> {
+struct FilePage {
+    name: String,
+    content: Markup,
+    /// Whether a list of the file is about to change its state.
+    reloads: bool,
+}
+
+/// Returns none if the file is not stored.
+async fn content(web: &WebState, sha256: &str) -> Result<Option<FilePage>, DatabaseError> {
     let Some(file) = web.database.file(sha256).await? else { return Ok(None) };
     let lists = web.database.price_lists_of_file(sha256).await?;
     let name = lists.first().map_or(&file.path, |list| &list.path).rsplit('/').next().unwrap_or_default().to_owned();
     let read = lists.iter().find(|list| list.report != ListReport::default());
     let rows = match read {
         Some(list) => rows(&list.report, matches!(list.state, ListState::Stored)),
-        None => glance(web, &file, lists.first()).await?,
+        None => preview_rows(web, &file, lists.first()).await?,
     };
     let content = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/files" { "Files" } }
@@ -81,12 +90,12 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<(String, Markup,
     };
     let is_pending =
         |list: &PriceList| matches!(list.state, ListState::Waiting | ListState::Accepted | ListState::Storing);
-    Ok(Some((name, content, lists.iter().any(is_pending))))
+    Ok(Some(FilePage { name, content, reloads: lists.iter().any(is_pending) }))
 }
 
 /// Returns the first rows of a file that the leader has not read.
-async fn glance(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> Result<Markup, DatabaseError> {
-    let Some(permit) = GLANCES.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
+async fn preview_rows(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> Result<Markup, DatabaseError> {
+    let Some(permit) = PREVIEWS.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
         return Ok(
             html! { p.muted { (value::prose("Its rows cannot be shown now. Download it, and run `symphony preview FILE`.")) } },
         );

@@ -23,7 +23,7 @@ use crate::ui::{
     forms::{
         actions::{self, Done},
         form::{self, Control, Input, Typed},
-        operator::{Operator, SubmittedFile},
+        operator::{ChosenFile, Operator, SubmittedFile},
     },
     frame::{layout::Section, response::Page},
     widgets::{
@@ -92,7 +92,11 @@ pub(crate) async fn upload(Path(name): Path<String>, form: SubmittedFile) -> Res
     }
 }
 
-async fn store(operator: &Operator, feed: Option<&str>, (name, content): (String, Bytes)) -> Result<Upload, Problem> {
+async fn store(
+    operator: &Operator,
+    feed: Option<&str>,
+    ChosenFile { name, content }: ChosenFile,
+) -> Result<Upload, Problem> {
     let query = feed.map(|feed| ("feed", feed)).into_iter().chain([("name", name.as_str())]);
     operator.upload(&list::url("/v1/uploads", query), content).await
 }

@@ -35,9 +35,9 @@ pub(crate) async fn page(operator: Operator) -> Page {
 /// `POST /app/import`.
 pub(crate) async fn submit(SubmittedFile { operator, typed, file, turn: _turn }: SubmittedFile) -> Page {
     let imported = async {
-        let (_, content) = file?.ok_or_else(|| Problem::unprocessable("choose a file"))?;
+        let file = file?.ok_or_else(|| Problem::unprocessable("choose a file"))?;
         let query = INPUTS.iter().filter_map(|input| Some((input.key, typed.filled(input.key)?)));
-        operator.upload(&list::url("/v1/imports/file", query), content).await
+        operator.upload(&list::url("/v1/imports/file", query), file.content).await
     };
     match imported.await {
         Ok(imported) => report(&operator, &imported).await,

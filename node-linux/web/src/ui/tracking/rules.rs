@@ -150,7 +150,8 @@ fn typed_of(rule: &DefinitionView) -> Typed {
 
 /// `POST /app/rule`.
 pub(crate) async fn submit(Submitted(operator, mut typed): Submitted) -> Response {
-    let (action, mut stored) = (typed.get("action").to_owned(), None);
+    let action = typed.get("action").to_owned();
+    let mut stored = None;
     let outcome = async {
         if let Some(name) = typed.filled("saved_as") {
             stored = Some(operator.definition(Kind::Rule, name).await?);

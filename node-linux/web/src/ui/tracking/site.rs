@@ -78,7 +78,9 @@ pub(crate) async fn page(operator: Operator, Path(name): Path<String>, Query(don
 }
 
 async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup, bool), Problem> {
-    let (site, web, now_ms) = (operator.definition(Kind::Site, name).await?, &operator.console.web, time::now_ms());
+    let site = operator.definition(Kind::Site, name).await?;
+    let web = &operator.console.web;
+    let now_ms = time::now_ms();
     let selection = ItemSelection { site: Some(name.to_owned()), ..items::present() };
     let found = tokio::try_join!(web.database.items(&selection, None, ITEMS_SHOWN), web.definitions.current());
     let (items, defined) = found.map_err(|error| read_failed(&error))?;

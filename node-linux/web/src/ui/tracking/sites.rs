@@ -71,16 +71,18 @@ async fn content(
     csrf: Option<Markup>,
     done: &Done,
 ) -> Result<Markup, DatabaseError> {
-    let (tag, cursor, defined) =
-        (list::filled(query.tag), list::filled(query.cursor), web.definitions.current().await?);
+    let tag = list::filled(query.tag);
+    let cursor = list::filled(query.cursor);
+    let defined = web.definitions.current().await?;
     let Rows { rows: mut sites, next } = match &tag {
         Some(tag) => with_tag(web, tag, cursor.as_deref(), Some(PAGE_LEN)).await?,
         None => worst(web, overviews, &defined, cursor.as_deref()).await?,
     };
     web.work.add_progress(&mut sites).await;
-    let (is_paged, filter) =
-        (cursor.is_some() || next.is_some(), Vec::from_iter(tag.as_deref().map(|tag| ("tag", tag))));
-    let (place, now_ms) = (if csrf.is_some() { Place::Choice } else { Place::List }, time::now_ms());
+    let is_paged = cursor.is_some() || next.is_some();
+    let filter = Vec::from_iter(tag.as_deref().map(|tag| ("tag", tag)));
+    let place = if csrf.is_some() { Place::Choice } else { Place::List };
+    let now_ms = time::now_ms();
     let cards = html! { ul.sites { @for site in &sites { (card(site, place, now_ms)) } } };
     Ok(html! {
         div.heading {

@@ -45,7 +45,8 @@ impl Overviews {
             at.is_none_or(|at| at.elapsed() > READ_AGAIN_AFTER).then(|| *at = Some(Instant::now())).is_some()
         };
         if self.asked_at.send_if_modified(is_due) {
-            let (overviews, database) = (self.clone(), database.clone());
+            let overviews = self.clone();
+            let database = database.clone();
             task::spawn(async move { drop(overviews.read(&database).await) });
         }
         self.last.borrow().clone()

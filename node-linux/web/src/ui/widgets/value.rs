@@ -68,7 +68,9 @@ pub(crate) fn size(bytes: u64) -> String {
     if bytes < 1000 {
         return format!("{bytes} bytes");
     }
-    let (mut whole, mut tenths, mut unit) = (bytes, 0, "bytes");
+    let mut whole = bytes;
+    let mut tenths = 0;
+    let mut unit = "bytes";
     for next in UNITS {
         if whole < 1000 {
             break;

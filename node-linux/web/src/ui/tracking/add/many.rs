@@ -34,7 +34,8 @@ const SHOPS_AT_ONCE: usize = 4;
 const PICTURES_SIZE_MAX: usize = 6 << 20;
 
 pub(super) async fn respond(operator: &Operator, typed: Typed, urls: &[Url]) -> Response {
-    let (is_saving, mut refusal) = (typed.get("action") == "save", None);
+    let is_saving = typed.get("action") == "save";
+    let mut refusal = None;
     let is_chosen = |url: &Url| typed.all("chosen").any(|chosen| chosen == url.as_str());
     if is_saving {
         let sites =
@@ -90,7 +91,9 @@ async fn read(operator: &Operator, urls: &[Url]) -> BTreeMap<Url, Result<SitePre
     let read_one = |url: Url| async move { (preview(operator, &WantedSite::of_product(&url).site).await, url) };
     let shops: Vec<_> = shops.into_values().map(|urls| stream::iter(urls).then(read_one).boxed()).collect();
     let mut answers = stream::iter(shops).flatten_unordered(SHOPS_AT_ONCE);
-    let (deadline, mut readings, mut size) = (Instant::now() + READ_TIME_MAX, BTreeMap::new(), 0);
+    let deadline = Instant::now() + READ_TIME_MAX;
+    let mut readings = BTreeMap::new();
+    let mut size = 0;
     while let Ok(Some((answer, url))) = timeout_at(deadline, answers.next()).await {
         let reading = answer.and_then(|mut read| {
             size += read.picture.as_ref().map_or(0, String::len);

@@ -159,7 +159,8 @@ async fn review(
     let prices = found.items.iter().filter_map(|item| Some(item.price()?.1));
     let currency = prices.chain(product.amounts.iter().map(|it| it.price.clone())).next().map(|price| price.currency);
     let shop_scope = if shop.is_some() { "from_here" } else { "shop" };
-    let (offers_product, offers_shop) = (shop.is_none() || !product.amounts.is_empty(), !found.items.is_empty());
+    let offers_product = shop.is_none() || !product.amounts.is_empty();
+    let offers_shop = !found.items.is_empty();
     if !typed.has("scope") {
         typed.set("scope", if shop.is_some() && offers_shop { shop_scope } else { "product" });
     }
@@ -228,7 +229,8 @@ fn findings(Reading { product, shop }: &Reading) -> Markup {
 
 /// Returns the amounts of the page as a choice. It is open if the price is missing or uncertain.
 fn amounts(product: &SitePreview, typed: &Typed, is_shop: bool) -> Markup {
-    let (item, picked) = (product.items.first(), typed.get("price"));
+    let item = product.items.first();
+    let picked = typed.get("price");
     let price = item.and_then(Item::price).map(|(_, price)| price);
     let is_certain = price.is_some() && item.is_some_and(|item| !item.doubts().contains_key("price"));
     html! {

@@ -115,7 +115,8 @@ pub(crate) async fn submit(Submitted(operator, typed): Submitted) -> Response {
 }
 
 async fn save(operator: &Operator, typed: &Typed, stored: Option<&DefinitionView>) -> Result<Response, Problem> {
-    let (name, keys) = (typed.get("name"), keys(typed, stored));
+    let name = typed.get("name");
+    let keys = keys(typed, stored);
     if stored.is_none() && report(operator, typed, None).await?.refusal.is_some() {
         return Err(Problem::unprocessable("nothing is saved, because the list cannot be read like this"));
     }
@@ -206,7 +207,8 @@ fn verdict(report: &ListReport) -> Markup {
 
 /// Returns the choice of the column for a role.
 fn choice(role: ColumnRole, label: &str, typed: &Typed, report: Option<&ListReport>) -> Markup {
-    let (key, columns) = (field(role), report.map(columns).unwrap_or_default());
+    let key = field(role);
+    let columns = report.map(columns).unwrap_or_default();
     let chosen = typed.get(&key);
     // A heading still fits when the supplier moves the column.
     let name = |column: &ListColumn| {
