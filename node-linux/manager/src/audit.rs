@@ -36,7 +36,7 @@ const INTERVAL_MAX: Duration = Duration::from_secs(3600);
 const PAUSE_FACTOR: u32 = 20;
 /// Time for which the queue must stay empty.
 const QUIET_TIME: Duration = Duration::from_secs(3);
-/// The same for a manager that stands by, and cannot see what the consumer holds. It outlasts the turn of a frozen one.
+/// The same for a manager that stands by, and cannot see what the consumer holds. It outlasts the subscription of a frozen one.
 const STANDBY_QUIET_TIME: Duration = Duration::from_secs(45);
 /// Longest request to a scraper.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -5,10 +5,10 @@
 //! uploaded after it.
 //!
 //! A message that returns to the queue counts as delivered, and RabbitMQ allows few deliveries under a policy. So the
-//! pump holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
+//! consumer holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
 //! such leader, and then reads no more until there is one.
 //!
-//! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`turn`]), it begins
+//! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`standby`]), it begins
 //! at the oldest message that is not stored, and it uploads none before those that it must wait for ([`held`]). So a
 //! manager that was frozen may still upload what it holds: each message is either known, or the next of its item.
 
@@ -51,7 +51,7 @@ const HOLD_BACKOFF_MAX: Duration = Duration::from_secs(10);
 const HOLD_TIME_MAX: Duration = Duration::from_secs(20 * 60);
 
 /// Moves items from the queue to the leader.
-pub(crate) struct Pump {
+pub(crate) struct QueueConsumer {
     broker: Arc<dyn Broker>,
     prefetch: u16,
     uploader: Uploader,
@@ -63,7 +63,7 @@ pub(crate) struct Pump {
     backoff: Backoff,
 }
 
-impl Pump {
+impl QueueConsumer {
     pub(crate) fn new(broker: Arc<dyn Broker>, prefetch: u16, uploader: Uploader, dead_letters: DeadLetters) -> Self {
         let backoff = Backoff::new(READ_BACKOFF_MIN, READ_BACKOFF_MAX);
         Self {
@@ -82,7 +82,7 @@ impl Pump {
         self.set_consuming(false);
         while let Some(consumer) = shutdown.run_until_cancelled(Box::pin(self.consume())).await {
             match consumer {
-                Ok(consumer) => Box::pin(self.pump(consumer, &shutdown)).await,
+                Ok(consumer) => Box::pin(self.run_subscription(consumer, &shutdown)).await,
                 Err(error) => tracing::error!(%error, "cannot read the queue"),
             }
             shutdown.run_until_cancelled(sleep(self.backoff.next_wait())).await;
@@ -101,7 +101,7 @@ impl Pump {
     }
 
     /// Uploads the messages of one subscription, and returns the rest to the queue.
-    async fn pump(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
+    async fn run_subscription(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
         tracing::info!("this manager consumes the queue");
         self.set_consuming(true);
         let mut reader = Reader::new(consumer, self.prefetch);

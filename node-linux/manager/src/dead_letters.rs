@@ -18,7 +18,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 pub(super) use self::{collector::Collector, store::LetterStore};
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Most mails that wait for the database. Further ones are only logged.
 const WAITING_MAX: usize = 256;
@@ -80,10 +80,10 @@ impl DeadLetters {
 
 impl DeadLetterMails {
     /// Puts mails into the outbox until every [`DeadLetters`] is dropped, or for a while after `shutdown`.
-    pub(crate) async fn run(mut self, database: Store, route: Route, shutdown: CancellationToken) {
+    pub(crate) async fn run(mut self, database: Store, known_leader: KnownLeader, shutdown: CancellationToken) {
         let work = async {
             while let Some(mail) = self.mails.recv().await {
-                enqueue(&database, &route, &mail).await;
+                enqueue(&database, &known_leader, &mail).await;
             }
         };
         tokio::select! {
@@ -103,13 +103,13 @@ async fn drained(shutdown: &CancellationToken) {
     sleep(DRAIN_TIMEOUT).await;
 }
 
-async fn enqueue(database: &Store, route: &Route, mail: &NewMail) {
+async fn enqueue(database: &Store, known_leader: &KnownLeader, mail: &NewMail) {
     let mut backoff = Backoff::new(ENQUEUE_BACKOFF_MIN, ENQUEUE_BACKOFF_MAX);
     for _ in 0..ATTEMPTS_MAX {
-        if let Some(leader) = route.current() {
+        if let Some(leader) = known_leader.current() {
             match timeout(ATTEMPT_TIMEOUT, database.enqueue_mail(&leader.token, mail)).await {
                 Ok(Ok(_)) => return,
-                Ok(Err(DatabaseError::Fenced(leader))) => route.follow_fence(leader),
+                Ok(Err(DatabaseError::Fenced(leader))) => known_leader.follow_fence(leader),
                 Ok(Err(DatabaseError::Invalid(error))) => {
                     tracing::error!(key = mail.key, error, "the outbox refuses the mail about a dead letter");
                     return;

@@ -35,14 +35,14 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{cleanup::Cleanup, listings::Memory, scan::Scan, selection::FileSelection, skipped::Skipped};
+use self::{cleanup::Cleanup, listings::Listings, scan::Scan, selection::FileSelection, skipped::Skipped};
 use super::backlog::Backlog;
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Largest file that the leader accepts, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024 * 1024;
 /// Time between the two listings that show whether a new file is complete.
-const SECOND_LOOK: Duration = Duration::from_secs(10);
+const SECOND_LISTING_AFTER: Duration = Duration::from_secs(10);
 /// Time after which a round starts no further file. The next round continues there.
 const ROUND_TIME: Duration = Duration::from_secs(600);
 /// Longest transfer of a file, including its upload.
@@ -51,7 +51,7 @@ const FILE_TIMEOUT: Duration = Duration::from_secs(1200);
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 
 /// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same file.
-const TURN: &str = "symphony.files";
+const LOCK: &str = "symphony.files";
 
 /// Fetches complete files, and uploads each of them once.
 pub(crate) struct Files {
@@ -60,9 +60,9 @@ pub(crate) struct Files {
     pub(crate) every: Duration,
     pub(crate) database: Store,
     pub(crate) client: WebClient,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     pub(crate) health: Dependency,
-    pub(crate) memory: Memory,
+    pub(crate) listings: Listings,
     /// Files on the FTP server that were not stored at the end of the last round.
     pub(crate) backlog: Backlog,
     /// Notified after a round that has delivered files, each of which puts a mail into the outbox.
@@ -71,20 +71,20 @@ pub(crate) struct Files {
     depth: u8,
     selection: FileSelection,
     /// Remembers how long unfinished uploads have not changed.
-    unfinished: Memory,
+    unfinished: Listings,
     skipped: Skipped,
     cleanup: Cleanup,
 }
 
 /// Result of a round.
-enum Seen {
+enum RoundOutcome {
     /// Every file is delivered or has failed.
     NothingNew,
     /// Some files wait for another listing.
-    Unsettled,
+    Pending,
 }
 
-/// The leader's answer to an upload.
+/// The leader's response to an upload.
 pub(crate) enum Delivery {
     /// The leader with this token has the file.
     Stored(Token),
@@ -111,7 +111,7 @@ impl Files {
         tls: &Tls,
         database: Store,
         client: WebClient,
-        route: Route,
+        known_leader: KnownLeader,
         health: Dependency,
     ) -> Self {
         Self {
@@ -120,14 +120,14 @@ impl Files {
             every: config.manager.ftp_every,
             database,
             client,
-            route,
+            known_leader,
             health,
-            memory: Memory::new(config.ftp.age_min),
+            listings: Listings::new(config.ftp.age_min),
             backlog: Backlog::default(),
             delivered: Arc::default(),
             depth: config.ftp.depth,
             selection: FileSelection::new(&config.ftp),
-            unfinished: Memory::new(ABANDONED_AFTER),
+            unfinished: Listings::new(ABANDONED_AFTER),
             skipped: Skipped::default(),
             cleanup: Cleanup::new(config.retention.clone()),
         }
@@ -135,8 +135,8 @@ impl Files {
 
     /// Runs rounds until `shutdown`.
     pub(crate) async fn run(mut self, shutdown: CancellationToken) {
-        let second_look = self.every.min(SECOND_LOOK);
-        let mut backoff = Backoff::new(second_look, self.every);
+        let second_listing_after = self.every.min(SECOND_LISTING_AFTER);
+        let mut backoff = Backoff::new(second_listing_after, self.every);
         loop {
             let result = tokio::select! {
                 () = shutdown.cancelled() => return,
@@ -146,8 +146,8 @@ impl Files {
                 backoff.reset();
             }
             let pause = match result {
-                Ok(Seen::NothingNew) => self.every,
-                Ok(Seen::Unsettled) => second_look,
+                Ok(RoundOutcome::NothingNew) => self.every,
+                Ok(RoundOutcome::Pending) => second_listing_after,
                 Err(error) => {
                     self.report(&error);
                     backoff.next_wait()
@@ -160,14 +160,14 @@ impl Files {
         }
     }
 
-    async fn round(&mut self) -> Result<Seen, RoundError> {
+    async fn round(&mut self) -> Result<RoundOutcome, RoundError> {
         let mut ftp = FtpClient::connect(&self.settings).await?;
-        let result = self.look(&mut ftp).await;
+        let result = self.poll(&mut ftp).await;
         ftp.quit().await;
         result
     }
 
-    async fn look(&mut self, ftp: &mut FtpClient) -> Result<Seen, RoundError> {
+    async fn poll(&mut self, ftp: &mut FtpClient) -> Result<RoundOutcome, RoundError> {
         let mut scan = Scan::run(ftp, &self.folder, self.depth, &self.selection).await?;
         if let Some(reason) = &scan.failure {
             self.health.down(reason);
@@ -179,8 +179,8 @@ impl Files {
         let size = scan.files.iter().map(|file| file.size).fold(0, u64::saturating_add);
         gauge!("symphony_manager_ftp_bytes").set(as_gauge(size));
         let seen = self.fetch_new(ftp, &scan.files).await;
-        self.backlog.set(scan.files.iter().filter(|file| !self.memory.is_done_with(file)).count());
-        let Some(leader) = self.route.current() else { return seen };
+        self.backlog.set(scan.files.iter().filter(|file| !self.listings.is_done_with(file)).count());
+        let Some(leader) = self.known_leader.current() else { return seen };
         // Also after a failed round, because the same file may end every round.
         let shown = self.show_skipped(&mut scan, &leader.token).await;
         let seen = seen?;
@@ -196,13 +196,13 @@ impl Files {
     /// Shows what the scan has skipped, the files that the server does not send, and abandoned uploads.
     async fn show_skipped(&mut self, scan: &mut Scan, token: &Token) -> Result<(), DatabaseError> {
         let mut reasons = mem::take(&mut scan.skipped);
-        let waiting: Vec<_> = scan.files.iter().filter(|file| !self.memory.is_done_with(file)).collect();
+        let waiting: Vec<_> = scan.files.iter().filter(|file| !self.listings.is_done_with(file)).collect();
         for file in &waiting {
-            if let Some(refusal) = self.memory.refusal(file) {
+            if let Some(refusal) = self.listings.refusal(file) {
                 reasons.insert(file.path.clone(), refusal.to_owned());
             }
         }
-        for file in self.unfinished.look(&scan.unfinished, Instant::now()) {
+        for file in self.unfinished.update(&scan.unfinished, Instant::now()) {
             let reason = "it has the name of an unfinished upload, and has not changed for an hour. Rename it if it is \
                           complete; otherwise delete it";
             reasons.insert(file.path, reason.to_owned());
@@ -212,32 +212,32 @@ impl Files {
         self.skipped.show(&scan.root, reasons, &undecided, &self.database, token).await
     }
 
-    async fn fetch_new(&mut self, ftp: &mut FtpClient, listing: &[RemoteFile]) -> Result<Seen, RoundError> {
-        let mut stable = self.memory.look(listing, Instant::now());
+    async fn fetch_new(&mut self, ftp: &mut FtpClient, listing: &[RemoteFile]) -> Result<RoundOutcome, RoundError> {
+        let mut stable = self.listings.update(listing, Instant::now());
         if !stable.is_empty() {
-            self.memory.dead = self.database.files_given_up().await?.into_iter().collect();
-            stable.retain(|file| !self.memory.is_done_with(file));
+            self.listings.dead = self.database.files_given_up().await?.into_iter().collect();
+            stable.retain(|file| !self.listings.is_done_with(file));
         }
         if stable.is_empty() {
             return Ok(self.outcome(listing));
         }
         // Hold the lock until the leader has every file, so that the next manager sees them in the ledger.
-        let Some(_turn) = self.database.try_lock(TURN).await? else { return Ok(Seen::Unsettled) };
+        let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(RoundOutcome::Pending) };
         let begun = Instant::now();
         for file in stable {
             if begun.elapsed() > ROUND_TIME {
-                return Ok(Seen::Unsettled);
+                return Ok(RoundOutcome::Pending);
             }
             if self.database.has_file(&file.path, file.size, file.modified_at_ms).await? {
-                self.memory.finish(&file);
+                self.listings.finish(&file);
             } else {
                 let delivered = timeout(FILE_TIMEOUT, self.fetch_and_deliver(ftp, &file)).await;
                 let delivered = delivered.unwrap_or_else(|_| Err(RoundError::Timeout(file.path.clone())));
                 match &delivered {
                     Ok(true) => {}
                     // The error may concern any file. It only changes the order of the next round.
-                    Err(RoundError::Leader(_)) => self.memory.put_back(&file, Instant::now(), Duration::ZERO),
-                    _ => self.memory.put_back(&file, Instant::now(), self.every),
+                    Err(RoundError::Leader(_)) => self.listings.put_back(&file, Instant::now(), Duration::ZERO),
+                    _ => self.listings.put_back(&file, Instant::now(), self.every),
                 }
                 delivered?;
             }
@@ -246,8 +246,8 @@ impl Files {
         Ok(self.outcome(listing))
     }
 
-    fn outcome(&self, listing: &[RemoteFile]) -> Seen {
-        if self.memory.knows_all(listing) { Seen::NothingNew } else { Seen::Unsettled }
+    fn outcome(&self, listing: &[RemoteFile]) -> RoundOutcome {
+        if self.listings.knows_all(listing) { RoundOutcome::NothingNew } else { RoundOutcome::Pending }
     }
 
     /// Returns whether the file is delivered or given up.
@@ -255,20 +255,20 @@ impl Files {
         if let Some(content) = self.fetch(ftp, file).await? {
             self.deliver(file, content).await?;
         }
-        Ok(self.memory.is_done_with(file))
+        Ok(self.listings.is_done_with(file))
     }
 
     /// Returns the content of a file; none if only this file cannot be fetched.
     async fn fetch(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<Option<Vec<u8>>, RoundError> {
-        if self.route.current().is_none() {
-            self.route.doubt();
+        if self.known_leader.current().is_none() {
+            self.known_leader.request_search();
             return Err(RoundError::Leader("none is known".into()));
         }
         match ftp.download(&file.path, FILE_SIZE_MAX).await {
             Ok(content) if u64::try_from(content.len()) == Ok(file.size) => Ok(Some(content)),
             Ok(content) => {
                 tracing::info!(path = file.path, listed = file.size, fetched = content.len(), "the file still changes");
-                self.memory.note_refusal(file, "the server sends another number of bytes than it lists".to_owned());
+                self.listings.note_refusal(file, "the server sends another number of bytes than it lists".to_owned());
                 Ok(None)
             }
             Err(error @ FtpError::TooLarge { .. }) => {
@@ -282,11 +282,11 @@ impl Files {
                 | FtpError::Name { .. }),
             ) => {
                 tracing::warn!(path = file.path, %error, "cannot fetch a file yet");
-                self.memory.note_refusal(file, error.to_string());
+                self.listings.note_refusal(file, error.to_string());
                 Ok(None)
             }
             Err(error) => {
-                self.memory.note_refusal(file, error.to_string());
+                self.listings.note_refusal(file, error.to_string());
                 Err(error.into())
             }
         }
@@ -294,29 +294,31 @@ impl Files {
 
     async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
         let (content, sha256) = with_sha256(content).await?;
-        if let Delivery::Refused(reason) = upload(&self.client, &self.route, &state(file), &sha256, content).await? {
+        if let Delivery::Refused(reason) =
+            upload(&self.client, &self.known_leader, &state(file), &sha256, content).await?
+        {
             return self.give_up(file, &reason).await;
         }
         counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
-        self.memory.finish(file);
+        self.listings.finish(file);
         Ok(())
     }
 
     /// Gives a file up: operators can see it, and other managers do not fetch it.
     async fn give_up(&mut self, file: &RemoteFile, reason: &str) -> Result<(), RoundError> {
-        let leader = self.route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
+        let leader = self.known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
         let state = state(file);
         let mail = wording::dead_file(&state, reason);
         match self.database.give_up_file(&leader.token, &state, reason, mail).await {
-            Ok(()) => drop(self.memory.dead.insert(state)),
+            Ok(()) => drop(self.listings.dead.insert(state)),
             Err(DatabaseError::Fenced(leader)) => {
-                self.route.follow_fence(leader);
+                self.known_leader.follow_fence(leader);
                 return Err(RoundError::Leader("another leads by now".into()));
             }
             // The path is too long for the database, so only this manager remembers it.
             Err(DatabaseError::Invalid(error)) => {
                 tracing::error!(path = file.path, error, "gave up a file, but the database cannot store that");
-                self.memory.finish(file);
+                self.listings.finish(file);
             }
             Err(error) => return Err(error.into()),
         }
@@ -336,15 +338,15 @@ impl Files {
 /// Uploads a file to the leader.
 pub(crate) async fn upload(
     client: &WebClient,
-    route: &Route,
+    known_leader: &KnownLeader,
     FileState { path, size, modified_at_ms }: &FileState,
     sha256: &str,
     content: Vec<u8>,
 ) -> Result<Delivery, RoundError> {
-    let leader = route.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
+    let leader = known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
     let posted =
         client.store_file(&leader.url, leader.token.term, path, *modified_at_ms, media_type(path), sha256, content);
-    match route.ask(&leader, posted).await {
+    match known_leader.ask(&leader, posted).await {
         Ok(response) => {
             tracing::info!(path, size, sha256, outcome = ?response.outcome, "file delivered");
             Ok(Delivery::Stored(leader.token))
@@ -354,9 +356,9 @@ pub(crate) async fn upload(
         }
         Err(error) => {
             if let ClientError::NotLeader { leader, .. } = &error {
-                route.follow_node(leader.clone());
+                known_leader.follow_node(leader.clone());
             }
-            route.doubt();
+            known_leader.request_search();
             Err(RoundError::Leader(format!("{}: {error}", leader.url)))
         }
     }

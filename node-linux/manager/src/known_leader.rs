@@ -15,13 +15,13 @@ use url::Url;
 pub(crate) const SUPERSEDED: &str = "no answer, and another node leads now";
 
 /// Time for a leader to finish a request after the next one is known.
-const FAREWELL: Duration = Duration::from_millis(250);
+const GRACE_PERIOD: Duration = Duration::from_millis(250);
 
 /// The target of items, files and users. Cheap to clone. All clones share the leader.
 #[derive(Clone, Debug)]
-pub(crate) struct Route {
+pub(crate) struct KnownLeader {
     leader: watch::Sender<Option<Leader>>,
-    doubt: Arc<Notify>,
+    request_search: Arc<Notify>,
 }
 
 /// The change by an accepted offer.
@@ -38,7 +38,7 @@ pub(crate) enum Change {
 /// An offered leader was refused.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
-pub(crate) enum RouteError {
+pub(crate) enum OfferError {
     /// The known leader has a higher term, or the same term and another id.
     #[error("the route is at term {} with node {}", .0.token.term, .0.token.holder)]
     Stale(Leader),
@@ -52,11 +52,11 @@ pub(crate) enum RouteError {
     },
 }
 
-impl Route {
-    /// Returns a route without a leader.
+impl KnownLeader {
+    /// Returns a handle without a leader.
     #[must_use]
     pub(crate) fn new() -> Self {
-        Self { leader: watch::Sender::new(None), doubt: Arc::new(Notify::new()) }
+        Self { leader: watch::Sender::new(None), request_search: Arc::new(Notify::new()) }
     }
 
     /// Returns the leader, if known.
@@ -74,8 +74,8 @@ impl Route {
     /// Accepts `offered` if its term is higher than the current one, or if it is the same leader with a new URL.
     ///
     /// # Errors
-    /// [`RouteError`]. The leader does not change.
-    pub(crate) fn offer(&self, mut offered: Leader) -> Result<Change, RouteError> {
+    /// [`OfferError`]. The leader does not change.
+    pub(crate) fn offer(&self, mut offered: Leader) -> Result<Change, OfferError> {
         offered.url = base_url(&offered.url)?;
         let mut outcome = Ok(Change::None);
         self.leader.send_if_modified(|current| {
@@ -112,7 +112,7 @@ impl Route {
             |known: &Option<Leader>| known.as_ref().is_some_and(|known| known.token.term > leader.token.term);
         // `self` keeps the channel open.
         let _ = self.subscribe().wait_for(is_later).await;
-        tokio::time::sleep(FAREWELL).await;
+        tokio::time::sleep(GRACE_PERIOD).await;
     }
 
     /// Runs a request to `leader`, and gives it up when that leader is [superseded](Self::superseded).
@@ -127,29 +127,29 @@ impl Route {
         }
     }
 
-    /// Reports that the current leader does not act as one. This wakes up [`Route::doubted`].
-    pub(crate) fn doubt(&self) {
-        self.doubt.notify_one();
+    /// Reports that the current leader does not act as one. This wakes up [`KnownLeader::search_requested`].
+    pub(crate) fn request_search(&self) {
+        self.request_search.notify_one();
     }
 
-    /// Waits for the next call of [`Route::doubt`].
-    pub(crate) async fn doubted(&self) {
-        self.doubt.notified().await;
+    /// Waits for the next call of [`KnownLeader::request_search`].
+    pub(crate) async fn search_requested(&self) {
+        self.request_search.notified().await;
     }
 }
 
-impl Default for Route {
+impl Default for KnownLeader {
     fn default() -> Self {
         Self::new()
     }
 }
 
-fn compare(current: Option<&Leader>, offered: &Leader) -> Result<Change, RouteError> {
+fn compare(current: Option<&Leader>, offered: &Leader) -> Result<Change, OfferError> {
     let Some(current) = current else { return Ok(Change::Leader) };
     if offered.token.term > current.token.term {
         Ok(Change::Leader)
     } else if offered.token != current.token {
-        Err(RouteError::Stale(current.clone()))
+        Err(OfferError::Stale(current.clone()))
     } else if offered.url != current.url {
         Ok(Change::Url)
     } else {
@@ -158,8 +158,8 @@ fn compare(current: Option<&Leader>, offered: &Leader) -> Result<Change, RouteEr
 }
 
 /// Returns `url` without a slash at its end, if it is a valid base URL.
-fn base_url(url: &str) -> Result<String, RouteError> {
-    let refuse = |reason: String| RouteError::Url { url: url.to_owned(), reason };
+fn base_url(url: &str) -> Result<String, OfferError> {
+    let refuse = |reason: String| OfferError::Url { url: url.to_owned(), reason };
     let parsed = Url::parse(url).map_err(|error| refuse(error.to_string()))?;
     if !matches!(parsed.scheme(), "http" | "https") {
         return Err(refuse("neither http nor https".into()));
@@ -173,6 +173,9 @@ fn base_url(url: &str) -> Result<String, RouteError> {
     Ok(parsed.as_str().trim_end_matches('/').to_owned())
 }
 
+/// The name under which `webhooks` imports [`KnownLeader`].
+pub(crate) type Route = KnownLeader;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -183,59 +186,59 @@ mod tests {
 
     #[test]
     fn changes_only_to_a_higher_term() {
-        let route = Route::new();
-        assert_eq!(route.offer(leader(5, 1, "http://one")), Ok(Change::Leader));
-        assert_eq!(route.offer(leader(4, 2, "http://two")), Err(RouteError::Stale(leader(5, 1, "http://one"))));
-        assert_eq!(route.offer(leader(5, 2, "http://two")), Err(RouteError::Stale(leader(5, 1, "http://one"))));
-        assert_eq!(route.current(), Some(leader(5, 1, "http://one")));
-        assert_eq!(route.offer(leader(6, 2, "http://two")), Ok(Change::Leader));
-        assert_eq!(route.current(), Some(leader(6, 2, "http://two")));
+        let known_leader = KnownLeader::new();
+        assert_eq!(known_leader.offer(leader(5, 1, "http://one")), Ok(Change::Leader));
+        assert_eq!(known_leader.offer(leader(4, 2, "http://two")), Err(OfferError::Stale(leader(5, 1, "http://one"))));
+        assert_eq!(known_leader.offer(leader(5, 2, "http://two")), Err(OfferError::Stale(leader(5, 1, "http://one"))));
+        assert_eq!(known_leader.current(), Some(leader(5, 1, "http://one")));
+        assert_eq!(known_leader.offer(leader(6, 2, "http://two")), Ok(Change::Leader));
+        assert_eq!(known_leader.current(), Some(leader(6, 2, "http://two")));
     }
 
     #[tokio::test]
     async fn a_request_is_given_up_only_for_a_later_leader() {
-        let route = Route::new();
+        let known_leader = KnownLeader::new();
         let asked = leader(5, 1, "http://one");
-        route.offer(leader(5, 1, "http://one:81")).unwrap();
+        known_leader.offer(leader(5, 1, "http://one:81")).unwrap();
         let slow = async {
-            tokio::time::sleep(FAREWELL * 2).await;
+            tokio::time::sleep(GRACE_PERIOD * 2).await;
             Ok(())
         };
-        assert!(route.ask(&asked, slow).await.is_ok());
-        route.offer(leader(6, 2, "http://two")).unwrap();
+        assert!(known_leader.ask(&asked, slow).await.is_ok());
+        known_leader.offer(leader(6, 2, "http://two")).unwrap();
         let frozen = std::future::pending::<Result<(), _>>();
-        assert!(matches!(route.ask(&asked, frozen).await, Err(ClientError::Unavailable(_))));
+        assert!(matches!(known_leader.ask(&asked, frozen).await, Err(ClientError::Unavailable(_))));
     }
 
     #[test]
     fn same_leader_may_move() {
-        let route = Route::new();
-        assert_eq!(route.offer(leader(5, 1, "http://one/")), Ok(Change::Leader));
-        assert_eq!(route.offer(leader(5, 1, "http://one")), Ok(Change::None));
-        assert_eq!(route.offer(leader(5, 1, "http://one:81")), Ok(Change::Url));
-        assert_eq!(route.current(), Some(leader(5, 1, "http://one:81")));
+        let known_leader = KnownLeader::new();
+        assert_eq!(known_leader.offer(leader(5, 1, "http://one/")), Ok(Change::Leader));
+        assert_eq!(known_leader.offer(leader(5, 1, "http://one")), Ok(Change::None));
+        assert_eq!(known_leader.offer(leader(5, 1, "http://one:81")), Ok(Change::Url));
+        assert_eq!(known_leader.current(), Some(leader(5, 1, "http://one:81")));
     }
 
     #[test]
     fn refuses_urls_that_are_no_base() {
-        let route = Route::new();
+        let known_leader = KnownLeader::new();
         for url in
             ["", "one", "//one", "ftp://one", "javascript:alert(1)", "http://u:p@one", "http://one/?q", "http://one#f"]
         {
-            assert!(matches!(route.offer(leader(1, 1, url)), Err(RouteError::Url { .. })), "{url}");
+            assert!(matches!(known_leader.offer(leader(1, 1, url)), Err(OfferError::Url { .. })), "{url}");
         }
-        assert_eq!(route.current(), None);
+        assert_eq!(known_leader.current(), None);
     }
 
     #[test]
     fn subscribers_hear_changes_and_nothing_else() {
-        let route = Route::new();
-        let mut changes = route.subscribe();
-        route.offer(leader(5, 1, "http://one")).unwrap();
+        let known_leader = KnownLeader::new();
+        let mut changes = known_leader.subscribe();
+        known_leader.offer(leader(5, 1, "http://one")).unwrap();
         assert!(changes.has_changed().unwrap());
         changes.mark_unchanged();
-        route.offer(leader(5, 1, "http://one")).unwrap();
-        route.offer(leader(3, 1, "http://one")).unwrap_err();
+        known_leader.offer(leader(5, 1, "http://one")).unwrap();
+        known_leader.offer(leader(3, 1, "http://one")).unwrap_err();
         assert!(!changes.has_changed().unwrap());
     }
 }

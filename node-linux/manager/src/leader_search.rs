@@ -9,7 +9,7 @@ use symphony_store::Store;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Longest request to the database.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -17,11 +17,11 @@ const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 const SEARCH_BACKOFF_MIN: Duration = Duration::from_millis(100);
 const SEARCH_BACKOFF_MAX: Duration = Duration::from_secs(2);
 /// Time between searches while a leader is known, in case an announcement was lost.
-const CALM: Duration = Duration::from_secs(15);
+const IDLE_INTERVAL: Duration = Duration::from_secs(15);
 
-/// Keeps the route up to date.
-pub(crate) struct Finder {
-    pub(crate) route: Route,
+/// Keeps the known leader up to date.
+pub(crate) struct LeaderSearch {
+    pub(crate) known_leader: KnownLeader,
     pub(crate) database: Store,
     pub(crate) client: WebClient,
     /// Base URLs of the web nodes.
@@ -29,58 +29,58 @@ pub(crate) struct Finder {
     pub(crate) health: Dependency,
 }
 
-impl Finder {
-    /// Searches at the start, when the route is in doubt, and from time to time, until `shutdown`.
+impl LeaderSearch {
+    /// Searches at the start, on request, and from time to time, until `shutdown`.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let mut backoff = Backoff::new(SEARCH_BACKOFF_MIN, SEARCH_BACKOFF_MAX);
-        let mut routes = self.route.subscribe();
+        let mut leaders = self.known_leader.subscribe();
         loop {
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                () = self.look() => {}
+                () = self.search() => {}
             }
-            if routes.has_changed().unwrap_or(false) {
-                routes.mark_unchanged();
+            if leaders.has_changed().unwrap_or(false) {
+                leaders.mark_unchanged();
                 backoff.reset();
                 self.health.up();
-            } else if self.route.current().is_none() {
+            } else if self.known_leader.current().is_none() {
                 self.health.down("no leader is known");
             }
-            // Every failed request causes a doubt, so limit the number of searches.
+            // Every failed request asks for a search, so limit the number of searches.
             let pause = backoff.next_wait();
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 () = sleep(pause) => {}
             }
-            if self.route.current().is_none() {
+            if self.known_leader.current().is_none() {
                 continue;
             }
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                () = self.route.doubted() => {}
-                _ = routes.changed() => self.health.up(),
-                () = sleep(CALM) => backoff.reset(),
+                () = self.known_leader.search_requested() => {}
+                _ = leaders.changed() => self.health.up(),
+                () = sleep(IDLE_INTERVAL) => backoff.reset(),
             }
         }
     }
 
     /// Searches once: reads the fence, and asks the web nodes if it has not changed.
-    async fn look(&self) {
-        let before = self.route.current();
+    async fn search(&self) {
+        let before = self.known_leader.current();
         match timeout(DATABASE_TIMEOUT, self.database.leader()).await {
-            Ok(Ok(leader)) => self.route.follow_fence(leader),
+            Ok(Ok(leader)) => self.known_leader.follow_fence(leader),
             Ok(Err(error)) => tracing::debug!(%error, "cannot read the fence"),
             Err(_) => tracing::debug!("cannot read the fence: the database does not answer"),
         }
-        if self.route.current() != before {
+        if self.known_leader.current() != before {
             return;
         }
-        let mut answers: FuturesUnordered<_> = self.web.iter().map(|url| self.client.leader(url)).collect();
-        // A node that is frozen or gone must not delay the news of its successor.
-        while self.route.current() == before
-            && let Some(answer) = answers.next().await
+        let mut responses: FuturesUnordered<_> = self.web.iter().map(|url| self.client.leader(url)).collect();
+        // A node that is frozen or gone must not delay the discovery of its successor.
+        while self.known_leader.current() == before
+            && let Some(response) = responses.next().await
         {
-            self.route.follow_node(answer.ok().flatten());
+            self.known_leader.follow_node(response.ok().flatten());
         }
     }
 }

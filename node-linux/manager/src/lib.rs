@@ -39,7 +39,7 @@ mod webhooks;
 mod write_check;
 
 use symphony_config::{self as config, Config};
-use symphony_pipeline::{PipelineError, changes, database::open_database, items, leader_api::LeaderApi};
+use symphony_pipeline::{PipelineError, changes, items, leader_api::LeaderApi, open_database};
 use symphony_protocols::{broker, http::Health, smtp::Mailer, tls::Tls};
 use symphony_service::{listen, openapi::Tag};
 use symphony_store::Store;

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::files::{Delivery, RoundError, upload, with_sha256};
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Time between searches for a link that is due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 const LINK_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same link.
-const TURN: &str = "symphony.links";
+const LOCK: &str = "symphony.links";
 
 /// Returns the file behind a link; none if it is still the one with these validators.
 pub type Download =
@@ -40,7 +40,7 @@ pub(crate) struct Links {
     pub(crate) tls: Tls,
     pub(crate) database: Store,
     pub(crate) client: WebClient,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
 }
 
 impl Links {
@@ -68,15 +68,15 @@ impl Links {
     /// Returns whether there was a link to fetch.
     async fn fetch_next(&self) -> Result<bool, RoundError> {
         // Other parts report a database that does not answer.
-        if self.route.current().is_none() || !matches!(self.database.due_link().await, Ok(Some(_))) {
+        if self.known_leader.current().is_none() || !matches!(self.database.due_link().await, Ok(Some(_))) {
             return Ok(false);
         }
-        let Some(_turn) = self.database.try_lock(TURN).await? else { return Ok(false) };
+        let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(false) };
         // Another manager may have fetched it before this one got the lock.
         let Some(mut state) = self.database.due_link().await? else { return Ok(false) };
-        let answer =
+        let response =
             tokio::time::timeout(LINK_TIMEOUT, (self.download)(&state.link, &state.validators, &self.tls)).await;
-        let outcome = match answer.unwrap_or_else(|_| Err(format!("it takes longer than {LINK_TIMEOUT:?}").into())) {
+        let outcome = match response.unwrap_or_else(|_| Err(format!("it takes longer than {LINK_TIMEOUT:?}").into())) {
             Ok(Some(file)) => self.deliver(&mut state, file).await?,
             Ok(None) => Ok("unchanged"),
             Err(failure) => Err(failure),
@@ -109,7 +109,7 @@ impl Links {
             // The last file that was fetched is the newest, also if the supplier has gone back to an earlier one.
             let modified_at_ms = self.database.now_ms().await?;
             let file = FileState { path: state.path(), size: content.len() as u64, modified_at_ms };
-            match upload(&self.client, &self.route, &file, &sha256, content).await? {
+            match upload(&self.client, &self.known_leader, &file, &sha256, content).await? {
                 // No listing of the FTP server ends the entry of the ledger, if there is no such server.
                 Delivery::Stored(token) => drop(self.database.mark_gone(&token, &[file]).await),
                 Delivery::Refused(reason) => return Ok(Err(format!("the leader refuses the file: {reason}").into())),

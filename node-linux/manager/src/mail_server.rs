@@ -1,4 +1,4 @@
-//! Chooses the mail server: that of the page Settings, or else that of `[mail]`.
+//! Chooses the mail server: that of the Settings page, or else that of `[mail]`.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use tokio::{sync::Notify, time::sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::mails::Mails;
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Time between checks for another server.
 const EVERY: Duration = Duration::from_secs(1);
@@ -22,9 +22,9 @@ const EVERY: Duration = Duration::from_secs(1);
 pub(crate) struct MailServers {
     pub(crate) configured: Option<Arc<Mailer>>,
     pub(crate) database: Store,
-    /// For the server of the page Settings.
+    /// For the server of the Settings page.
     pub(crate) outside_tls: Tls,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     pub(crate) health: Health,
     pub(crate) wake: Arc<Notify>,
 }
@@ -45,10 +45,10 @@ impl MailServers {
                 let Some(mailer) = mailer else { return health.iter().for_each(Dependency::up) };
                 let health = health.get_or_insert_with(|| self.health.side_task("mail")).clone();
                 let database = self.database.clone();
-                let route = self.route.clone();
+                let known_leader = self.known_leader.clone();
                 let wake = Arc::clone(&self.wake);
                 match mailer {
-                    Ok(mailer) => Mails { database, mailer, route, health, wake }.run(stop.clone()).await,
+                    Ok(mailer) => Mails { database, mailer, known_leader, health, wake }.run(stop.clone()).await,
                     Err(error) => health.down(error.to_string()),
                 }
             };

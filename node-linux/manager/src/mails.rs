@@ -1,6 +1,6 @@
 //! Sends the mails in the outbox.
 //!
-//! A mail is sent only after its row is claimed with the leader's token. Its Message-ID contains the id of the row, so
+//! A mail is sent only after its row is claimed with the leader's fence token. Its Message-ID contains the id of the row, so
 //! a mail that is sent twice can be recognised. A burst of mails is sent as one digest. If the server refuses some
 //! recipients, the row notes the others, and later attempts leave them out.
 
@@ -21,7 +21,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Time between checks of an empty outbox.
 const EVERY: Duration = Duration::from_secs(1);
@@ -56,7 +56,7 @@ const DIGEST_PART_LEN_MAX: usize = 2000;
 pub(crate) struct Mails {
     pub(crate) database: Store,
     pub(crate) mailer: Arc<Mailer>,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     pub(crate) health: Dependency,
     /// Ends an idle pause, because there is mail.
     pub(crate) wake: Arc<Notify>,
@@ -79,7 +79,7 @@ struct Attempt {
 
 impl Attempt {
     /// Returns whether other mails would fail too.
-    fn is_trouble(&self) -> bool {
+    fn is_outage(&self) -> bool {
         !self.has_receipt && matches!(self.outcome, MailOutcome::Retry { .. })
     }
 }
@@ -91,7 +91,7 @@ enum PauseReason {
     /// A digest was sent.
     Digest,
     /// The mail server or the database is unavailable.
-    Trouble,
+    Outage,
 }
 
 impl Mails {
@@ -111,7 +111,7 @@ impl Mails {
                     EVERY
                 }
                 PauseReason::Digest => AFTER_DIGEST,
-                PauseReason::Trouble => backoff.next_wait(),
+                PauseReason::Outage => backoff.next_wait(),
             };
             tokio::select! {
                 () = shutdown.cancelled() => return,
@@ -124,28 +124,28 @@ impl Mails {
     /// Claims and sends mails one by one, so that other managers can send the rest.
     async fn send_due(&self, shutdown: &CancellationToken) -> PauseReason {
         while !shutdown.is_cancelled() {
-            let Some(leader) = self.route.current() else { return PauseReason::Idle };
+            let Some(leader) = self.known_leader.current() else { return PauseReason::Idle };
             let claim = Lease::new(BootTime::now(), SEND_WITHIN);
             let claimed = match timeout(DATABASE_TIMEOUT, self.claim(&leader.token)).await {
                 Ok(Ok(claimed)) => claimed,
                 Ok(Err(DatabaseError::Fenced(fence))) => {
-                    self.route.follow_fence(fence);
+                    self.known_leader.follow_fence(fence);
                     return PauseReason::Idle;
                 }
                 Ok(Err(error)) => {
                     tracing::debug!(%error, "cannot read the outbox");
-                    return PauseReason::Trouble;
+                    return PauseReason::Outage;
                 }
-                Err(_) => return PauseReason::Trouble,
+                Err(_) => return PauseReason::Outage,
             };
             match claimed {
                 Claimed::Nothing => {
-                    self.end_trouble().await;
+                    self.end_outage().await;
                     return PauseReason::Idle;
                 }
                 Claimed::Mail(mail) => {
-                    if !self.send_and_settle(&mail, claim).await {
-                        return PauseReason::Trouble;
+                    if !self.send_and_record(&mail, claim).await {
+                        return PauseReason::Outage;
                     }
                 }
                 Claimed::Digest(digest) => return self.send_digest(&digest, claim, shutdown).await,
@@ -166,7 +166,7 @@ impl Mails {
     }
 
     /// Reports the server as available if no mail is delayed. Another manager may have sent the mail that failed here.
-    async fn end_trouble(&self) {
+    async fn end_outage(&self) {
         if !self.health.is_up()
             && matches!(timeout(DATABASE_TIMEOUT, self.database.has_delayed_mails()).await, Ok(Ok(false)))
         {
@@ -175,25 +175,25 @@ impl Mails {
     }
 
     /// Returns whether the next mail can follow at once.
-    async fn send_and_settle(&self, mail: &ClaimedMail, claim: Lease) -> bool {
+    async fn send_and_record(&self, mail: &ClaimedMail, claim: Lease) -> bool {
         let Some(attempt) = self.send(mail, false, claim).await else { return false };
         settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
-        !attempt.is_trouble()
+        !attempt.is_outage()
     }
 
     /// Sends several mails as a digest. If the mail server refuses its content permanently, each mail is sent alone.
     async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> PauseReason {
-        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Trouble };
+        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Outage };
         if matches!(attempt, Attempt { outcome: MailOutcome::Dead { .. }, has_receipt: false }) {
             for mail in &digest.mails {
-                if shutdown.is_cancelled() || !self.send_and_settle(mail, claim).await {
-                    return PauseReason::Trouble;
+                if shutdown.is_cancelled() || !self.send_and_record(mail, claim).await {
+                    return PauseReason::Outage;
                 }
             }
             return PauseReason::Digest;
         }
         settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
-        if attempt.is_trouble() { PauseReason::Trouble } else { PauseReason::Digest }
+        if attempt.is_outage() { PauseReason::Outage } else { PauseReason::Digest }
     }
 
     /// Sends a mail to those who lack it. Returns none if the database does not tell who, or the claim is almost over.
@@ -358,7 +358,7 @@ mod tests {
             wake: Arc::default(),
             database: Store::open(&database, None).await.unwrap(),
             mailer: Arc::new(Mailer::new(&settings).unwrap()),
-            route: Route::new(),
+            known_leader: KnownLeader::new(),
             health: Health::new().dependency("mail"),
         };
         let mail = NewMail { key: "a".into(), subject: "A".into(), body: "b".into() };

@@ -16,14 +16,14 @@ use symphony_protocols::{
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
-/// Longest wait for another leader. The scraper waits a little longer for its answer.
+/// Longest wait for another leader. The scraper waits a little longer for its response.
 const FAILOVER_WAIT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Relay {
     pub(crate) client: WebClient,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
 }
 
 impl Relay {
@@ -35,11 +35,11 @@ impl Relay {
         shutdown.cancelled().await;
     }
 
-    async fn pass_on(&self, request: Bytes) -> Result<Bytes, AskError> {
-        let leader = self.route.current().ok_or_else(|| AskError::Unanswered("no web node leads".to_owned()))?;
-        let answer = self.route.ask(&leader, self.client.work(&leader.url, leader.token.term, request)).await;
-        let error = match answer {
-            Ok(answer) => return Ok(answer),
+    async fn forward(&self, request: Bytes) -> Result<Bytes, AskError> {
+        let leader = self.known_leader.current().ok_or_else(|| AskError::Unanswered("no web node leads".to_owned()))?;
+        let response = self.known_leader.ask(&leader, self.client.work(&leader.url, leader.token.term, request)).await;
+        let error = match response {
+            Ok(response) => return Ok(response),
             Err(error) => error,
         };
         match &error {
@@ -47,10 +47,10 @@ impl Relay {
             ClientError::Refused { status: 404 | 405, .. } if self.still_leads(&leader).await => {
                 return Err(AskError::Nobody("the leader is of an earlier release".to_owned()));
             }
-            ClientError::NotLeader { leader: other, .. } => self.route.follow_node(other.clone()),
+            ClientError::NotLeader { leader: other, .. } => self.known_leader.follow_node(other.clone()),
             _ => {}
         }
-        self.route.doubt();
+        self.known_leader.request_search();
         Err(AskError::Unanswered(error.to_string()))
     }
 
@@ -62,12 +62,12 @@ impl Relay {
 impl Ask for Relay {
     fn ask(&self, request: Bytes) -> BoxFuture<'_, Result<Bytes, AskError>> {
         Box::pin(async move {
-            let mut routes = self.route.subscribe();
-            match self.pass_on(request.clone()).await {
-                Err(AskError::Unanswered(_)) if timeout(FAILOVER_WAIT, routes.changed()).await.is_ok() => {
-                    self.pass_on(request).await
+            let mut leaders = self.known_leader.subscribe();
+            match self.forward(request.clone()).await {
+                Err(AskError::Unanswered(_)) if timeout(FAILOVER_WAIT, leaders.changed()).await.is_ok() => {
+                    self.forward(request).await
                 }
-                answer => answer,
+                response => response,
             }
         })
     }
@@ -81,10 +81,10 @@ mod tests {
     #[tokio::test]
     async fn a_missing_route_means_an_earlier_release_only_while_the_node_leads() {
         let web = StandIn::start(1, []).await;
-        let relay = Relay { client: client(), route: Route::new() };
-        relay.route.offer(web.leader(1)).unwrap();
-        assert!(matches!(relay.pass_on(Bytes::new()).await, Err(AskError::Nobody(_))));
+        let relay = Relay { client: client(), known_leader: KnownLeader::new() };
+        relay.known_leader.offer(web.leader(1)).unwrap();
+        assert!(matches!(relay.forward(Bytes::new()).await, Err(AskError::Nobody(_))));
         web.set(|script| script.term = 2);
-        assert!(matches!(relay.pass_on(Bytes::new()).await, Err(AskError::Unanswered(_))));
+        assert!(matches!(relay.forward(Bytes::new()).await, Err(AskError::Unanswered(_))));
     }
 }

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::dead_letters::LetterStore;
 
 /// Time between checks.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const CHECK_EVERY: Duration = Duration::from_secs(60);
 /// Time between checks of the ledger, and the entries that one check ends.
 const LEDGER_EVERY: Duration = Duration::from_secs(10);
 const LEDGER_PAGE: u32 = 1000;
@@ -43,7 +43,7 @@ pub(crate) async fn run(
                 }
                 Err(error) => tracing::debug!(%error, "cannot tell which data may be deleted; trying again"),
             }
-            sleep(LOOK_EVERY).await;
+            sleep(CHECK_EVERY).await;
         }
     };
     tokio::select! {

@@ -35,18 +35,18 @@ use super::{
 use crate::{
     api::{
         dead,
-        forward::Traffic,
+        forward::Forwarder,
         leader,
         live::LivePages,
         pipeline::PipelineSources,
-        previews::{Errands, Fetchers},
+        previews::{Fetchers, Previews},
         scraper_previews::ScraperPreviews,
         trace,
     },
-    consumer::{Pump, Timeouts, Uploader},
+    consumer::{QueueConsumer, Timeouts, Uploader},
     health,
-    known_leader::Route,
-    leader_search::Finder,
+    known_leader::KnownLeader,
+    leader_search::LeaderSearch,
 };
 
 /// The manager and its dependencies. It does not close the broker and the database, because others may use them.
@@ -63,7 +63,7 @@ pub struct ManagerRole {
     pub broker: Arc<dyn Broker>,
     /// Database with the fence, the ledger of files and the outbox of mails.
     pub database: Store,
-    /// Sends the mails, unless the page Settings names another server.
+    /// Sends the mails, unless the Settings page names another server.
     pub mailer: Option<Mailer>,
     /// Token of requests that change something.
     pub bearer: Bearer,
@@ -104,12 +104,16 @@ impl ManagerRole {
         let client = WebClient::with_tls(&self.tls, Some(self.bearer.clone()))?;
         let outside_tls =
             self.tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
-        let route = Route::new();
-        let check = WriteCheck { client: client.clone(), route: route.clone(), database: Some(self.database.clone()) };
+        let known_leader = KnownLeader::new();
+        let check = WriteCheck {
+            client: client.clone(),
+            known_leader: known_leader.clone(),
+            database: Some(self.database.clone()),
+        };
         let (letters, requests) = LetterStore::new(Arc::clone(&self.broker), self.database.clone());
         let collector = Collector { store: letters.clone(), check: check.clone(), requests };
         let mailer = self.mailer.take().map(Arc::new);
-        let startup = Startup { role: self, client, outside_tls, route, letters, stop: stop.clone() };
+        let startup = Startup { role: self, client, outside_tls, known_leader, letters, stop: stop.clone() };
 
         let mut tasks = Tasks::new();
         tasks.spawn(collector.run(stop.clone()).map(Ok));
@@ -120,7 +124,7 @@ impl ManagerRole {
         startup.start_maintenance(&mut tasks, mailer);
 
         let router = startup.router(report, &listener)?;
-        let listener = access::named(listener, &startup.role.config);
+        let listener = access::with_host_policy(listener, &startup.role.config);
         let stop = stop.clone();
         tasks.spawn(async move { Ok(serve(listener, router, stop).await?) });
         Ok(tasks)
@@ -135,15 +139,15 @@ struct Startup {
     client: WebClient,
     /// Also trusts the public authorities, for the mail server of the Settings page.
     outside_tls: Tls,
-    route: Route,
+    known_leader: KnownLeader,
     letters: LetterStore,
     stop: CancellationToken,
 }
 
 impl Startup {
     fn start_leader_search(&self, tasks: &mut Tasks) {
-        let search = Finder {
-            route: self.route.clone(),
+        let search = LeaderSearch {
+            known_leader: self.known_leader.clone(),
             database: self.role.database.clone(),
             client: self.client.clone(),
             web: self.role.config.manager.web.clone(),
@@ -157,7 +161,7 @@ impl Startup {
         let ManagerRole { config, broker, database, health, .. } = &self.role;
         let settings = &config.manager;
 
-        let relay = Relay { client: self.client.clone(), route: self.route.clone() };
+        let relay = Relay { client: self.client.clone(), known_leader: self.known_leader.clone() };
         tasks.spawn(relay.run(Arc::clone(broker), self.stop.clone()).map(Ok));
 
         let (dead_letters, dead_letter_mails) = dead_letters::channel();
@@ -169,7 +173,7 @@ impl Startup {
             settings.deliveries_max,
             Timeouts::default(),
         );
-        let consumer = Pump::new(Arc::clone(broker), settings.prefetch, uploader, dead_letters);
+        let consumer = QueueConsumer::new(Arc::clone(broker), settings.prefetch, uploader, dead_letters);
 
         let audit = Audit {
             scrapers: settings.scrapers.clone(),
@@ -187,7 +191,7 @@ impl Startup {
             letters: self.letters.clone(),
             lost: audit.lost.subscribe(),
             database: database.clone(),
-            route: self.route.clone(),
+            known_leader: self.known_leader.clone(),
             health: health.clone(),
             items: consumer.backlog.clone(),
             files: None,
@@ -195,7 +199,7 @@ impl Startup {
 
         tasks.spawn(consumer.run(self.stop.clone()).map(Ok));
         tasks.spawn(audit.run(self.stop.clone()).map(Ok));
-        tasks.spawn(dead_letter_mails.run(database.clone(), self.route.clone(), self.stop.clone()).map(Ok));
+        tasks.spawn(dead_letter_mails.run(database.clone(), self.known_leader.clone(), self.stop.clone()).map(Ok));
         report
     }
 
@@ -208,7 +212,7 @@ impl Startup {
                 tls: tls.clone(),
                 database: database.clone(),
                 client: self.client.clone(),
-                route: self.route.clone(),
+                known_leader: self.known_leader.clone(),
             };
             tasks.spawn(links.run(self.stop.clone()).map(Ok));
         }
@@ -216,7 +220,8 @@ impl Startup {
         let mut new_mail = Arc::default();
         if self.role.fetches_files {
             let ftp_health = health.side_task("ftp");
-            let files = Files::new(config, tls, database.clone(), self.client.clone(), self.route.clone(), ftp_health);
+            let files =
+                Files::new(config, tls, database.clone(), self.client.clone(), self.known_leader.clone(), ftp_health);
             report.files = Some(files.backlog.clone());
             new_mail = Arc::clone(&files.delivered);
             tasks.spawn(files.run(self.stop.clone()).map(Ok));
@@ -234,13 +239,13 @@ impl Startup {
             configured: mailer,
             database: database.clone(),
             outside_tls: self.outside_tls.clone(),
-            route: self.route.clone(),
+            known_leader: self.known_leader.clone(),
             health: health.clone(),
             wake: new_mail,
         };
         tasks.spawn(mails.run(self.stop.clone()).map(Ok));
 
-        let webhooks = Webhooks::new(database.clone(), self.route.clone(), tls.clone());
+        let webhooks = Webhooks::new(database.clone(), self.known_leader.clone(), tls.clone());
         tasks.spawn(webhooks.run(self.stop.clone()).map(Ok));
     }
 
@@ -266,14 +271,15 @@ impl Startup {
         let leader_api = self.role.leader_api;
 
         let proxy = Proxy::with_tls(tls, listener.scheme())?;
-        let forwarder = Traffic { route: self.route.clone(), way: config.manager.route, proxy: proxy.clone() };
+        let forwarder =
+            Forwarder { known_leader: self.known_leader.clone(), mode: config.manager.route, proxy: proxy.clone() };
         let live = LivePages {
-            route: self.route.clone(),
+            known_leader: self.known_leader.clone(),
             web: config.manager.web.clone().into(),
             proxy,
             relay_bearer: config.api.private.then(|| bearer.clone()),
         };
-        let announcements = leader::routes().into_router().with_state(self.route.clone());
+        let announcements = leader::routes().into_router().with_state(self.known_leader.clone());
         let reads = items::routes()
             .merge(changes::routes())
             .route(openapi::own_document(), move || async move { Json(crate::openapi(leader_api())) });
@@ -291,8 +297,11 @@ impl Startup {
     /// Returns the routes that need the API token even for reading.
     fn private_router(&self) -> Result<Router, ManagerError> {
         let ManagerRole { config, database, bearer, tls, .. } = &self.role;
-        let dead =
-            dead::DeadEntries { letters: self.letters.clone(), database: database.clone(), route: self.route.clone() };
+        let dead = dead::DeadEntries {
+            letters: self.letters.clone(),
+            database: database.clone(),
+            known_leader: self.known_leader.clone(),
+        };
         let traces = trace::TraceSources { database: database.clone(), letters: self.letters.clone() };
         let router = Router::new()
             .merge(dead::routes().into_router().with_state(dead))
@@ -300,7 +309,7 @@ impl Startup {
 
         let Some(fetchers) = self.role.fetchers else { return Ok(router) };
         let scrapers = if fetchers.is_beside_scraper { Vec::new() } else { config.manager.scrapers.clone() };
-        let previews = Errands {
+        let previews = Previews {
             fetchers,
             scrapers: ScraperPreviews::new(scrapers, tls, bearer)?,
             config: config.clone(),
@@ -308,7 +317,7 @@ impl Startup {
             outside_tls: self.outside_tls.clone(),
             database: database.clone(),
             client: self.client.clone(),
-            route: self.route.clone(),
+            known_leader: self.known_leader.clone(),
         };
         Ok(router.merge(previews.router()))
     }

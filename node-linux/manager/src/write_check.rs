@@ -7,7 +7,7 @@ use symphony_model::records::Leader;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::timeout;
 
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Longest time for an empty transaction of a database that works.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -16,7 +16,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(crate) struct WriteCheck {
     pub(crate) client: WebClient,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     /// Without one, the word of the leader counts.
     pub(crate) database: Option<Store>,
 }
@@ -24,7 +24,7 @@ pub(crate) struct WriteCheck {
 impl WriteCheck {
     /// Returns whether there is a leader that is ready.
     pub(crate) async fn has_ready_leader(&self) -> bool {
-        let Some(leader) = self.route.current() else { return false };
+        let Some(leader) = self.known_leader.current() else { return false };
         self.is_ready(&leader).await
     }
 
@@ -35,9 +35,9 @@ impl WriteCheck {
 
     /// Returns whether the node still leads this term and is ready.
     pub(crate) async fn is_ready(&self, leader: &Leader) -> bool {
-        let info = self.route.ask(leader, self.client.leader(&leader.url)).await;
+        let info = self.known_leader.ask(leader, self.client.leader(&leader.url)).await;
         matches!(info, Ok(Some(info)) if info.term == leader.token.term)
-            && self.route.ask(leader, self.client.readiness(&leader.url)).await.is_ok()
+            && self.known_leader.ask(leader, self.client.readiness(&leader.url)).await.is_ok()
     }
 
     /// Returns whether the database commits a transaction that locks the fence. The readiness of a leader lags behind

@@ -60,7 +60,7 @@ pub fn protect(router: Router, config: &Config, database: Store, bearer: Bearer)
 }
 
 /// Lets the listener of such routes answer under any host name, if they are private.
-pub fn named(listener: Listener, config: &Config) -> Listener {
+pub fn with_host_policy(listener: Listener, config: &Config) -> Listener {
     if config.api.private { listener.with_any_host() } else { listener }
 }
 

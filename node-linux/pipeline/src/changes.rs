@@ -20,9 +20,9 @@ const LOST: &str = "retention has deleted changes after this cursor, or the data
 /// Response to `GET /v1/changes`.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "ChangeFeed")]
-struct MarkedFeed {
+struct ChangesResponse {
     #[serde(flatten)]
-    feed: ChangeFeed,
+    changes: ChangeFeed,
     /// Cursor of the next request. Unlike `next`, it notices that the database was restored.
     cursor: String,
 }
@@ -32,15 +32,24 @@ pub fn routes<S: Clone + Send + Sync + 'static>() -> Routes<S>
 where
     Store: FromRef<S>,
 {
-    let operation = Operation::get::<MarkedFeed>("/v1/changes", "List the changes after a cursor, the oldest first");
+    let operation =
+        Operation::get::<ChangesResponse>("/v1/changes", "List the changes after a cursor, the oldest first");
 
     Routes::new().route(operation.query::<ChangeQuery>().fails(410, "Changes after the cursor are lost."), list)
 }
 
-async fn list(State(database): State<Store>, Query(query): Query<ChangeQuery>) -> Result<Json<MarkedFeed>, Problem> {
-    let full = |text: Option<String>| text.filter(|text| !text.is_empty());
-    let query = ChangeQuery { site: full(query.site), item: full(query.item), cursor: full(query.cursor), ..query };
-    let feed = database.marked_change_feed(&query).await.map_err(|error| read_failed(&error))?;
-    let (feed, cursor) = feed.ok_or_else(|| Problem::new(StatusCode::GONE).with_detail(LOST))?;
-    Ok(Json(MarkedFeed { feed, cursor }))
+async fn list(
+    State(database): State<Store>,
+    Query(query): Query<ChangeQuery>,
+) -> Result<Json<ChangesResponse>, Problem> {
+    let non_empty = |text: Option<String>| text.filter(|text| !text.is_empty());
+    let query = ChangeQuery {
+        site: non_empty(query.site),
+        item: non_empty(query.item),
+        cursor: non_empty(query.cursor),
+        ..query
+    };
+    let changes = database.marked_change_feed(&query).await.map_err(|error| read_failed(&error))?;
+    let (changes, cursor) = changes.ok_or_else(|| Problem::new(StatusCode::GONE).with_detail(LOST))?;
+    Ok(Json(ChangesResponse { changes, cursor }))
 }

@@ -35,7 +35,7 @@ const EXPORTS_MAX: usize = 3;
 static EXPORTS: Semaphore = Semaphore::const_new(EXPORTS_MAX);
 
 /// Longest wait for other exports to end.
-const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
+const PERMIT_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// Returns the routes of the lists that managers export too, below a prefix.
 pub fn routes<S: Clone + Send + Sync + 'static>(prefix: &str) -> Routes<S>
@@ -73,8 +73,8 @@ async fn export<L: List + DeserializeOwned>(
 ) -> Result<Response, Problem> {
     // After the head of the response, an error has no status.
     list.check(&database).await.map_err(|error| read_failed(&error))?;
-    let Ok(Ok(permit)) = timeout(TURN_WAIT_MAX, EXPORTS.acquire()).await else {
-        return Err(Problem::unavailable(format!("{EXPORTS_MAX} other exports are running"), TURN_WAIT_MAX));
+    let Ok(Ok(permit)) = timeout(PERMIT_WAIT_MAX, EXPORTS.acquire()).await else {
+        return Err(Problem::unavailable(format!("{EXPORTS_MAX} other exports are running"), PERMIT_WAIT_MAX));
     };
     let name = format!("{}-{}.{}", L::NAME, OffsetDateTime::now_utc().date(), format.extension());
     let headers = [

@@ -15,7 +15,7 @@
 pub mod access;
 pub mod cached;
 pub mod changes;
-pub mod database;
+mod database;
 mod error;
 pub mod export;
 pub mod ftp;

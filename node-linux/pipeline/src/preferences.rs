@@ -1,4 +1,4 @@
-//! What users set on the page Settings. The database stores each as JSON.
+//! What users set on the Settings page. The database stores each as JSON.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -36,7 +36,7 @@ impl StoredStages {
             [StageName::Leader, StageName::Database, StageName::Files, StageName::Mails].map(Stage::new);
         let figures =
             async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1), source.why_unwritable()) };
-        match ask(SOURCE_TIMEOUT, Box::pin(figures)).await {
+        match within(SOURCE_TIMEOUT, Box::pin(figures)).await {
             Ok((rates, counts, (_, dead_files), why_unwritable)) => Self {
                 leader: Stage { per_minute: Some(rates.messages), ..leader },
                 database: match (Stage { per_minute: Some(rates.items), ..database }, why_unwritable) {
@@ -56,22 +56,22 @@ impl StoredStages {
     }
 }
 
-/// Returns the answer of a source, or why there is none within `limit`.
-pub async fn ask<T, E: Display>(limit: Duration, answer: impl Future<Output = Result<T, E>>) -> Result<T, String> {
-    match timeout(limit, answer).await {
-        Ok(answer) => answer.map_err(|error| error.to_string()),
+/// Returns the response of a source, or why there is none within `limit`.
+pub async fn within<T, E: Display>(limit: Duration, response: impl Future<Output = Result<T, E>>) -> Result<T, String> {
+    match timeout(limit, response).await {
+        Ok(response) => response.map_err(|error| error.to_string()),
         Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
     }
 }
 
-/// Returns the answer of another process, or why there is none within `limit`, in words that follow "does not answer".
-pub async fn ask_process<T>(
+/// Returns the response of another process, or why there is none within `limit`, in words that follow "does not answer".
+pub async fn request_within<T>(
     limit: Duration,
-    answer: impl Future<Output = Result<T, ClientError>>,
+    response: impl Future<Output = Result<T, ClientError>>,
 ) -> Result<T, String> {
     let reason = |error| match error {
         ClientError::Unavailable(cause) => cause,
         other => other.to_string(),
     };
-    ask(limit, async { answer.await.map_err(reason) }).await
+    within(limit, async { response.await.map_err(reason) }).await
 }

@@ -202,22 +202,22 @@ impl Operation {
     /// Adds a response in JSON.
     pub fn returns<T: JsonSchema>(mut self, status: u16, description: &str) -> Self {
         let schema = self.schema::<T>();
-        self.answers(status, description).content(status, JSON, schema)
+        self.responds(status, description).content(status, JSON, schema)
     }
 
     /// Adds the response 200 with a body that has no schema.
     pub fn returns_media(self, media_type: &str) -> Self {
-        self.answers(200, "Success.").content(200, media_type, json!({}))
+        self.responds(200, "Success.").content(200, media_type, json!({}))
     }
 
     /// Adds a response with a [`Problem`].
     pub fn fails(mut self, status: u16, description: &str) -> Self {
         let schema = self.schema::<Problem>();
-        self.answers(status, description).content(status, problem::CONTENT_TYPE, schema)
+        self.responds(status, description).content(status, problem::CONTENT_TYPE, schema)
     }
 
     /// Adds a response without a body.
-    pub fn answers(mut self, status: u16, description: &str) -> Self {
+    pub fn responds(mut self, status: u16, description: &str) -> Self {
         set(&mut self.object, &["responses", &status.to_string(), "description"], description.into());
         self
     }

@@ -5,7 +5,7 @@ use symphony_notify::Notices;
 use symphony_pipeline::preferences::General;
 use tokio::sync::{Notify, watch};
 
-/// The wording by which a leader reports changes.
+/// The settings that the leader needs to write alerts.
 pub(crate) struct Alerting {
     /// `web.public_url`, and the base URL of the pages if nobody has set one.
     public_url: Option<String>,

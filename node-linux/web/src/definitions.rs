@@ -41,7 +41,7 @@ impl Definitions {
         Box::pin(self.declared(self.0.leadership.current().promoted)).await
     }
 
-    /// Returns the definitions. With a token, it first declares the file of this node, unless the database has it.
+    /// Returns the definitions. With a fence token, it first declares the file of this node, unless the database has it.
     pub(crate) async fn declared(&self, token: Option<Token>) -> Result<Arc<Defined>, DatabaseError> {
         let Shared { database, source, digest, .. } = &*self.0;
         let defined = self.read().await?;

@@ -1,4 +1,4 @@
-//! The managers, as a web node sees them, `GET /v1/pipeline`, and the requests that it passes on to them.
+//! The client for the managers: fetches their report for `GET /v1/pipeline`, and forwards previews to them.
 
 use std::{sync::Arc, time::Duration};
 
@@ -15,7 +15,7 @@ use symphony_model::pipeline::{PipelineReport, Stage, StageName};
 use symphony_pipeline::{
     cached::Cached,
     previews::{self, SETTINGS_SIZE_MAX},
-    stages::{LEADER_ADVICE, StoredStages, ask_process},
+    stages::{LEADER_ADVICE, StoredStages, request_within},
 };
 use symphony_protocols::http::{Problem, Proxy, ProxyError};
 use symphony_service::{Routes, openapi};
@@ -52,7 +52,7 @@ impl Managers {
     /// Returns the report of a manager. If none answers, returns what this node knows.
     pub(crate) async fn pipeline(&self) -> PipelineReport {
         let read = async {
-            match self.first_answer().await {
+            match self.first_report().await {
                 Ok((_, report)) => report,
                 Err(reason) => self.own_report(reason).await,
             }
@@ -61,16 +61,16 @@ impl Managers {
     }
 
     /// Returns base URL and report of the manager that answers first, or why none does.
-    pub(crate) async fn first_answer(&self) -> Result<(&str, PipelineReport), String> {
+    pub(crate) async fn first_report(&self) -> Result<(&str, PipelineReport), String> {
         if self.urls.is_empty() {
             return Err("this node knows no manager".to_owned());
         }
-        let answers: Vec<_> = self.urls.iter().map(|url| Box::pin(self.ask(url))).collect();
-        select_ok(answers).await.map(|(answer, _)| answer)
+        let responses: Vec<_> = self.urls.iter().map(|url| Box::pin(self.ask(url))).collect();
+        select_ok(responses).await.map(|(response, _)| response)
     }
 
     async fn ask<'a>(&self, url: &'a str) -> Result<(&'a str, PipelineReport), String> {
-        let report = ask_process(MANAGER_TIMEOUT, self.client.pipeline(url)).await;
+        let report = request_within(MANAGER_TIMEOUT, self.client.pipeline(url)).await;
         Ok((url, report.map_err(|error| format!("{url} does not answer: {error}"))?))
     }
 
@@ -95,14 +95,14 @@ impl Managers {
 /// Returns the routes that this node forwards to a manager. The caller must require the API token.
 pub(crate) fn preview_routes() -> Routes<Managers> {
     Routes::new()
-        .route(previews::site_operation(), pass_on)
-        .route(previews::link_operation(), pass_on)
-        .route(previews::sample_operation(), pass_on)
+        .route(previews::site_operation(), forward)
+        .route(previews::link_operation(), forward)
+        .route(previews::sample_operation(), forward)
         .map_router(|router| router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))
 }
 
 /// Passes a request on to the first manager that can be reached.
-async fn pass_on(State(managers): State<Managers>, head: Parts, body: Bytes) -> Result<Response, Problem> {
+async fn forward(State(managers): State<Managers>, head: Parts, body: Bytes) -> Result<Response, Problem> {
     let mut reason = "this node knows none; name them in `web.managers`".to_owned();
     for url in managers.urls.iter() {
         match managers.proxy.forward(url, Request::from_parts(head.clone(), Body::from(body.clone()))).await {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
 use symphony_config::{self as config, Config};
-use symphony_pipeline::{PipelineError, database::open_database};
+use symphony_pipeline::{PipelineError, open_database};
 use symphony_protocols::{
     broker::Broker,
     driver::{Commander, Status},

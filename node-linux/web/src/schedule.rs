@@ -28,7 +28,7 @@ const OUTAGE_AFTER: Duration = Duration::from_secs(10);
 const PROGRESS_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// The schedule of this node, while it leads.
-pub(crate) struct Work {
+pub(crate) struct Scheduler {
     database: Store,
     definitions: Definitions,
     config: Arc<Config>,
@@ -51,7 +51,7 @@ struct Loaded {
     asked_at: Instant,
 }
 
-impl Work {
+impl Scheduler {
     pub(crate) fn new(database: Store, definitions: Definitions, config: Arc<Config>, bearer: Bearer) -> Self {
         Self { database, definitions, config, bearer, loaded: Mutex::default(), silent: watch::Sender::default() }
     }

@@ -49,7 +49,8 @@ pub async fn serve(
         .merge(others)
         .layer(middleware::from_fn_with_state(web.clone(), ui::in_own_zone));
     let routes = access::protect(routes, &web.config, web.database.clone(), web.bearer.clone());
-    let serve = |listener| http::serve(access::named(listener, &web.config), routes.clone(), shutdown.clone());
+    let serve =
+        |listener| http::serve(access::with_host_policy(listener, &web.config), routes.clone(), shutdown.clone());
     let servers: Vec<_> = listeners.into_iter().map(serve).collect();
     let served = try_join_all(servers).await.map(drop);
     tasks.iter().for_each(JoinHandle::abort);

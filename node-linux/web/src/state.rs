@@ -16,7 +16,7 @@ use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle};
-use crate::{alerting::Alerting, definitions::Defined, schedule::Work};
+use crate::{alerting::Alerting, definitions::Defined, schedule::Scheduler};
 
 /// Most disagreements in the log and in the status.
 const DISAGREEMENTS_MAX: usize = 20;
@@ -34,7 +34,7 @@ pub struct WebState {
     pub database: Store,
     /// Who leads, and whether this node may write.
     pub leadership: LeadershipHandle,
-    /// Token of requests that change something.
+    /// The API token, which requests need to change something.
     pub bearer: Bearer,
     /// Reports the dependency `database`.
     pub health: Health,
@@ -42,7 +42,7 @@ pub struct WebState {
     pub(crate) config: Arc<Config>,
     pub(crate) alerting: Arc<Alerting>,
     pub(crate) definitions: Definitions,
-    pub(crate) work: Arc<Work>,
+    pub(crate) scheduler: Arc<Scheduler>,
     /// Set when scraped items arrive. A price list then takes shorter steps.
     pub(crate) has_scraped_items: Arc<AtomicBool>,
     /// Number of the steps of the database's clock that this node has seen.
@@ -71,7 +71,8 @@ impl WebState {
         let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe()));
         let definitions = Definitions::new(&config, database.clone(), leadership.clone());
         let config = Arc::new(config);
-        let work = Arc::new(Work::new(database.clone(), definitions.clone(), Arc::clone(&config), bearer.clone()));
+        let scheduler =
+            Arc::new(Scheduler::new(database.clone(), definitions.clone(), Arc::clone(&config), bearer.clone()));
 
         Self {
             database,
@@ -82,7 +83,7 @@ impl WebState {
             config,
             alerting,
             definitions,
-            work,
+            scheduler,
             has_scraped_items: Arc::default(),
             clock_steps: Arc::default(),
             general,
@@ -94,7 +95,7 @@ impl WebState {
 
     /// Returns the ids of the scrapers that the leader has not heard lately.
     pub(crate) fn silent_sources(&self) -> Vec<String> {
-        self.leadership.current().promoted.map(|token| self.work.silent_sources(&token)).unwrap_or_default()
+        self.leadership.current().promoted.map(|token| self.scheduler.silent_sources(&token)).unwrap_or_default()
     }
 
     /// Returns the first of the sentences that say where files disagree.

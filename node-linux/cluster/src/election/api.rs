@@ -49,7 +49,7 @@ fn routes() -> Routes<Election> {
     let command = |path, summary| {
         Operation::new(HttpMethod::Post, path, summary)
             .needs_token()
-            .answers(202, "The node has accepted the command.")
+            .responds(202, "The node has accepted the command.")
             .fails(409, "The node cannot do that now.")
     };
     let pause = async |state| send_command(state, Command::Pause).await;

@@ -68,7 +68,7 @@ fn routes<S: Standings + Clone + Sync>() -> Routes<S> {
             .returns::<LeaderInfo>(503, "It does not. The body names the leader, if one is known.")
     };
     let stream = Operation::new(HttpMethod::Get, "/leader/events", "Follow the leadership of this node")
-        .answers(
+        .responds(
             200,
             "Server-sent events (`text/event-stream`) for up to an hour: at once, at every change, and regularly in \
              between. The data of each is a JSON object with `node`, `term`, `leader` (an id or null), `leads` \

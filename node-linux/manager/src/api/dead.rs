@@ -25,7 +25,7 @@ use super::{leader::no_leader, unavailable::unavailable};
 use crate::{
     compat::dead_api::{Files, Letters, Mails, REPLAY_PATH, Replayed, Retried},
     dead_letters::LetterStore,
-    known_leader::Route,
+    known_leader::KnownLeader,
 };
 
 /// The places where dead letters, mails and files are kept.
@@ -33,13 +33,13 @@ use crate::{
 pub(crate) struct DeadEntries {
     pub(crate) letters: LetterStore,
     pub(crate) database: Store,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
 }
 
 impl DeadEntries {
     /// Returns the leader's fence token, which a change of a dead mail or file needs.
     fn fence_token(&self) -> Result<Token, Problem> {
-        Ok(self.route.current().ok_or_else(no_leader)?.token)
+        Ok(self.known_leader.current().ok_or_else(no_leader)?.token)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Leads users to the leader: redirects or forwards `/app/…`, and forwards requests that steer.
+//! Leads users to the leader: redirects or forwards `/app/…`, and forwards the leader's API.
 
 use std::time::Duration;
 
@@ -18,64 +18,64 @@ use symphony_protocols::http::{
 };
 
 use super::leader::no_leader;
-use crate::known_leader::{Route, SUPERSEDED};
+use crate::known_leader::{KnownLeader, SUPERSEDED};
 
 /// `Retry-After` while no leader is known.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Leads users to the leader.
 #[derive(Clone)]
-pub(crate) struct Traffic {
-    pub(crate) route: Route,
-    pub(crate) way: config::RouteMode,
+pub(crate) struct Forwarder {
+    pub(crate) known_leader: KnownLeader,
+    pub(crate) mode: config::RouteMode,
     pub(crate) proxy: Proxy,
 }
 
-impl Traffic {
+impl Forwarder {
     /// Returns the routes `/app/…` for any method, `/`, and the paths of the leader's API.
     pub(crate) fn router(self, leader_paths: &[String]) -> Router {
         // After a redirect to another host, clients leave the token out.
-        let api = leader_paths.iter().fold(Router::new(), |router, path| router.route(path, any(lead)));
-        let api = api.with_state(Self { way: config::RouteMode::Proxy, ..self.clone() });
+        let api = leader_paths.iter().fold(Router::new(), |router, path| router.route(path, any(send_to_leader)));
+        let api = api.with_state(Self { mode: config::RouteMode::Proxy, ..self.clone() });
         Router::new()
             .route("/", get(|| async { redirect("/app/") }))
             .route("/app", get(|| async { redirect("/app/") }))
-            .route("/app/", any(lead))
-            .route("/app/{*path}", any(lead))
+            .route("/app/", any(send_to_leader))
+            .route("/app/{*path}", any(send_to_leader))
             .with_state(self)
             .merge(api)
     }
 }
 
-async fn lead(State(traffic): State<Traffic>, request: Request) -> Result<Response, Problem> {
-    let leader = traffic.route.current().ok_or_else(|| {
-        traffic.route.doubt();
+async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
+    let leader = forwarder.known_leader.current().ok_or_else(|| {
+        forwarder.known_leader.request_search();
         no_leader()
     })?;
-    match traffic.way {
+    match forwarder.mode {
         config::RouteMode::Redirect => Ok(redirect(&target(&leader.url, request.uri()).map_err(not_understood)?)),
         config::RouteMode::Proxy => {
-            let answer = forward(&traffic, leader, request).await;
-            if matches!(&answer, Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST) {
-                traffic.route.doubt();
+            let response = forward(&forwarder, leader, request).await;
+            if matches!(&response, Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST) {
+                forwarder.known_leader.request_search();
             }
-            answer.map_err(|error| not_forwarded(&traffic.route, error))
+            response.map_err(|error| not_forwarded(&forwarder.known_leader, error))
         }
     }
 }
 
 /// Forwards a request to `leader`. If a later leader is known before the response begins, that one gets the request,
 /// unless repeating it could do harm.
-async fn forward(traffic: &Traffic, mut leader: Leader, request: Request) -> Result<Response, ProxyError> {
+async fn forward(forwarder: &Forwarder, mut leader: Leader, request: Request) -> Result<Response, ProxyError> {
     let (head, mut body) = request.into_parts();
     let is_repeatable = head.method.is_safe() && body.is_end_stream();
     loop {
         let request = Request::from_parts(head.clone(), std::mem::replace(&mut body, Body::empty()));
         tokio::select! {
-            answer = traffic.proxy.forward(&leader.url, request) => return answer,
-            () = traffic.route.superseded(&leader) => {}
+            response = forwarder.proxy.forward(&leader.url, request) => return response,
+            () = forwarder.known_leader.superseded(&leader) => {}
         }
-        let next = traffic.route.current().filter(|_| is_repeatable);
+        let next = forwarder.known_leader.current().filter(|_| is_repeatable);
         leader = next.ok_or_else(|| ProxyError::Unreachable(SUPERSEDED.into()))?;
     }
 }
@@ -94,12 +94,12 @@ fn not_understood(error: TargetError) -> Problem {
     Problem::bad_request(error.to_string())
 }
 
-fn not_forwarded(route: &Route, error: ProxyError) -> Problem {
+fn not_forwarded(known_leader: &KnownLeader, error: ProxyError) -> Problem {
     let status = match error {
         ProxyError::Target(error) => return not_understood(error),
         ProxyError::Timeout(_) => StatusCode::GATEWAY_TIMEOUT,
         _ => {
-            route.doubt();
+            known_leader.request_search();
             StatusCode::BAD_GATEWAY
         }
     };

@@ -19,12 +19,12 @@ use symphony_service::{
 };
 
 use super::unavailable::unavailable;
-use crate::known_leader::{Change, Route, RouteError};
+use crate::known_leader::{Change, KnownLeader, OfferError};
 
 /// Largest announcement, in bytes.
 const BODY_SIZE_MAX: usize = 4 * 1024;
 
-pub(crate) fn routes() -> Routes<Route> {
+pub(crate) fn routes() -> Routes<KnownLeader> {
     Routes::new()
         .route(Operation::get::<LeaderInfo>("/v1/leader", "Get the leader that the manager knows"), show)
         .route(
@@ -40,28 +40,31 @@ pub(crate) fn no_leader() -> Problem {
     unavailable("no leader is known yet")
 }
 
-async fn show(State(route): State<Route>) -> Result<Response, Problem> {
-    Ok(answer(&route.current().ok_or_else(no_leader)?))
+async fn show(State(known_leader): State<KnownLeader>) -> Result<Response, Problem> {
+    Ok(respond(&known_leader.current().ok_or_else(no_leader)?))
 }
 
-async fn announce(State(route): State<Route>, JsonBody(info): JsonBody<LeaderInfo>) -> Result<Response, Problem> {
+async fn announce(
+    State(known_leader): State<KnownLeader>,
+    JsonBody(info): JsonBody<LeaderInfo>,
+) -> Result<Response, Problem> {
     let url =
         info.url.ok_or_else(|| Problem::unprocessable("url is missing: users could not be sent to the leader"))?;
     let leader = Leader { token: Token { term: info.term, holder: info.node }, url };
-    match route.offer(leader.clone()) {
+    match known_leader.offer(leader.clone()) {
         Ok(Change::Leader | Change::Url) => tracing::debug!(term = info.term, node = info.node, "announced"),
         Ok(Change::None) => {}
-        Err(error @ RouteError::Url { .. }) => return Err(Problem::unprocessable(error.to_string())),
-        Err(RouteError::Stale(current)) => {
+        Err(error @ OfferError::Url { .. }) => return Err(Problem::unprocessable(error.to_string())),
+        Err(OfferError::Stale(current)) => {
             let detail = format!("term {} is not above term {}", info.term, current.token.term);
             let conflict = Problem::new(StatusCode::CONFLICT).with_detail(detail);
             return Err(conflict.with("term", current.token.term).with("leader", info_of(&current)));
         }
     }
-    Ok(answer(&route.current().unwrap_or(leader)))
+    Ok(respond(&known_leader.current().unwrap_or(leader)))
 }
 
-fn answer(leader: &Leader) -> Response {
+fn respond(leader: &Leader) -> Response {
     ([(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))], Json(info_of(leader))).into_response()
 }
 

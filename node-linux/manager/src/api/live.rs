@@ -23,7 +23,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::unavailable::unavailable;
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// The live pages, and the files that they load.
 const PAGES: [&str; 5] = ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg"];
@@ -40,7 +40,7 @@ const RECONNECT_MAX: Duration = Duration::from_secs(1);
 /// Forwards the live pages, whatever `manager.route` says. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct LivePages {
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     /// Base URLs of the web nodes.
     pub(crate) web: Arc<[String]>,
     pub(crate) proxy: Proxy,
@@ -54,24 +54,24 @@ impl LivePages {
         let mut router = PAGES.into_iter().fold(Router::new(), |router, path| router.route(path, get(page)));
         for path in EVENTS {
             let pages = self.clone();
-            let feed = Feed::start(stop, move |feed| pages.clone().relay(Uri::from_static(path), feed));
-            router = router.route(path, get(move |pages, headers| events(pages, headers, feed)));
+            let stream = Feed::start(stop, move |stream| pages.clone().relay(Uri::from_static(path), stream));
+            router = router.route(path, get(move |pages, headers| events(pages, headers, stream)));
         }
         router.with_state(self)
     }
 
     /// Returns the base URLs of the web nodes, the leader first.
     fn nodes(&self) -> Vec<String> {
-        let leader = self.route.current().map(|leader| leader.url);
+        let leader = self.known_leader.current().map(|leader| leader.url);
         let others = self.web.iter().map(|url| url.trim_end_matches('/').to_owned());
         leader.iter().cloned().chain(others.filter(|url| Some(url) != leader.as_ref())).collect()
     }
 
     /// Returns the first successful response of any node.
     async fn get(&self, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
-        let mut answers = FuturesUnordered::new();
+        let mut responses = FuturesUnordered::new();
         for (place, node) in (0_u32..).zip(self.nodes()) {
-            answers.push(async move {
+            responses.push(async move {
                 sleep(HEAD_START * place).await;
                 let mut request = Request::new(Body::empty());
                 *request.uri_mut() = uri.clone();
@@ -79,28 +79,28 @@ impl LivePages {
                 timeout(TIMEOUT, self.proxy.forward(&node, request)).await
             });
         }
-        while let Some(answer) = answers.next().await {
-            match answer {
+        while let Some(response) = responses.next().await {
+            match response {
                 Ok(Ok(response)) if response.status().is_success() => return Some(response),
-                _ => self.route.doubt(),
+                _ => self.known_leader.request_search(),
             }
         }
         None
     }
 
     /// Passes events on until dropped. Moves to each new leader, because the old one may be frozen or cut off.
-    async fn relay(self, uri: Uri, feed: Feed) {
+    async fn relay(self, uri: Uri, stream: Feed) {
         let headers =
             HeaderMap::from_iter(self.relay_bearer.iter().map(|bearer| (header::AUTHORIZATION, bearer.header())));
-        let mut leaders = self.route.subscribe();
+        let mut leaders = self.known_leader.subscribe();
         let mut backoff = Backoff::new(RECONNECT_MIN, RECONNECT_MAX);
         loop {
             let relay = async {
                 if let Some(response) = self.get(&uri, &headers).await {
                     backoff.reset();
-                    feed.relay(response.into_body()).await;
+                    stream.relay(response.into_body()).await;
                 }
-                feed.clear();
+                stream.clear();
                 sleep(backoff.next_wait()).await;
             };
             tokio::select! {
@@ -118,8 +118,8 @@ async fn page(State(pages): State<LivePages>, uri: Uri, mut headers: HeaderMap) 
 }
 
 /// Adds a reader. Pages that a web node has served may read the events, and pages of other sites may not.
-async fn events(State(pages): State<LivePages>, headers: HeaderMap, feed: Feed) -> Response {
-    let mut response = feed.subscribe();
+async fn events(State(pages): State<LivePages>, headers: HeaderMap, stream: Feed) -> Response {
+    let mut response = stream.subscribe();
     if let Some(caller) = headers.get(header::ORIGIN)
         && pages.nodes().iter().filter_map(|url| origin(url)).any(|node| *caller == node)
     {

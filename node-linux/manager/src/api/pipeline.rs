@@ -8,14 +8,14 @@ use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use symphony_pipeline::{
     cached::Cached,
-    stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, ask, ask_process},
+    stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, request_within, within},
 };
 use symphony_protocols::http::Health;
 use symphony_service::{Routes, openapi};
 use symphony_store::Store;
 use tokio::sync::watch;
 
-use crate::{backlog::Backlog, dead_letters::LetterStore, known_leader::Route};
+use crate::{backlog::Backlog, dead_letters::LetterStore, known_leader::KnownLeader};
 
 const SCRAPER_ADVICE: &str = "Start the scraper, or correct its URL in `manager.scrapers`.";
 const QUEUE_ADVICE: &str = "Check that the broker runs and has disk space, and check `broker.url`. The scraper keeps \
@@ -35,7 +35,7 @@ pub(crate) struct PipelineSources {
     /// The number of items that the queue has lost.
     pub(crate) lost: watch::Receiver<usize>,
     pub(crate) database: Store,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     pub(crate) health: Health,
     pub(crate) items: Backlog,
     pub(crate) files: Option<Backlog>,
@@ -52,7 +52,7 @@ impl PipelineSources {
     async fn report(&self) -> PipelineReport {
         let ([site, scraper], depth, leads, StoredStages { leader, database, files, mails }) = tokio::join!(
             self.scraping(),
-            ask(SOURCE_TIMEOUT, self.letters.depth()),
+            within(SOURCE_TIMEOUT, self.letters.depth()),
             self.check_leader(),
             StoredStages::read(&self.database),
         );
@@ -81,9 +81,9 @@ impl PipelineSources {
 
     /// Asks the leader whether it still leads. An idle manager would not notice otherwise.
     async fn check_leader(&self) -> Result<(), String> {
-        let leader = self.route.current().ok_or("no leader is known")?;
+        let leader = self.known_leader.current().ok_or("no leader is known")?;
         let node = leader.token.holder;
-        match ask_process(SOURCE_TIMEOUT, self.client.leader(&leader.url)).await {
+        match request_within(SOURCE_TIMEOUT, self.client.leader(&leader.url)).await {
             Ok(Some(_)) => Ok(()),
             Ok(None) => Err(format!("node {node} does not lead any more, and no other node has taken over")),
             Err(error) => Err(format!("the last leader, node {node}, does not answer: {error}")),
@@ -118,7 +118,7 @@ impl PipelineSources {
     }
 
     async fn ask_scraper(&self, url: &str) -> PipelineReport {
-        ask_process(SOURCE_TIMEOUT, self.client.pipeline(url)).await.unwrap_or_else(|error| PipelineReport {
+        request_within(SOURCE_TIMEOUT, self.client.pipeline(url)).await.unwrap_or_else(|error| PipelineReport {
             stages: vec![
                 Stage::new(StageName::Site).unknown("only the scraper knows the state of its sites", SCRAPER_ADVICE),
                 Stage::new(StageName::Scraper).failed(format!("{url} does not answer: {error}"), SCRAPER_ADVICE),

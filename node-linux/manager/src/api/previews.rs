@@ -1,4 +1,4 @@
-//! Requests for which a user waits, and which need the way out that only managers have: previews and samples.
+//! Previews of sites and lists, and test alerts. Managers serve them, because web nodes may not reach the internet.
 
 use std::{sync::Arc, time::Duration};
 
@@ -38,7 +38,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{scraper_previews::ScraperPreviews, unavailable::unavailable};
 use crate::{
     files::{Delivery, upload, with_sha256},
-    known_leader::Route,
+    known_leader::KnownLeader,
     links::Download,
 };
 
@@ -63,19 +63,19 @@ pub struct Fetchers {
     pub is_beside_scraper: bool,
 }
 
-pub(crate) struct Errands {
+pub(crate) struct Previews {
     pub(crate) fetchers: Fetchers,
     pub(crate) scrapers: ScraperPreviews,
     pub(crate) config: Config,
     pub(crate) tls: Tls,
-    /// For the mail server of the page Settings.
+    /// For the mail server of the Settings page.
     pub(crate) outside_tls: Tls,
     pub(crate) database: Store,
     pub(crate) client: WebClient,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
 }
 
-impl Errands {
+impl Previews {
     pub(crate) fn router(self) -> Router {
         Routes::new()
             .route(previews::site_operation(), site)
@@ -102,11 +102,11 @@ impl Errands {
 }
 
 async fn site(
-    State(errands): State<Arc<Errands>>,
+    State(previews): State<Arc<Previews>>,
     JsonBody(keys): JsonBody<SettingsRequest>,
 ) -> Result<Json<SitePreview>, Problem> {
-    let Errands { fetchers, scrapers, config, tls, .. } = &*errands;
-    let settings = errands.checked(Kind::Site, keys).await?;
+    let Previews { fetchers, scrapers, config, tls, .. } = &*previews;
+    let settings = previews.checked(Kind::Site, keys).await?;
     let own = async {
         let site = Site::of_settings(&settings).map_err(Problem::unprocessable)?.limited_to(&config.api.reach());
         (fetchers.preview)(&site, tls, config.scraper.browser.as_deref()).await.map_err(Problem::unprocessable)
@@ -115,22 +115,22 @@ async fn site(
 }
 
 async fn link(
-    State(errands): State<Arc<Errands>>,
+    State(previews): State<Arc<Previews>>,
     JsonBody(keys): JsonBody<SettingsRequest>,
 ) -> Result<Json<Upload>, Problem> {
-    let Errands { fetchers, config, tls, database, client, route, .. } = &*errands;
-    let feed = FeedSettings::deserialize(errands.checked(Kind::Feed, keys).await?).ok();
+    let Previews { fetchers, config, tls, database, client, known_leader, .. } = &*previews;
+    let feed = FeedSettings::deserialize(previews.checked(Kind::Feed, keys).await?).ok();
     let link = feed.as_ref().and_then(list_link).ok_or_else(|| Problem::unprocessable("url: give the address"))?;
     let link = link.limited_to(&config.api.reach());
     let failed = |reason: &str| Problem::unprocessable(format!("url: the list cannot be fetched: {reason}"));
-    let _turn = LINKS.acquire().await;
+    let _permit = LINKS.acquire().await;
     let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
     let fetched = fetched.map_err(|_| failed("it takes too long"))?.map_err(|failure| failed(&failure.reason))?;
     let content = fetched.ok_or_else(|| failed("the answer is empty"))?.content;
     let (content, sha256) = with_sha256(content).await.map_err(|error| unavailable(error.to_string()))?;
     let path = upload_path("", &file_name(&link.url));
     let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
-    match upload(client, route, &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
+    match upload(client, known_leader, &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
         Delivery::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
         Delivery::Refused(reason) => return Err(failed(&reason)),
     }
@@ -138,16 +138,16 @@ async fn link(
 }
 
 async fn send(
-    State(errands): State<Arc<Errands>>,
+    State(previews): State<Arc<Previews>>,
     JsonBody(keys): JsonBody<Map<String, Value>>,
 ) -> Result<Json<SentSample>, Problem> {
-    let Errands { config, tls, outside_tls, database, .. } = &*errands;
+    let Previews { config, tls, outside_tls, database, .. } = &*previews;
     // By itself, serde would take a list for the struct too.
     let request = SampleRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
     let usual = database.usual_channels().await.map_err(|error| read_failed(&error))?;
     let channels = match (request.rule, request.channel) {
         (Some(name), _) => {
-            let stored = errands.stored(Kind::Rule, &name).await?.and_then(|it| AlertSettings::deserialize(it).ok());
+            let stored = previews.stored(Kind::Rule, &name).await?.and_then(|it| AlertSettings::deserialize(it).ok());
             let rule = stored.ok_or_else(|| Problem::not_found(format!("there is no rule {name:?}")))?.rule(0);
             Channel { rule: name, ..rule.channel }.split(usual.iter().filter(|it| it.alerts), Duration::ZERO)
         }

@@ -45,7 +45,7 @@ async fn trace(
     Query(TraceQuery { item }): Query<TraceQuery>,
 ) -> Result<Json<TraceResponse>, Problem> {
     let stored = database.trace(&item).await.map_err(unavailable)?;
-    let dead = letters.of_item(&item).await.map_err(unavailable)?;
+    let dead = letters.for_item(&item).await.map_err(unavailable)?;
     let mut steps = stored.map(steps).unwrap_or_default();
     steps.extend(dead.into_iter().map(|letter| {
         let detail = format!("message {}: {}", letter.message_id, letter.reason);
@@ -60,11 +60,11 @@ async fn trace(
 }
 
 fn steps(trace: Trace) -> Vec<TraceStep> {
-    let messages = trace.messages.into_iter().flat_map(of_message);
-    messages.chain(trace.files.into_iter().flat_map(of_file)).collect()
+    let messages = trace.messages.into_iter().flat_map(message_steps);
+    messages.chain(trace.files.into_iter().flat_map(file_steps)).collect()
 }
 
-fn of_message(message: TracedMessage) -> Vec<TraceStep> {
+fn message_steps(message: TracedMessage) -> Vec<TraceStep> {
     let TracedMessage { message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, .. } = message;
     let times = [
         (TraceStepKind::Scraped, scraped_at_ms),
@@ -82,7 +82,7 @@ fn of_message(message: TracedMessage) -> Vec<TraceStep> {
     steps
 }
 
-fn of_file(file: TracedFile) -> Vec<TraceStep> {
+fn file_steps(file: TracedFile) -> Vec<TraceStep> {
     let TracedFile { path, stored_at_ms, mail, mail_settled_at_ms } = file;
     let filed = TraceStep { step: TraceStepKind::Filed, at_ms: Some(stored_at_ms), detail: path.clone() };
     let mailed = mail.map(|state| {

@@ -1,4 +1,4 @@
-//! Answers about dead letters, mails and files with the field names of release 0.0 beside today's.
+//! Responses about dead letters, mails and files with the field names of release 0.0 beside today's.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -11,7 +11,7 @@ use symphony_model::{
 pub(crate) const REPLAY_PATH: &str = "/v1/dead-letters/replay";
 
 /// Defines an answer that has all fields of `$current`, and one of them once more under its old name.
-macro_rules! answer {
+macro_rules! response {
     ($(#[$attribute:meta])* $name:ident($current:ty), $old:ident: $kind:ty = $new:ident) => {
         #[derive(Serialize, JsonSchema)]
         $(#[$attribute])*
@@ -37,30 +37,30 @@ macro_rules! answer {
     };
 }
 
-answer! {
+response! {
     /// The oldest dead letters.
     #[schemars(rename = "DeadLetterInfoList")]
     Letters(DeadList<DeadLetterInfo>), letters: Vec<DeadLetterInfo> = entries
 }
 
-answer! {
+response! {
     /// The oldest dead mails.
     #[schemars(rename = "DeadMailList")]
     Mails(DeadList<DeadMail>), mails: Vec<DeadMail> = entries
 }
 
-answer! {
+response! {
     /// The oldest dead files.
     #[schemars(rename = "DeadFileList")]
     Files(DeadList<DeadFile>), files: Vec<DeadFile> = entries
 }
 
-answer! {
+response! {
     /// The number of dead letters that were published again.
     Replayed(Changed), replayed: u64 = changed
 }
 
-answer! {
+response! {
     /// The number of dead mails or files that will be tried again.
     Retried(Changed), retried: u64 = changed
 }

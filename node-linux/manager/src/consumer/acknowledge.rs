@@ -25,7 +25,7 @@ pub(super) async fn ack(delivery: Delivery) {
 /// Removes a message about a run from the queue. It has a metric of its own.
 pub(super) async fn ack_run(delivery: Delivery) {
     let id = delivery.message.id.clone();
-    settle("acked", &id, delivery.ack()).await;
+    wait_for_broker("acked", &id, delivery.ack()).await;
 }
 
 /// Returns messages to the queue.
@@ -47,14 +47,18 @@ pub(super) async fn reject(delivery: Delivery, reason: &str, dead_letters: &Dead
 }
 
 async fn finish(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) -> bool {
-    let is_settled = settle(outcome, id, acknowledged).await;
-    if is_settled {
+    let is_acknowledged = wait_for_broker(outcome, id, acknowledged).await;
+    if is_acknowledged {
         counter!("symphony_manager_messages_total", "outcome" => outcome).increment(1);
     }
-    is_settled
+    is_acknowledged
 }
 
-async fn settle(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) -> bool {
+async fn wait_for_broker(
+    outcome: &'static str,
+    id: &str,
+    acknowledged: impl Future<Output = Result<(), BrokerError>>,
+) -> bool {
     let error = match timeout(ACKNOWLEDGE_TIMEOUT, acknowledged).await {
         Ok(Ok(())) => return true,
         Ok(Err(error)) => error.to_string(),

@@ -70,7 +70,7 @@ impl Reader {
     async fn read_one(&mut self) {
         let delivery = self.consumer.next().await;
         self.batch.size += delivery.message.body.len();
-        match Content::of(&delivery.message) {
+        match Content::parse(&delivery.message) {
             Ok(Content::Item(item, reading)) => self.batch.items.push(Entry { reading, ..Entry::new(delivery, item) }),
             Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run))),
             Err(reason) => self.batch.end = Some(BatchEnd::Unreadable(delivery, reason)),

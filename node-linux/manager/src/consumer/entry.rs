@@ -42,7 +42,7 @@ impl Content {
     ///
     /// # Errors
     /// The reason for the dead letter.
-    pub(super) fn of(message: &Message) -> Result<Self, String> {
+    pub(super) fn parse(message: &Message) -> Result<Self, String> {
         if message.id.is_empty() {
             return Err("the message has no id".into());
         }

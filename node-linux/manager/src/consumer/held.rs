@@ -32,7 +32,7 @@ pub(super) enum Messages {
 /// What the messages that are not stored are about. A message waits for an earlier one with the same item or message
 /// id. A message about a run waits for all earlier ones of its site, and all later ones of its site wait for it.
 #[derive(Default)]
-pub(super) struct Obstacles {
+pub(super) struct Blockers {
     items: HashSet<String>,
     message_ids: HashSet<String>,
     sites: HashSet<String>,
@@ -64,11 +64,11 @@ impl Held {
 
     /// Returns whether one of these messages would have to wait for `part`.
     pub(super) fn waits_for(&self, part: &Part) -> bool {
-        let mut obstacles = Obstacles::default();
-        obstacles.add(part);
+        let mut blockers = Blockers::default();
+        blockers.add(part);
         self.parts.iter().any(|later| match &later.messages {
-            Messages::Items(items) => items.iter().any(|item| obstacles.block_item(item)),
-            Messages::Run(run) => obstacles.block_run(run),
+            Messages::Items(items) => items.iter().any(|item| blockers.block_item(item)),
+            Messages::Run(run) => blockers.block_run(run),
         })
     }
 
@@ -77,13 +77,13 @@ impl Held {
     }
 
     /// Takes the next request, and returns whether it must wait. A part in which only some items must wait is divided.
-    pub(super) fn pop(&mut self, obstacles: &Obstacles) -> Option<(Part, bool)> {
+    pub(super) fn pop(&mut self, blockers: &Blockers) -> Option<(Part, bool)> {
         let mut part = self.parts.pop_front()?;
         let must_wait = match &mut part.messages {
-            Messages::Run(run) => obstacles.block_run(run),
+            Messages::Run(run) => blockers.block_run(run),
             Messages::Items(items) => {
-                let must_wait = items.first().is_some_and(|item| obstacles.block_item(item));
-                if let Some(end) = items.iter().position(|item| obstacles.block_item(item) != must_wait) {
+                let must_wait = items.first().is_some_and(|item| blockers.block_item(item));
+                if let Some(end) = items.iter().position(|item| blockers.block_item(item) != must_wait) {
                     self.parts.push_front(Part::new(Messages::Items(items.split_off(end))));
                 }
                 must_wait
@@ -121,7 +121,7 @@ impl Part {
     }
 }
 
-impl Obstacles {
+impl Blockers {
     pub(super) fn add(&mut self, part: &Part) {
         match &part.messages {
             Messages::Items(items) => {

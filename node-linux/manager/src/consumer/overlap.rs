@@ -9,14 +9,14 @@ use futures_util::{StreamExt as _, stream::FuturesOrdered};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Pump,
+    QueueConsumer,
     batch::{Batch, Reader},
     entry::Entry,
     held::Held,
     upload::Uploaded,
 };
 
-impl Pump {
+impl QueueConsumer {
     /// Uploads `batch`, and each full batch that arrives before the previous one is stored. At most two are in flight.
     ///
     /// Items that the leader does not store are added to `left`, and then no further batch starts.
@@ -34,7 +34,7 @@ impl Pump {
             held.push_items(batch);
             (uploader.upload(&mut held, shutdown).await, len, held)
         };
-        let mut latest = Ids::of(&batch);
+        let mut latest = Ids::from_batch(&batch);
         let mut backlog = batch.len();
         let mut uploads = FuturesOrdered::from_iter([upload(batch)]);
         let mut outcome = Uploaded::Done;
@@ -54,7 +54,7 @@ impl Pump {
                     left.parts.extend(held.parts);
                 }
                 () = reader.fill(), if may_overlap && uploads.len() == 1 => {
-                    let ids = Ids::of(&reader.batch.items);
+                    let ids = Ids::from_batch(&reader.batch.items);
                     may_overlap = reader.batch.end.is_none() && ids.is_disjoint(&latest);
                     if may_overlap {
                         let Batch { items, .. } = std::mem::take(&mut reader.batch);
@@ -74,7 +74,7 @@ struct Ids {
 }
 
 impl Ids {
-    fn of(batch: &[Entry]) -> Self {
+    fn from_batch(batch: &[Entry]) -> Self {
         Self {
             items: batch.iter().map(|entry| entry.content.id.clone()).collect(),
             messages: batch.iter().map(|entry| entry.message_id().to_owned()).collect(),

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     acknowledge,
     entry::Entry,
-    held::{Held, Messages, Obstacles, Part},
+    held::{Blockers, Held, Messages, Part},
     upload::{Request, Response, Uploaded, Uploader},
 };
 
@@ -65,9 +65,9 @@ impl Round<'_> {
     /// Goes through the messages in their order.
     async fn pass(&mut self) {
         let mut left = VecDeque::new();
-        let mut obstacles = Obstacles::default();
+        let mut blockers = Blockers::default();
         while !self.is_over
-            && let Some((part, must_wait)) = self.held.pop(&obstacles)
+            && let Some((part, must_wait)) = self.held.pop(&blockers)
         {
             let unstored = if must_wait || (part.has_failed && !self.is_retry) {
                 Some(part)
@@ -78,7 +78,7 @@ impl Round<'_> {
                 }
             };
             if let Some(part) = unstored {
-                obstacles.add(&part);
+                blockers.add(&part);
                 left.push_back(part);
             }
         }
@@ -89,7 +89,7 @@ impl Round<'_> {
     /// Returns the items if they have failed.
     async fn upload_items(&mut self, mut items: Vec<Entry>) -> Option<Part> {
         let uploader = self.uploader;
-        let reason = match uploader.post(&Request::items_of(&items), self.give_up, self.shutdown).await {
+        let reason = match uploader.post(&Request::from_entries(&items), self.give_up, self.shutdown).await {
             Response::Results(results) => {
                 self.has_stored_items = true;
                 self.outcome = Uploaded::Done;

@@ -1,4 +1,4 @@
-//! Managers take turns: one consumes the queue, and the others stand by.
+//! Only one manager consumes the queue, and the others stand by.
 //!
 //! A manager subscribes when the queue has no consumer, so it also stands by for a manager of an earlier release. A lock
 //! in the database keeps two from finding the queue vacant at once. This needs no permission in RabbitMQ beyond reading.
@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Uploader;
 use crate::{backlog::Backlog, write_check::WriteCheck};
 
-/// Name of the lock that is held from the last look at the queue until the subscription.
+/// Name of the lock that is held from the last poll of the queue until the subscription.
 const LOCK: &str = "queue consumer";
 /// Longest wait for the lock. Its holder may be frozen, or the database may be away for this manager only. It outlasts a
 /// database that is merely slow, because two managers that go on without the lock can disturb the order.
@@ -34,9 +34,9 @@ const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
 /// Until then, RabbitMQ has noticed a lost connection or a silent node.
 const STALL_INTERVAL: Duration = Duration::from_secs(30);
 const STALLS_MAX: u8 = 2;
-/// Time between looks at a queue that has a consumer.
+/// Time between polls of a queue that has a consumer.
 const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
-/// Time between looks at a queue that seems idle, and between attempts at the lock.
+/// Time between polls of a queue that seems idle, and between attempts at the lock.
 const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for which a queue must seem idle before that is believed. A message ends the wait.
 const IDLE_TIME: Duration = Duration::from_secs(10);
@@ -49,10 +49,10 @@ const CUT_OFF_TIME: Duration = Duration::from_secs(10);
 /// Waits until a leader is ready and the queue has no consumer, and subscribes.
 pub(super) async fn wait(server: &dyn QueueServer, uploader: &Uploader, prefetch: u16) -> SoleConsumer {
     let mut backoff = Backoff::new(ERROR_BACKOFF_MIN, ERROR_BACKOFF_MAX);
-    let mut watch = Watch { server, check: &uploader.check, latest: None, stalls: 0 };
+    let mut poller = QueuePoller { server, check: &uploader.check, latest: None, stalls: 0 };
     loop {
         uploader.leader_ready().await;
-        match watch.take(prefetch).await {
+        match poller.take(prefetch).await {
             Ok(Some(consumer)) => return consumer,
             Ok(None) => sleep(SHORT_INTERVAL).await,
             Err(error) => {
@@ -93,17 +93,17 @@ pub(super) async fn claim(check: &WriteCheck) -> Infallible {
     }
 }
 
-/// The looks of one manager at the queue.
-struct Watch<'a> {
+/// Polls the queue until this manager may consume it.
+struct QueuePoller<'a> {
     server: &'a dyn QueueServer,
     check: &'a WriteCheck,
-    /// What the latest look found, and since when that holds.
+    /// What the latest poll found, and since when that holds.
     latest: Option<(Occupancy, Instant)>,
     /// Times in a row for which unclaimed consumers have taken no waiting message for [`STALL_INTERVAL`].
     stalls: u8,
 }
 
-impl Watch<'_> {
+impl QueuePoller<'_> {
     /// Waits until the queue is free, and subscribes. Returns none if another manager was faster, or the leader is gone.
     async fn take(&mut self, prefetch: u16) -> Result<Option<SoleConsumer>, BrokerError> {
         while !self.is_free().await? {
@@ -153,7 +153,7 @@ impl Watch<'_> {
             (_, Occupancy::Idle | Occupancy::Vacant) => {}
         }
         let mut since =
-            before.filter(|(before, _)| goes_on(*before, now)).map(|(_, since)| since).unwrap_or_else(|| {
+            before.filter(|(before, _)| is_unchanged(*before, now)).map(|(_, since)| since).unwrap_or_else(|| {
                 self.stalls = 0;
                 Instant::now()
             });
@@ -184,8 +184,8 @@ fn are_messages_back(stalls: u8, return_delay: Duration) -> bool {
     stalls.checked_sub(STALLS_MAX).is_some_and(|further| STALL_INTERVAL * u32::from(further) >= return_delay)
 }
 
-/// Returns whether nothing has happened between two looks, except that messages were published.
-fn goes_on(before: Occupancy, now: Occupancy) -> bool {
+/// Returns whether nothing has happened between two polls, except that messages were published.
+fn is_unchanged(before: Occupancy, now: Occupancy) -> bool {
     match (before, now) {
         (Occupancy::Taken { consumers, ready }, Occupancy::Taken { consumers: consumers_now, ready: ready_now }) => {
             consumers == consumers_now && ready > 0 && ready_now >= ready

@@ -1,4 +1,4 @@
-//! The pump between a queue and a web node that fails in many ways.
+//! The consumer between a queue and a web node that fails in many ways.
 
 mod order;
 mod overlap;
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::*;
 use crate::{
     dead_letters::{self, DeadLetterMails},
-    known_leader::Route,
+    known_leader::KnownLeader,
     testing::{
         self,
         broker::{RecordingBroker, message, raw_message},
@@ -30,14 +30,14 @@ use crate::{
 const BATCH_LEN: usize = 8;
 const DELIVERIES_MAX: u64 = 3;
 
-/// A pump that reads from a recording broker.
+/// A consumer that reads from a recording broker.
 struct Running {
     broker: RecordingBroker,
-    route: Route,
+    known_leader: KnownLeader,
     health: Health,
     mails: DeadLetterMails,
     shutdown: CancellationToken,
-    pump: JoinHandle<()>,
+    consumer: JoinHandle<()>,
 }
 
 impl Running {
@@ -45,31 +45,31 @@ impl Running {
         Self::start_with(broker, timeouts, None)
     }
 
-    /// Starts a pump that knows `web` as the leader, with the id 1.
+    /// Starts a consumer that knows `web` as the leader, with the id 1.
     fn led_by(web: &StandIn, broker: &RecordingBroker, timeouts: Timeouts) -> Self {
         let running = Self::start(broker, timeouts);
-        running.route.offer(web.leader(1)).unwrap();
+        running.known_leader.offer(web.leader(1)).unwrap();
         running
     }
 
     fn start_with(broker: &RecordingBroker, timeouts: Timeouts, database: Option<Store>) -> Self {
-        let route = Route::new();
+        let known_leader = KnownLeader::new();
         let health = Health::new();
         let shutdown = CancellationToken::new();
         let (dead_letters, mails) = dead_letters::channel();
         let uploader = Uploader::new(
-            WriteCheck { client: testing::client(), route: route.clone(), database },
+            WriteCheck { client: testing::client(), known_leader: known_leader.clone(), database },
             dead_letters.clone(),
             health.dependency("leader"),
             DELIVERIES_MAX,
             timeouts,
         );
-        let pump = Pump::new(Arc::new(broker.clone()), 2 * BATCH_LEN as u16, uploader, dead_letters);
-        let mut pump = Box::pin(pump.run(shutdown.clone()));
-        // The broker never makes it wait, so after this poll the pump has done all that it does without a leader.
-        assert!(pump.as_mut().now_or_never().is_none());
-        let pump = tokio::spawn(pump);
-        Self { broker: broker.clone(), route, health, mails, shutdown, pump }
+        let consumer = QueueConsumer::new(Arc::new(broker.clone()), 2 * BATCH_LEN as u16, uploader, dead_letters);
+        let mut consumer = Box::pin(consumer.run(shutdown.clone()));
+        // The broker never makes it wait, so after this poll the consumer has done all that it does without a leader.
+        assert!(consumer.as_mut().now_or_never().is_none());
+        let consumer = tokio::spawn(consumer);
+        Self { broker: broker.clone(), known_leader, health, mails, shutdown, consumer }
     }
 
     /// Waits until `count` messages have left the queue, and no others are in hand.
@@ -80,7 +80,7 @@ impl Running {
 
     async fn stop(self) {
         self.shutdown.cancel();
-        self.pump.await.unwrap();
+        self.consumer.await.unwrap();
     }
 }
 
@@ -166,7 +166,7 @@ async fn nothing_is_read_before_a_leader_is_known() {
     let running = Running::start(&broker, long());
     assert_eq!((broker.subscriptions(), broker.at_rest_and_in_hand()), (0, (3, 0)));
     let web = StandIn::start(1, []).await;
-    running.route.offer(web.leader(1)).unwrap();
+    running.known_leader.offer(web.leader(1)).unwrap();
     running.finished(3).await;
     assert_eq!(broker.subscriptions(), 1);
     running.stop().await;
@@ -227,7 +227,7 @@ async fn a_change_of_leader_between_batches_loses_nothing() {
     eventually(async || old.posts().len() >= 2 && broker.acked().len() >= BATCH_LEN).await;
     let acked = broker.acked();
     assert_eq!(sorted(acked), old.stored());
-    running.route.offer(new.leader(2)).unwrap();
+    running.known_leader.offer(new.leader(2)).unwrap();
     running.finished(20).await;
     assert_eq!(sorted(broker.acked()), ids(20));
     assert_eq!(sorted([old.stored(), new.stored()].concat()), ids(20));
@@ -244,7 +244,7 @@ async fn a_node_that_does_not_lead_names_the_leader() {
     let running = Running::led_by(&old, &broker, long());
     running.finished(3).await;
     assert_eq!(new.stored(), ids(3));
-    assert_eq!(running.route.current(), Some(new.leader(2)));
+    assert_eq!(running.known_leader.current(), Some(new.leader(2)));
     running.stop().await;
 }
 
@@ -367,7 +367,7 @@ async fn no_item_is_suspected_while_the_database_does_not_commit() {
     let broker = filled(4);
     let web = StandIn::start(7, vec![Mood::Status(503); 4]).await;
     let running = Running::start_with(&broker, long(), Some(database));
-    running.route.offer(web.leader(1)).unwrap();
+    running.known_leader.offer(web.leader(1)).unwrap();
     running.finished(4).await;
     assert_eq!(web.posts(), vec![(7, ids(4)); 5]);
     running.stop().await;
@@ -415,7 +415,7 @@ async fn messages_stay_in_the_queue_while_the_leader_is_not_ready() {
     let looks = web.looks();
     eventually(async || web.looks() >= looks + 4).await;
     assert_eq!(broker.requeued(), ["late"]);
-    // The pump notices that the leader is ready even if another manager has emptied the queue.
+    // The consumer notices that the leader is ready even if another manager has emptied the queue.
     broker.take_all();
     web.set(|script| script.is_ready = true);
     eventually(async || running.health.is_ready()).await;

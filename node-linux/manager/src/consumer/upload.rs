@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::{acknowledge, entry::Entry};
-use crate::{dead_letters::DeadLetters, known_leader::Route, write_check::WriteCheck};
+use crate::{dead_letters::DeadLetters, known_leader::KnownLeader, write_check::WriteCheck};
 
 /// Attempts at one request to a healthy leader before its items are suspected.
 const ATTEMPTS_MAX: u32 = 3;
@@ -58,7 +58,7 @@ impl Default for Timeouts {
 /// Uploads items to the leader and acknowledges their messages.
 pub(crate) struct Uploader {
     client: WebClient,
-    route: Route,
+    known_leader: KnownLeader,
     pub(super) check: WriteCheck,
     pub(super) dead_letters: DeadLetters,
     leader_health: Dependency,
@@ -110,11 +110,11 @@ impl Uploader {
         timeouts: Timeouts,
     ) -> Self {
         let client = check.client.clone();
-        let route = check.route.clone();
+        let known_leader = check.known_leader.clone();
         let suspects = Mutex::default();
         Self {
             client,
-            route,
+            known_leader,
             check,
             dead_letters,
             leader_health,
@@ -132,25 +132,25 @@ impl Uploader {
 
     /// Waits until a leader is known and ready, which includes its database.
     pub(super) async fn leader_ready(&self) {
-        let mut routes = self.route.subscribe();
+        let mut leaders = self.known_leader.subscribe();
         let mut backoff = Backoff::new(READINESS_BACKOFF_MIN, READINESS_BACKOFF_MAX);
         loop {
             // `self.route` keeps the channel open.
-            let leader = routes.wait_for(Option::is_some).await.map(|leader| leader.clone());
+            let leader = leaders.wait_for(Option::is_some).await.map(|leader| leader.clone());
             let Ok(Some(leader)) = leader else { return };
-            routes.mark_unchanged();
-            match self.route.ask(&leader, self.client.readiness(&leader.url)).await {
+            leaders.mark_unchanged();
+            match self.known_leader.ask(&leader, self.client.readiness(&leader.url)).await {
                 Ok(()) => {
                     self.leader_health.up();
                     return;
                 }
                 Err(error) => {
                     self.leader_health.down(format!("{}: {error}", leader.url));
-                    self.route.doubt();
+                    self.known_leader.request_search();
                 }
             }
             tokio::select! {
-                _ = routes.changed() => backoff.reset(),
+                _ = leaders.changed() => backoff.reset(),
                 () = sleep(backoff.next_wait()) => {}
             }
         }
@@ -190,19 +190,19 @@ impl Uploader {
     pub(super) async fn post(&self, request: &Request<'_>, give_up: Instant, shutdown: &CancellationToken) -> Response {
         let mut backoff = Backoff::new(RETRY_BACKOFF_MIN, RETRY_BACKOFF_MAX);
         let mut failures = 0;
-        let mut routes = self.route.subscribe();
+        let mut leaders = self.known_leader.subscribe();
         loop {
             let known = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
-                known = timeout_at(give_up, routes.wait_for(Option::is_some)) => known,
+                known = timeout_at(give_up, leaders.wait_for(Option::is_some)) => known,
             };
             let Ok(Ok(Some(leader))) = known.map(|known| known.map(|leader| leader.clone())) else {
                 return Response::None(Uploaded::Nothing);
             };
-            routes.mark_unchanged();
+            leaders.mark_unchanged();
             let response = tokio::select! {
-                response = self.route.ask(&leader, self.send(&leader, request)) => response,
+                response = self.known_leader.ask(&leader, self.send(&leader, request)) => response,
                 () = self.drained(shutdown) => return Response::None(Uploaded::Stopped),
             };
             match response {
@@ -221,7 +221,7 @@ impl Uploader {
                 Err(ClientError::NotLeader { term, leader: other }) => {
                     tracing::info!(asked = leader.token.term, ?term, "the node does not lead any more");
                     self.leader_health.down("the node we know does not lead");
-                    self.route.follow_node(other);
+                    self.known_leader.follow_node(other);
                 }
                 Err(error) => {
                     tracing::warn!(url = leader.url, %error, items = request.items(), "{} not stored yet", request.name());
@@ -234,12 +234,12 @@ impl Uploader {
                     }
                 }
             }
-            self.route.doubt();
+            self.known_leader.request_search();
             let wait = backoff.next_wait();
             tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
-                _ = routes.changed() => backoff.reset(),
+                _ = leaders.changed() => backoff.reset(),
                 () = sleep(wait) => {}
             }
             if Instant::now() >= give_up {
@@ -284,7 +284,7 @@ impl Uploader {
 }
 
 impl Request<'_> {
-    pub(super) fn items_of(entries: &[Entry]) -> Self {
+    pub(super) fn from_entries(entries: &[Entry]) -> Self {
         let incoming = |entry: &Entry| Incoming {
             queued_at_ms: entry.delivery.published_at_ms,
             delivered_at_ms: Some(entry.delivered_at_ms),

@@ -116,7 +116,7 @@ impl LetterStore {
     }
 
     /// Returns the letters with this item, or with its id as their message id.
-    pub(crate) async fn of_item(&self, item: &str) -> Result<Vec<DeadLetterInfo>, LetterError> {
+    pub(crate) async fn for_item(&self, item: &str) -> Result<Vec<DeadLetterInfo>, LetterError> {
         if self.collected().await.is_none() {
             let letters = self.broker.dead_letters(None, PAGE_LEN.into()).await?;
             let has_item = |message: &Message| message.id == item || item_id(message).is_some_and(|id| id == item);

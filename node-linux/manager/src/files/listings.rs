@@ -22,7 +22,7 @@ const RETRY_MAX: Duration = Duration::from_secs(600);
 /// time zone, or those of the uploader's copy. Old files stay listed for a long time; each costs a lookup and no
 /// allocation.
 #[derive(Default)]
-pub(crate) struct Memory {
+pub(crate) struct Listings {
     /// `ftp.age_min`.
     age_min: Duration,
     /// The files of the last listing, by path.
@@ -51,7 +51,7 @@ struct Failed {
     next_at: Instant,
 }
 
-impl Memory {
+impl Listings {
     pub(super) fn new(age_min: Duration) -> Self {
         Self { age_min, ..Self::default() }
     }
@@ -59,15 +59,16 @@ impl Memory {
     /// Takes a new listing and returns the files to fetch now: those that did not change since the last one and are not
     /// done. The oldest come first, because price lists apply in that order. Failed files come last, so that one bad file
     /// cannot block the rest.
-    pub(super) fn look(&mut self, listing: &[RemoteFile], now: Instant) -> Vec<RemoteFile> {
+    pub(super) fn update(&mut self, listing: &[RemoteFile], now: Instant) -> Vec<RemoteFile> {
         let mut before = mem::replace(&mut self.listed, HashMap::with_capacity(listing.len()));
         let mut stable = Vec::new();
         for file in listing {
             let (path, listed) = match before.remove_entry(&file.path) {
                 Some((path, listed)) if listed.is(file) => {
                     // The scraper gives a report its name when it is complete.
-                    let is_ripe = now.duration_since(listed.since) >= self.age_min || report::has_name(&file.name);
-                    if !listed.is_done && is_ripe && listed.failed.is_none_or(|failed| failed.next_at <= now) {
+                    let is_old_enough =
+                        now.duration_since(listed.since) >= self.age_min || report::has_name(&file.name);
+                    if !listed.is_done && is_old_enough && listed.failed.is_none_or(|failed| failed.next_at <= now) {
                         stable.push((listed.failed.map_or(0, |failed| failed.attempts), file.clone()));
                     }
                     (path, listed)
@@ -149,97 +150,98 @@ mod tests {
 
     #[test]
     fn a_file_is_fetched_once_it_holds_still_and_once_only() {
-        let mut memory = Memory::default();
-        let look = |memory: &mut Memory, size| memory.look(&[file("a", size)], Instant::now());
-        assert!(look(&mut memory, 1).is_empty());
-        assert!(look(&mut memory, 2).is_empty());
-        assert_eq!(look(&mut memory, 2), [file("a", 2)]);
-        memory.finish(&file("a", 2));
-        assert!(look(&mut memory, 2).is_empty());
-        assert!(look(&mut memory, 3).is_empty());
-        assert_eq!(look(&mut memory, 3), [file("a", 3)]);
+        let mut listings = Listings::default();
+        let update = |listings: &mut Listings, size| listings.update(&[file("a", size)], Instant::now());
+        assert!(update(&mut listings, 1).is_empty());
+        assert!(update(&mut listings, 2).is_empty());
+        assert_eq!(update(&mut listings, 2), [file("a", 2)]);
+        listings.finish(&file("a", 2));
+        assert!(update(&mut listings, 2).is_empty());
+        assert!(update(&mut listings, 3).is_empty());
+        assert_eq!(update(&mut listings, 3), [file("a", 3)]);
     }
 
     #[test]
     fn the_oldest_file_comes_first_and_then_the_name_decides() {
-        let mut memory = Memory::default();
+        let mut listings = Listings::default();
         let listing = [RemoteFile { modified_at_ms: 2, ..file("a", 1) }, file("c", 1), file("b", 1)];
-        let _ = memory.look(&listing, Instant::now());
-        let names: Vec<_> = memory.look(&listing, Instant::now()).into_iter().map(|file| file.name).collect();
+        let _ = listings.update(&listing, Instant::now());
+        let names: Vec<_> = listings.update(&listing, Instant::now()).into_iter().map(|file| file.name).collect();
         assert_eq!(names, ["b", "c", "a"]);
     }
 
     #[test]
     fn a_file_rewritten_at_the_same_size_waits() {
-        let mut memory = Memory::default();
-        let _ = memory.look(&[file("a", 1)], Instant::now());
+        let mut listings = Listings::default();
+        let _ = listings.update(&[file("a", 1)], Instant::now());
         let rewritten = RemoteFile { modified_at_ms: 2, ..file("a", 1) };
-        assert!(memory.look(std::slice::from_ref(&rewritten), Instant::now()).is_empty());
-        assert_eq!(memory.look(std::slice::from_ref(&rewritten), Instant::now()), [rewritten]);
+        assert!(listings.update(std::slice::from_ref(&rewritten), Instant::now()).is_empty());
+        assert_eq!(listings.update(std::slice::from_ref(&rewritten), Instant::now()), [rewritten]);
     }
 
     #[test]
     fn a_stalled_upload_waits_for_the_minimum_age_after_its_last_change() {
-        let mut memory = Memory::new(Duration::from_secs(60));
+        let mut listings = Listings::new(Duration::from_secs(60));
         let start = Instant::now();
-        let mut look = |size, seconds| memory.look(&[file("a", size)], start + Duration::from_secs(seconds)).len();
-        assert_eq!([look(1, 0), look(1, 59), look(2, 60), look(2, 119), look(2, 120)], [0, 0, 0, 0, 1]);
+        let mut update =
+            |size, seconds| listings.update(&[file("a", size)], start + Duration::from_secs(seconds)).len();
+        assert_eq!([update(1, 0), update(1, 59), update(2, 60), update(2, 119), update(2, 120)], [0, 0, 0, 0, 1]);
     }
 
     #[test]
     fn the_two_listings_must_follow_each_other() {
-        let mut memory = Memory::default();
-        let _ = memory.look(&[file("a", 1)], Instant::now());
-        let _ = memory.look(&[], Instant::now());
-        assert!(memory.look(&[file("a", 1)], Instant::now()).is_empty());
+        let mut listings = Listings::default();
+        let _ = listings.update(&[file("a", 1)], Instant::now());
+        let _ = listings.update(&[], Instant::now());
+        assert!(listings.update(&[file("a", 1)], Instant::now()).is_empty());
     }
 
     #[test]
     fn a_file_that_cannot_be_had_keeps_no_other_and_is_asked_for_ever_more_rarely() {
-        let mut memory = Memory::default();
+        let mut listings = Listings::default();
         let every = Duration::from_secs(30);
         let listing = [file("a", 1), file("b", 1)];
         let mut now = Instant::now();
-        let _ = memory.look(&listing, now);
-        assert!(!memory.knows_all(&listing));
-        assert_eq!(memory.look(&listing, now), &listing);
+        let _ = listings.update(&listing, now);
+        assert!(!listings.knows_all(&listing));
+        assert_eq!(listings.update(&listing, now), &listing);
         let mut waits = Vec::new();
         for _ in 0..8 {
-            memory.put_back(&listing[0], now, every);
-            assert_eq!(memory.look(&listing, now), [file("b", 1)]);
-            assert!(!memory.knows_all(&listing), "the other file is still pending");
+            listings.put_back(&listing[0], now, every);
+            assert_eq!(listings.update(&listing, now), [file("b", 1)]);
+            assert!(!listings.knows_all(&listing), "the other file is still pending");
             let before = now;
-            while memory.look(&listing, now).len() < 2 {
+            while listings.update(&listing, now).len() < 2 {
                 now += every;
             }
-            assert_eq!(memory.look(&listing, now), [file("b", 1), file("a", 1)]);
+            assert_eq!(listings.update(&listing, now), [file("b", 1), file("a", 1)]);
             waits.push((now - before).as_secs());
         }
         assert_eq!(waits, [30, 60, 120, 240, 480, 600, 600, 600]);
-        memory.finish(&listing[1]);
-        assert!(memory.knows_all(&listing));
+        listings.finish(&listing[1]);
+        assert!(listings.knows_all(&listing));
         // A changed file is a new file.
         let listing = [file("a", 2), file("b", 1)];
-        let _ = memory.look(&listing, now);
-        assert_eq!(memory.look(&listing, now), [file("a", 2)]);
+        let _ = listings.update(&listing, now);
+        assert_eq!(listings.update(&listing, now), [file("a", 2)]);
     }
 
     #[test]
     fn a_file_that_was_given_up_is_done_with_until_it_is_retried() {
-        let mut memory = Memory::default();
+        let mut listings = Listings::default();
         let listing = [file("a", 1)];
-        let _ = memory.look(&listing, Instant::now());
-        memory.dead.insert(state(&file("a", 1)));
-        assert!(memory.is_done_with(&file("a", 1)) && memory.knows_all(&listing));
-        memory.dead.clear();
-        assert!(!memory.is_done_with(&file("a", 1)) && !memory.knows_all(&listing));
+        let _ = listings.update(&listing, Instant::now());
+        listings.dead.insert(state(&file("a", 1)));
+        assert!(listings.is_done_with(&file("a", 1)) && listings.knows_all(&listing));
+        listings.dead.clear();
+        assert!(!listings.is_done_with(&file("a", 1)) && !listings.knows_all(&listing));
     }
 
     #[test]
     fn what_is_gone_from_the_server_is_forgotten() {
-        let mut memory = Memory::default();
-        let _ = memory.look(&[file("a", 1)], Instant::now());
-        let _ = memory.look(&[], Instant::now());
-        assert!(memory.listed.is_empty());
+        let mut listings = Listings::default();
+        let _ = listings.update(&[file("a", 1)], Instant::now());
+        let _ = listings.update(&[], Instant::now());
+        assert!(listings.listed.is_empty());
     }
 }

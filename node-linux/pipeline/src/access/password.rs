@@ -54,7 +54,7 @@ impl Passwords {
             });
         }
         let guess = guess.to_owned();
-        // The guess counts, and keeps the turn, even if its client hangs up.
+        // The guess counts, and keeps the lock, even if its client hangs up.
         let verify = move || {
             let hash = stored.as_deref().and_then(|stored| PasswordHash::new(stored).ok());
             let is_right = hash.is_some_and(|hash| Argon2::default().verify_password(guess.as_bytes(), &hash).is_ok());
@@ -74,10 +74,10 @@ impl Passwords {
             let detail = format!("a password has {PASSWORD_LEN_MIN} to {PASSWORD_LEN_MAX} characters");
             return Err(Problem::unprocessable(detail));
         }
-        let turn = Arc::clone(&self.0).lock_owned().await;
+        let guard = Arc::clone(&self.0).lock_owned().await;
         let password = password.to_owned();
         let hash = move || {
-            let _turn = turn;
+            let _guard = guard;
             let mut salt = [0; 16];
             getrandom::fill(&mut salt).ok()?;
             Some(Argon2::default().hash_password_with_salt(password.as_bytes(), &salt).ok()?.to_string())

@@ -36,12 +36,12 @@ impl<'a> Session<'a> {
     }
 
     /// Returns the session of a request, if its cookie is authentic and has not expired.
-    pub fn of(bearer: &'a Bearer, headers: &HeaderMap) -> Option<Self> {
+    pub fn from_headers(bearer: &'a Bearer, headers: &HeaderMap) -> Option<Self> {
         Self::all(bearer, headers).next()
     }
 
     /// Returns all such sessions. A browser may have cookies for several paths.
-    pub fn all(bearer: &'a Bearer, headers: &HeaderMap) -> impl Iterator<Item = Self> {
+    pub(super) fn all(bearer: &'a Bearer, headers: &HeaderMap) -> impl Iterator<Item = Self> {
         let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
         lines.flat_map(|line| line.split(';')).filter_map(move |cookie| {
             let (id, signature) = cookie.trim().strip_prefix(COOKIE_PREFIX)?.split_once('.')?;
@@ -55,7 +55,7 @@ impl<'a> Session<'a> {
 
     /// Accepts a form only within a session, and only with the field `csrf` of that session. The error is for the user.
     pub fn check(bearer: &'a Bearer, headers: &HeaderMap, csrf: &str) -> Result<(), &'static str> {
-        let reason = match Self::of(bearer, headers) {
+        let reason = match Self::from_headers(bearer, headers) {
             Some(session) if bearer.verify(&session.claim("form"), csrf) => return Ok(()),
             Some(_) => "Nothing was changed: the form came from another site or an earlier session.",
             None => "Nothing was changed: you are not logged in.",

@@ -200,9 +200,9 @@ impl List for ComparisonSelection {
         let batches =
             positions.chunks(200).map(|some| client.wait_for(database.compared_products(&selection, some.into())));
         let own = words("title gtin cheapest difference difference_currency difference_percent");
-        let of_source = |source| ["price", "currency", "stock"].map(|column| format!("{source} {column}"));
+        let source_headings = |source| ["price", "currency", "stock"].map(|column| format!("{source} {column}"));
         let headings: Vec<_> =
-            own.into_iter().map(str::to_owned).chain(selection.sources.iter().flat_map(of_source)).collect();
+            own.into_iter().map(str::to_owned).chain(selection.sources.iter().flat_map(source_headings)).collect();
         format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |product: ComparedProduct| {
             let ComparedProduct { title, gtin, offers, difference, difference_percent } = product;
             let cheapest: Vec<_> = offers.iter().filter(|offer| offer.cheapest).map(|offer| &*offer.source).collect();

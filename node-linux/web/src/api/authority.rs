@@ -13,18 +13,18 @@ use symphony_service::{format, openapi::Operation};
 
 use crate::{WebState, leadership::Leadership};
 
-/// The token for the writes, and the body. The body is read only if the request is authorized, and has a known format.
+/// The fence token for the writes, and the body. The body is read only if the request is authorized, and has a known format.
 pub(crate) struct Authorized<T>(pub(crate) Token, pub(crate) T);
 
 impl<T: FromRequest<WebState>> FromRequest<WebState> for Authorized<T> {
     type Rejection = Response;
 
     async fn from_request(request: Request, web: &WebState) -> Result<Self, Response> {
-        let token = authorize(&web.leadership.current(), request.headers());
-        match token.and_then(|token| format::request::check(request.headers()).map(|()| token)) {
-            Ok(token) => {
+        let fence = authorize(&web.leadership.current(), request.headers());
+        match fence.and_then(|fence| format::request::check(request.headers()).map(|()| fence)) {
+            Ok(fence) => {
                 let body = T::from_request(request, web).await.map_err(IntoResponse::into_response)?;
-                Ok(Self(token, body))
+                Ok(Self(fence, body))
             }
             Err(problem) => {
                 discard_body(request).await;
@@ -34,22 +34,22 @@ impl<T: FromRequest<WebState>> FromRequest<WebState> for Authorized<T> {
     }
 }
 
-/// Returns the token for the writes if this node leads in the term of the request.
+/// Returns the fence token for the writes if this node leads in the term of the request.
 pub(crate) fn authorize(leadership: &Leadership, headers: &HeaderMap) -> Result<Token, Problem> {
-    let token = leading(leadership)?;
+    let fence = leading(leadership)?;
     let Some(term) = headers.get(TERM_HEADER) else {
         return Err(Problem::bad_request(format!("header {TERM_HEADER} is missing")));
     };
     let Some(term) = term.to_str().ok().and_then(|term| term.parse::<u64>().ok()) else {
         return Err(Problem::bad_request(format!("header {TERM_HEADER} is not a term")));
     };
-    if term != token.term {
+    if term != fence.term {
         return Err(misdirected(leadership, &format!("the request is for term {term}")));
     }
-    Ok(token)
+    Ok(fence)
 }
 
-/// Returns the token for the writes if this node leads, in whichever term.
+/// Returns the fence token for the writes if this node leads, in whichever term.
 pub(crate) fn leading(leadership: &Leadership) -> Result<Token, Problem> {
     leadership.promoted.clone().ok_or_else(|| misdirected(leadership, "this node does not lead"))
 }

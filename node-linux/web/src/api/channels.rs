@@ -64,7 +64,7 @@ impl Default for ChannelUses {
 
 pub(crate) fn routes() -> Routes<WebState> {
     let change = |method, summary| {
-        let operation = Operation::new(method, "/v1/channels/{name}", summary).needs_token().answers(204, "Success.");
+        let operation = Operation::new(method, "/v1/channels/{name}", summary).needs_token().responds(204, "Success.");
         operation.segment::<String>("name", "Name of the channel.").bounded("name", 1..=settings::NAME_LEN_MAX)
     };
 
@@ -99,7 +99,7 @@ async fn set(
     // The error of serde would quote the value.
     let unreadable = |_| Problem::unprocessable("expected a text as `url`, and true or false for the other keys");
     let ChannelRequest { url, uses } = ChannelRequest::deserialize(keys).map_err(unreadable)?;
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     settings::check_name(&name)?;
     if let Some(Err(reason)) = url.as_deref().map(Destination::of_url) {
         return Err(Problem::unprocessable(format!("url: {reason}")));
@@ -116,18 +116,18 @@ async fn set(
         channels.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(StatusCode::NO_CONTENT)
     };
-    let edited = web.database.edit_usual_channels(&token, edit).await;
-    edited.map_err(|error| failure::of_write(&web, &token, &error))?.map_err(Problem::unprocessable)
+    let edited = web.database.edit_usual_channels(&fence, edit).await;
+    edited.map_err(|error| failure::write_failed(&web, &fence, &error))?.map_err(Problem::unprocessable)
 }
 
 async fn remove(State(web): State<WebState>, Path(name): Path<String>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     let edit = |channels: &mut Vec<UsualChannel>| channels.extract_if(.., |channel| channel.name == name).count();
     match web
         .database
-        .edit_usual_channels(&token, edit)
+        .edit_usual_channels(&fence, edit)
         .await
-        .map_err(|error| failure::of_write(&web, &token, &error))?
+        .map_err(|error| failure::write_failed(&web, &fence, &error))?
     {
         0 => Err(Problem::not_found(format!("there is no channel {name:?}"))),
         _ => Ok(StatusCode::NO_CONTENT),

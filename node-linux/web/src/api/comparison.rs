@@ -52,7 +52,7 @@ impl ComparisonQuery {
 
 pub(crate) fn routes() -> Routes<WebState> {
     let change = |method, summary| {
-        let operation = Operation::new(method, "/v1/matches/{item}", summary).needs_token().answers(204, "Success.");
+        let operation = Operation::new(method, "/v1/matches/{item}", summary).needs_token().responds(204, "Success.");
         operation.segment::<String>("item", "Id of the item.").fails(421, "This node does not lead.")
     };
 
@@ -105,10 +105,10 @@ async fn remove_match(State(web): State<WebState>, Path(item): Path<String>) -> 
 }
 
 async fn choose(web: &WebState, item: &str, choice: MatchChoice<'_>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    match Box::pin(web.database.choose_match(&token, item, choice)).await {
+    let fence = authority::leading(&web.leadership.current())?;
+    match Box::pin(web.database.choose_match(&fence, item, choice)).await {
         Ok(true) => Ok(StatusCode::NO_CONTENT),
         Ok(false) => Err(Problem::not_found("there is no item of this id")),
-        Err(error) => Err(failure::of_write(web, &token, &error)),
+        Err(error) => Err(failure::write_failed(web, &fence, &error)),
     }
 }

@@ -32,8 +32,8 @@ use crate::WebState;
 /// Size of the settings on a page, in bytes, after which the next page follows.
 const PAGE_SIZE_FULL: usize = 1 << 20;
 
-/// Most sites of one host or tag in an answer.
-const OF_HOST_MAX: usize = 200;
+/// Most sites of one host or tag in a response.
+const FILTERED_SITES_MAX: usize = 200;
 
 /// `Retry-After` while a rename is being carried out.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -85,7 +85,7 @@ async fn list(
         (None, None) => web.database.definitions(kind, &query).await,
         _ if kind != Kind::Site => return Err(Problem::bad_request("only sites have a host and tags")),
         (Some(_), Some(_)) => return Err(Problem::bad_request("give either a host or a tag")),
-        (Some(host), None) => of_host(&web, host).await,
+        (Some(host), None) => with_host(&web, host).await,
         (None, Some(tag)) => with_tag(&web, tag, query.cursor.as_deref(), query.limit).await,
     };
     let mut page = page.map_err(|error| read_failed(&error))?;
@@ -98,8 +98,8 @@ async fn list(
         page.rows.truncate(last + 1);
         page.next = page.rows.last().map(|row| row.name.clone());
     }
-    page.rows.iter_mut().for_each(|row| hide(row, has_token(&web, &headers)));
-    web.work.add_progress(&mut page.rows).await;
+    page.rows.iter_mut().for_each(|row| hide(row, has_api_token(&web, &headers)));
+    web.scheduler.add_progress(&mut page.rows).await;
     let link = link_to_next(&kind.path(), page.next.as_deref(), |link| {
         link.extend_pairs(query.tag.iter().map(|tag| ("tag", tag)));
         link.extend_pairs(query.limit.map(|limit| ("limit", limit.to_string())));
@@ -107,11 +107,11 @@ async fn list(
     Ok((link, Json(page)))
 }
 
-async fn of_host(web: &WebState, host: &str) -> Result<Page<DefinitionView>, DatabaseError> {
+async fn with_host(web: &WebState, host: &str) -> Result<Page<DefinitionView>, DatabaseError> {
     let defined = web.definitions.current().await?;
     let is_same = |own: &String| own.eq_ignore_ascii_case(host.trim_start_matches("www."));
     let sites = defined.sites().filter(|site| site.hosts.iter().any(is_same));
-    let names: Vec<_> = sites.map(|site| site.name.as_str()).take(OF_HOST_MAX).collect();
+    let names: Vec<_> = sites.map(|site| site.name.as_str()).take(FILTERED_SITES_MAX).collect();
     Ok(Page { rows: views(web, &names).await?, next: None })
 }
 
@@ -123,8 +123,8 @@ pub(crate) async fn with_tag(
     limit: Option<u32>,
 ) -> Result<Page<DefinitionView>, DatabaseError> {
     let limit = limit.unwrap_or(50) as usize;
-    if !(1..=OF_HOST_MAX).contains(&limit) {
-        return Err(DatabaseError::Invalid(format!("the limit must be 1 to {OF_HOST_MAX}")));
+    if !(1..=FILTERED_SITES_MAX).contains(&limit) {
+        return Err(DatabaseError::Invalid(format!("the limit must be 1 to {FILTERED_SITES_MAX}")));
     }
     let defined = web.definitions.current().await?;
     let sites = defined.sites().filter(|site| site.tags.iter().any(|own| own == tag));
@@ -149,7 +149,7 @@ async fn one(
 ) -> Result<Response, Problem> {
     let catalog = web.database.catalog(kind, &[&name]).await.map_err(|error| read_failed(&error))?;
     let found = catalog.get(kind, &name).cloned().or_else(|| catalog.undefined(&name).filter(|_| kind == Kind::Site));
-    answer(&web, found.ok_or_else(|| refused(catalog.missing(kind, &name)))?, has_token(&web, &headers)).await
+    respond(&web, found.ok_or_else(|| refused(catalog.missing(kind, &name)))?, has_api_token(&web, &headers)).await
 }
 
 async fn put(
@@ -209,34 +209,34 @@ async fn change(
     names: &[&str],
     decide: impl FnOnce(&mut Catalog) -> Result<Definition, Refusal>,
 ) -> Result<Response, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let decision = web.database.edit_definitions(&token, kind, names, decide).await;
-    let definition = decision.map_err(|error| failure::of_write(web, &token, &error))?.map_err(refused)?;
+    let fence = authority::leading(&web.leadership.current())?;
+    let decision = web.database.edit_definitions(&fence, kind, names, decide).await;
+    let definition = decision.map_err(|error| failure::write_failed(web, &fence, &error))?.map_err(refused)?;
     let Definition { name, state, version, .. } = &definition;
     tracing::info!(kind = kind.name(), name, state = state.name(), version, "a request has steered a definition");
-    answer(web, definition, true).await
+    respond(web, definition, true).await
 }
 
-async fn answer(web: &WebState, definition: Definition, has_token: bool) -> Result<Response, Problem> {
-    // A change is committed by now, so its answer must not be an error.
+async fn respond(web: &WebState, definition: Definition, has_api_token: bool) -> Result<Response, Problem> {
+    // A change is committed by now, so its response must not be an error.
     let with_run = web.database.with_runs(vec![definition.clone()]).await.ok().and_then(|mut views| views.pop());
     let mut view = with_run.unwrap_or_else(|| definition.into());
-    hide(&mut view, has_token);
-    web.work.add_progress(std::slice::from_mut(&mut view)).await;
+    hide(&mut view, has_api_token);
+    web.scheduler.add_progress(std::slice::from_mut(&mut view)).await;
     let headers = [(header::ETAG, format!("\"{}\"", view.version)), (header::CACHE_CONTROL, "no-store".into())];
     Ok((headers, Json(view)).into_response())
 }
 
 /// Hides secrets from everybody, and mail addresses from those without the token.
-fn hide(view: &mut DefinitionView, has_token: bool) {
+fn hide(view: &mut DefinitionView, has_api_token: bool) {
     hide_secrets(&mut view.settings);
-    let recipients = view.settings.get_mut("to").and_then(Value::as_array_mut).filter(|_| !has_token);
+    let recipients = view.settings.get_mut("to").and_then(Value::as_array_mut).filter(|_| !has_api_token);
     recipients.into_iter().flatten().for_each(|address| *address = PLACEHOLDER.into());
 }
 
-fn has_token(web: &WebState, headers: &HeaderMap) -> bool {
+fn has_api_token(web: &WebState, headers: &HeaderMap) -> bool {
     let given = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.rsplit(' ').next());
-    given.is_some_and(|token| web.bearer.is_token(token))
+    given.is_some_and(|secret| web.bearer.is_token(secret))
 }
 
 /// Reads the condition of a request (RFC 9110, section 13.1).

@@ -10,17 +10,17 @@ use super::authority;
 use crate::WebState;
 
 /// Returns the response to a failed write. If another leader holds the fence, the promotion of this node ends.
-pub(crate) fn of_write(web: &WebState, token: &Token, error: &DatabaseError) -> Problem {
+pub(crate) fn write_failed(web: &WebState, fence: &Token, error: &DatabaseError) -> Problem {
     match error {
         DatabaseError::Fenced(at) => {
-            web.leadership.fenced(token);
+            web.leadership.fenced(fence);
             let later = at.as_ref().map(|leader| LeaderInfo {
                 term: leader.token.term,
                 node: leader.token.holder,
                 url: Some(leader.url.clone()),
             });
-            let term = later.as_ref().map_or(token.term, |leader| leader.term);
-            authority::count_misdirected(token.holder);
+            let term = later.as_ref().map_or(fence.term, |leader| leader.term);
+            authority::count_misdirected(fence.holder);
             Problem::not_leader(term, later.as_ref()).with_detail("the database knows a later leader")
         }
         DatabaseError::Invalid(detail) => Problem::content(StatusCode::UNPROCESSABLE_ENTITY, detail),

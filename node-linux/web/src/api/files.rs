@@ -41,7 +41,7 @@ pub(crate) const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
 pub(crate) static UPLOADS: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn routes() -> Routes<WebState> {
-    let of_file = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");
+    let with_hash = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");
     let form = serde_json::json!({
         "type": "object",
         "description": "Other parts are ignored if the request has the header `symphony-format`, and refused if not.",
@@ -59,18 +59,18 @@ pub(crate) fn routes() -> Routes<WebState> {
             Operation::get::<Page<StoredFile>>("/v1/files", "List files, the latest first").query::<FileQuery>(),
             list,
         )
-        .route(of_file(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")), one)
+        .route(with_hash(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")), one)
         .route(
-            of_file(Operation::new(HttpMethod::Get, "/v1/files/{sha256}/content", "Download a file"))
+            with_hash(Operation::new(HttpMethod::Get, "/v1/files/{sha256}/content", "Download a file"))
                 .query::<ContentQuery>()
                 .returns_media("*/*")
-                .answers(304, "`If-None-Match` names this content."),
+                .responds(304, "`If-None-Match` names this content."),
             content,
         )
         .route(
             authority::needs_term(Operation::change::<FileResponse>(HttpMethod::Post, "/v1/files", "Store a file"))
                 .takes_media("multipart/form-data", form)
-                .answers(200, "The file was stored before.")
+                .responds(200, "The file was stored before.")
                 .returns::<FileResponse>(201, "The file is new."),
             store.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
         )
@@ -80,29 +80,29 @@ pub(crate) fn routes() -> Routes<WebState> {
 async fn store(
     State(web): State<WebState>,
     headers: HeaderMap,
-    Authorized(token, form): Authorized<Multipart>,
+    Authorized(fence, form): Authorized<Multipart>,
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
     // The mails about a price list tell what it has changed.
-    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
-    let is_news = if is_report(&file.path) {
+    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
+    let sends_mail = if is_report(&file.path) {
         web.config.mail.reports
     } else {
-        defined.feeds.of(&file.path).is_none() && feed_of_path(&file.path).is_none()
+        defined.feeds.for_path(&file.path).is_none() && feed_of_path(&file.path).is_none()
     };
-    let mail = is_news.then(|| wording::new_file(&file));
-    let outcome = web.database.store_file(&token, &file, mail).await;
+    let mail = sends_mail.then(|| wording::new_file(&file));
+    let outcome = web.database.store_file(&fence, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
-        return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::of_write(&web, &token, error)));
+        return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::write_failed(&web, &fence, error)));
     }
-    let outcome = outcome.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let outcome = outcome.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     metrics::counter!("symphony_files_received_total", "outcome" => items::label(outcome)).increment(1);
     let location = format!("/v1/files/{}", file.sha256);
-    let answer = Json(FileResponse { term: token.term, sha256: file.sha256, outcome });
+    let response = Json(FileResponse { term: fence.term, sha256: file.sha256, outcome });
     match outcome {
-        Outcome::Stored => Ok((StatusCode::CREATED, [(header::LOCATION, location)], answer).into_response()),
-        Outcome::Duplicate => Ok(answer.into_response()),
+        Outcome::Stored => Ok((StatusCode::CREATED, [(header::LOCATION, location)], response).into_response()),
+        Outcome::Duplicate => Ok(response.into_response()),
         Outcome::Conflict => {
             Err(Problem::content(StatusCode::UNPROCESSABLE_ENTITY, "this key was used before for another file"))
         }
@@ -163,25 +163,25 @@ pub(crate) async fn content(
         file.path = path;
     }
     let tag = format!("\"{}\"", file.sha256);
-    let mut answer = HeaderMap::new();
+    let mut response = HeaderMap::new();
     // The URL contains the hash, so the content never changes.
-    answer.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=31536000, immutable"));
+    response.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=31536000, immutable"));
     if let Ok(tag) = HeaderValue::from_str(&tag) {
-        answer.insert(header::ETAG, tag);
+        response.insert(header::ETAG, tag);
     }
     if is_known(&headers, &tag) {
-        return Ok((StatusCode::NOT_MODIFIED, answer).into_response());
+        return Ok((StatusCode::NOT_MODIFIED, response).into_response());
     }
     let media_type = HeaderValue::from_str(&file.content_type)
         .unwrap_or_else(|_| HeaderValue::from_static("application/octet-stream"));
-    answer.insert(header::CONTENT_TYPE, media_type);
-    answer.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    answer.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox; default-src 'none'"));
+    response.insert(header::CONTENT_TYPE, media_type);
+    response.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox; default-src 'none'"));
     if let Ok(disposition) = HeaderValue::from_str(&disposition(&file.path)) {
-        answer.insert(header::CONTENT_DISPOSITION, disposition);
+        response.insert(header::CONTENT_DISPOSITION, disposition);
     }
-    answer.insert(header::CONTENT_LENGTH, file.size.into());
-    Ok((answer, Body::from_stream(download::parts(web.database, file))).into_response())
+    response.insert(header::CONTENT_LENGTH, file.size.into());
+    Ok((response, Body::from_stream(download::parts(web.database, file))).into_response())
 }
 
 async fn find(web: &WebState, sha256: &str) -> Result<StoredFile, Problem> {

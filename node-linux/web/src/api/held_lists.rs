@@ -77,7 +77,7 @@ fn decision_route(action: &str, decision: Decision, summary: &str) -> Routes<Web
     let operation = Operation::new(HttpMethod::Post, &format!("/v1/held-lists/{{id}}/{action}"), summary)
         .needs_token()
         .segment::<i64>("id", "`id` of the list.")
-        .answers(204, "The decision is stored.")
+        .responds(204, "The decision is stored.")
         .fails(404, "No list of this id waits for this decision.");
     Routes::new().route(operation, move |State(web): State<WebState>, Path(id): Path<i64>| async move {
         decide(&web, id, decision).await.map(|()| StatusCode::NO_CONTENT)

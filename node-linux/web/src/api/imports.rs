@@ -1,7 +1,7 @@
-//! `POST /v1/imports`: adds sites for addresses, each with a name and a rule of its own.
+//! `POST /v1/imports`: adds sites for URLs, each with a name and a rule of its own.
 //!
 //! A product gets its own site. It can then be paused, checked and removed alone, and a rule for the site follows it to
-//! a new address. Sites of one host still take turns.
+//! a new URL. Sites of one host still take turns.
 
 mod changedetection;
 pub(crate) mod urls;
@@ -35,7 +35,7 @@ use crate::{WebState, definitions::Defined};
 /// Most sites in one import.
 pub(crate) const IMPORTED_MAX: usize = 2000;
 
-/// Longest name that is made from an address, in bytes. A number may follow.
+/// Longest name that is made from a URL, in bytes. A number may follow.
 const NAME_SIZE_MAX: usize = 56;
 
 /// Sites to add.
@@ -95,12 +95,12 @@ struct NewSite {
 
 impl WantedSite {
     /// Returns the site of one product.
-    pub(crate) fn of_product(address: &Url) -> Self {
-        let site = [("start".into(), vec![address.as_str()].into()), ("products_only".into(), true.into())];
+    pub(crate) fn for_product(url: &Url) -> Self {
+        let site = [("start".into(), vec![url.as_str()].into()), ("products_only".into(), true.into())];
         Self { site: Map::from_iter(site), ..Self::default() }
     }
 
-    fn address(&self) -> &str {
+    fn url(&self) -> &str {
         self.site.get("start").and_then(|start| start.get(0)?.as_str()).unwrap_or_default()
     }
 }
@@ -118,24 +118,24 @@ pub(crate) fn routes() -> Routes<WebState> {
         .route(
             Operation::change::<ImportReport>(HttpMethod::Post, "/v1/imports", "Add sites, with names and rules")
                 .takes::<Import>(),
-            of_json,
+            import_json,
         )
         .route(
             uploads::takes_file(
                 Operation::change::<ImportReport>(HttpMethod::Post, "/v1/imports/file", summary).query::<FileQuery>(),
             ),
-            of_file,
+            import_file,
         )
 }
 
-async fn of_json(
+async fn import_json(
     State(web): State<WebState>,
     JsonBody(import): JsonBody<Import>,
 ) -> Result<Json<ImportReport>, Problem> {
     add(&web, import.sites, Vec::new()).await.map(Json)
 }
 
-async fn of_file(
+async fn import_file(
     State(web): State<WebState>,
     Query(FileQuery { every, alerts }): Query<FileQuery>,
     body: Body,
@@ -155,12 +155,12 @@ async fn of_file(
 }
 
 async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission>) -> Result<ImportReport, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     if wanted.len() > IMPORTED_MAX {
         let detail = format!("there are {} addresses; import up to {IMPORTED_MAX} at a time", wanted.len());
         return Err(Problem::unprocessable(detail));
     }
-    let failed = |error| failure::of_write(web, &token, &error);
+    let failed = |error| failure::write_failed(web, &fence, &error);
     let defined = web.definitions.current().await.map_err(failed)?;
     let config = web.config.clone();
     let prepared = task::blocking(move || prepare(wanted, &defined, &config)).await;
@@ -179,26 +179,26 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
             Ok(())
         };
         let names: Vec<_> = names.iter().map(String::as_str).collect();
-        let _ = web.database.edit_definitions(&token, kind, &names, put_all).await.map_err(failed)?;
+        let _ = web.database.edit_definitions(&fence, kind, &names, put_all).await.map_err(failed)?;
     }
     Ok(ImportReport { added: sites.into_iter().map(|new| new.name).collect(), left_out })
 }
 
-/// Names and checks the sites, and leaves out those whose address is tracked.
+/// Names and checks the sites, and leaves out those whose URL is tracked.
 fn prepare(wanted: Vec<WantedSite>, defined: &Defined, config: &Config) -> (Vec<NewSite>, Vec<Omission>) {
     let mut taken: HashSet<_> = defined.names().filter_map(file_name).collect();
     let mut tracked: HashMap<Url, String> = HashMap::new();
     for site in defined.sites() {
         let start = site.settings.get("start").and_then(Value::as_array).into_iter().flatten();
-        tracked.extend(start.filter_map(|address| Some((page(address.as_str()?)?, site.name.clone()))));
+        tracked.extend(start.filter_map(|url| Some((page(url.as_str()?)?, site.name.clone()))));
     }
     let mut prepare = |wanted: WantedSite| {
-        let address = page(wanted.address()).ok_or("start: expected a list of addresses")?;
-        if let Some(name) = tracked.get(&address) {
+        let url = page(wanted.url()).ok_or("start: expected a list of addresses")?;
+        if let Some(name) = tracked.get(&url) {
             return Err(format!("the site {name} tracks it already"));
         }
         let WantedSite { mut site, rule, paused } = wanted;
-        let usual = name_for(&address, site.get("products_only") == Some(&Value::Bool(true)));
+        let usual = name_for(&url, site.get("products_only") == Some(&Value::Bool(true)));
         let mut names = std::iter::once(usual.clone()).chain((2..).map(|number| format!("{usual}-{number}")));
         let free = || names.find(|name| file_name(name).is_none_or(|name| !taken.contains(&name))).into();
         let name = site.entry("name").or_insert_with(free).as_str().unwrap_or_default().to_owned();
@@ -211,39 +211,39 @@ fn prepare(wanted: Vec<WantedSite>, defined: &Defined, config: &Config) -> (Vec<
         if !taken.insert(file_name(&name).unwrap_or_default()) {
             return Err(format!("the name {name} is taken"));
         }
-        tracked.insert(address, name.clone());
+        tracked.insert(url, name.clone());
         Ok(NewSite { name, site, rule, paused })
     };
     let mut sites = Vec::new();
     let mut left_out = Vec::new();
     for wanted in wanted {
-        let address = urls::without_account(wanted.address());
+        let url = urls::without_credentials(wanted.url());
         match prepare(wanted) {
             Ok(site) => sites.push(site),
-            Err(reason) => left_out.push(Omission::new(address, reason)),
+            Err(reason) => left_out.push(Omission::new(url, reason)),
         }
     }
     (sites, left_out)
 }
 
-/// Returns an address without its fragment, which the shop never sees.
-fn page(address: &str) -> Option<Url> {
-    let mut url = Url::parse(address).ok()?;
+/// Returns a URL without its fragment, which the shop never sees.
+fn page(url: &str) -> Option<Url> {
+    let mut url = Url::parse(url).ok()?;
     url.set_fragment(None);
     Some(url)
 }
 
 /// Returns the host, and for a product the longest part of its path, which usually has its name.
-fn name_for(address: &Url, is_product: bool) -> String {
+fn name_for(url: &Url, is_product: bool) -> String {
     let words = |segment: &str| {
         let text = url::form_urlencoded::parse(segment.as_bytes()).map(|(text, _)| fold(&text)).collect::<String>();
         let words = text.split(|char: char| !char.is_ascii_alphanumeric());
         words.filter(|word| !matches!(*word, "" | "html" | "htm" | "php")).collect::<Vec<_>>().join("-")
     };
-    let mut segments: Vec<_> = address.path().split('/').filter(|_| is_product).map(words).collect();
+    let mut segments: Vec<_> = url.path().split('/').filter(|_| is_product).map(words).collect();
     segments.retain(|segment| !matches!(segment.as_str(), "product" | "products" | "catalogue" | "collections"));
-    let telling = segments.into_iter().max_by_key(|segment| segment.matches(char::is_alphabetic).count());
-    let mut name = format!("{}-{}", Site::name_for(address), telling.unwrap_or_default());
+    let longest = segments.into_iter().max_by_key(|segment| segment.matches(char::is_alphabetic).count());
+    let mut name = format!("{}-{}", Site::name_for(url), longest.unwrap_or_default());
     name.truncate(NAME_SIZE_MAX);
     name.trim_end_matches(['-', '.']).to_owned()
 }
@@ -254,13 +254,13 @@ mod tests {
 
     #[test]
     fn a_site_is_named_after_its_host_and_its_product() {
-        for (address, is_product, name) in [
+        for (url, is_product, name) in [
             ("https://www.shop.example/products/oak-table?variant=2", true, "shop.example-oak-table"),
             ("https://shop.example/Gr%C3%BCner-Tee/dp/B01N.html", true, "shop.example-gruner-tee"),
             ("https://shop.example/product/4711", true, "shop.example-4711"),
             ("https://shop.example/lamps/", false, "shop.example"),
         ] {
-            assert_eq!(name_for(&address.parse().unwrap(), is_product), name);
+            assert_eq!(name_for(&url.parse().unwrap(), is_product), name);
         }
     }
 }

@@ -47,7 +47,7 @@ pub(crate) fn routes() -> Routes<WebState> {
 /// `POST /v1/items`: stores a batch in one transaction.
 async fn store(
     State(web): State<WebState>,
-    Authorized(token, JsonBody(request)): Authorized<JsonBody<ItemBatch>>,
+    Authorized(fence, JsonBody(request)): Authorized<JsonBody<ItemBatch>>,
 ) -> Result<Json<ItemsResponse>, Problem> {
     let entries = request.items.len();
     if entries == 0 || entries > ItemsRequest::ENTRIES_MAX {
@@ -55,11 +55,11 @@ async fn store(
         return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
     }
     web.has_scraped_items.store(true, Ordering::Relaxed);
-    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let ids = stored_ids(&web.database, &defined, &request).await;
-    let ids = ids.map_err(|error| failure::of_write(&web, &token, &error))?;
-    let outcomes = web.database.store_read_items(&token, &request.items, &request.readings, &ids, &defined.rules).await;
-    let outcomes = outcomes.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let ids = ids.map_err(|error| failure::write_failed(&web, &fence, &error))?;
+    let outcomes = web.database.store_read_items(&fence, &request.items, &request.readings, &ids, &defined.rules).await;
+    let outcomes = outcomes.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let results: Vec<_> = request
         .items
         .into_iter()
@@ -69,7 +69,7 @@ async fn store(
     for result in &results {
         metrics::counter!("symphony_items_received_total", "outcome" => label(result.outcome)).increment(1);
     }
-    Ok(Json(ItemsResponse { term: token.term, results }))
+    Ok(Json(ItemsResponse { term: fence.term, results }))
 }
 
 /// Returns the metric label of an outcome.
@@ -95,8 +95,8 @@ async fn stored_ids(
     let mut ids = HashMap::new();
     for name in names {
         let Some(site) = defined.sites().find(|site| site.name == name) else { continue };
-        let mut of_site = reading::stored_ids(&database.site_notes(&site.id).await?.unwrap_or_default());
-        ids.extend(items.iter().filter_map(|item| of_site.remove_entry(&item.id)));
+        let mut site_ids = reading::stored_ids(&database.site_notes(&site.id).await?.unwrap_or_default());
+        ids.extend(items.iter().filter_map(|item| site_ids.remove_entry(&item.id)));
     }
     if !ids.is_empty() {
         let sent: Vec<_> = ids.keys().cloned().collect();

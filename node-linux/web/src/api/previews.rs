@@ -28,7 +28,7 @@ use crate::WebState;
 /// The latest changes that a rule is tried on.
 const TRIED_MAX: usize = 1000;
 
-/// Most changes in the answer.
+/// Most changes in the response.
 const SHOWN_MAX: usize = 50;
 
 /// Changes and items that are read at once.

@@ -35,32 +35,32 @@ pub(crate) fn routes() -> Routes<WebState> {
 /// Stores a message about a run in one transaction.
 async fn store(
     State(web): State<WebState>,
-    Authorized(token, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
+    Authorized(fence, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
 ) -> Result<Json<RunResponse>, Problem> {
     let count = message.gone.len();
     let max = RunMessage::GONE_MAX;
     if count > max {
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }
-    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let site = defined.present_name(&message.site);
     if let Some(result) = message.result.as_ref().filter(|result| !result.unread.is_empty()) {
-        let reported = Box::pin(report_unread(&web, &token, site, message.started_at_ms, result)).await;
-        reported.map_err(|error| failure::of_write(&web, &token, &error))?;
+        let reported = Box::pin(report_unread(&web, &fence, site, message.started_at_ms, result)).await;
+        reported.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     }
-    let turned = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
-    let gone = web.database.store_run(&token, &message, &defined.rules, turned).await;
-    let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let notice = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
+    let gone = web.database.store_run(&fence, &message, &defined.rules, notice).await;
+    let gone = gone.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     if message.result.is_some() {
         web.alerting.run_ended.notify_one();
     }
-    Ok(Json(RunResponse { term: token.term, gone }))
+    Ok(Json(RunResponse { term: fence.term, gone }))
 }
 
 /// Reports the tracked products that a run is the first not to read. The keys make a repeated message harmless.
 async fn report_unread(
     WebState { database, alerting, .. }: &WebState,
-    token: &Token,
+    fence: &Token,
     site: &str,
     started_at_ms: i64,
     result: &RunResult,
@@ -82,7 +82,7 @@ async fn report_unread(
         let items: Vec<_> = items.iter().collect();
         if !items.is_empty() {
             let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
-            database.report(token, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
+            database.report(fence, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
         }
     }
     Ok(())

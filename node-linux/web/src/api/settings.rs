@@ -1,4 +1,4 @@
-//! `/v1/settings`, `/v1/tokens` and `/v1/password`: what the page Settings changes.
+//! `/v1/settings`, `/v1/tokens` and `/v1/password`: what the Settings page changes.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -66,7 +66,7 @@ pub(crate) struct PasswordRequest {
 }
 
 pub(crate) fn routes() -> Routes<WebState> {
-    let done = |method, path, summary| Operation::new(method, path, summary).needs_token().answers(204, "Success.");
+    let done = |method, path, summary| Operation::new(method, path, summary).needs_token().responds(204, "Success.");
     let general = "/v1/settings/general";
     let mail = "/v1/settings/mail";
 
@@ -133,10 +133,10 @@ async fn set_general(
 ) -> Result<StatusCode, Problem> {
     // By itself, serde would take a list for the struct too.
     let general = Parsed::<General>::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     let general = general.accept("request").checked().map_err(Problem::unprocessable)?;
-    let stored = web.database.set_preference(&token, General::NAME, &general).await;
-    stored.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let stored = web.database.set_preference(&fence, General::NAME, &general).await;
+    stored.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     web.general.send_replace(general);
     Ok(StatusCode::NO_CONTENT)
 }
@@ -147,20 +147,20 @@ async fn get_mail(State(web): State<WebState>) -> Result<Json<Option<MailServer>
 }
 
 async fn set_mail(State(web): State<WebState>, JsonBody(server): JsonBody<MailServer>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let failed = |error| failure::of_write(&web, &token, &error);
+    let fence = authority::leading(&web.leadership.current())?;
+    let failed = |error| failure::write_failed(&web, &fence, &error);
     let before = web.database.preference(MailServer::NAME).await.map_err(failed)?;
     let server = server.checked(before).map_err(Problem::unprocessable)?;
-    web.database.set_preference(&token, MailServer::NAME, &server).await.map_err(failed)?;
+    web.database.set_preference(&fence, MailServer::NAME, &server).await.map_err(failed)?;
     // Mails that the former server has not taken would wait for up to an hour.
-    web.database.hurry_mails(&token).await.map_err(failed)?;
+    web.database.hurry_mails(&fence).await.map_err(failed)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn remove_mail(State(web): State<WebState>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let removed = web.database.remove_preference(&token, MailServer::NAME).await;
-    removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::of_write(&web, &token, &error))
+    let fence = authority::leading(&web.leadership.current())?;
+    let removed = web.database.remove_preference(&fence, MailServer::NAME).await;
+    removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::write_failed(&web, &fence, &error))
 }
 
 async fn list_tokens(State(web): State<WebState>) -> Result<Json<Vec<TokenView>>, Problem> {
@@ -174,9 +174,9 @@ async fn add_token(
 ) -> Result<Json<NewToken>, Problem> {
     check_name(&name)?;
     let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), RETRY_AFTER))?;
-    let token = format!("{TOKEN_PREFIX}{secret}");
-    match web.database.add_token(&token, &name).await.map_err(|error| read_failed(&error))? {
-        true => Ok(Json(NewToken { token })),
+    let secret = format!("{TOKEN_PREFIX}{secret}");
+    match web.database.add_token(&secret, &name).await.map_err(|error| read_failed(&error))? {
+        true => Ok(Json(NewToken { token: secret })),
         false => Err(Problem::new(StatusCode::CONFLICT).with_detail(format!("there is a token {name:?} already"))),
     }
 }

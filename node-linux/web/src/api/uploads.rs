@@ -74,8 +74,8 @@ async fn store(
     Query(query): Query<UploadQuery>,
     body: Body,
 ) -> Result<Json<Upload>, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let failed = |error| failure::of_write(&web, &token, &error);
+    let fence = authority::leading(&web.leadership.current())?;
+    let failed = |error| failure::write_failed(&web, &fence, &error);
     let _permit = UPLOADS.acquire().await;
     let content = match &query.sha256 {
         Some(sha256) => stored(&web, sha256).await?,
@@ -83,7 +83,7 @@ async fn store(
     };
     let path = upload_path(query.feed.as_deref().unwrap_or_default(), &query.name);
     let feeds = web.definitions.current().await.map_err(failed)?.feeds.clone();
-    let feed = feeds.of(&path);
+    let feed = feeds.for_path(&path);
     if let (Some(name), None) = (&query.feed, feed) {
         return Err(Problem::not_found(format!("there is no feed {name:?}")));
     }
@@ -93,12 +93,12 @@ async fn store(
     let state = FileState { path: path.clone(), size: content.len() as u64, modified_at_ms };
     let content_type = "application/octet-stream".to_owned();
     let file = NewFile { path: path.clone(), modified_at_ms, content_type, sha256: sha256.clone(), content };
-    web.database.store_file(&token, &file, None).await.map_err(failed)?;
+    web.database.store_file(&fence, &file, None).await.map_err(failed)?;
     // No listing of an FTP server will end its entry in the ledger.
-    web.database.mark_gone(&token, &[state]).await.map_err(failed)?;
+    web.database.mark_gone(&fence, &[state]).await.map_err(failed)?;
     if let Some(feed) = feed.filter(|feed| feeds.is_active(feed)) {
         let file = FetchedFile { path: file.path, sha256: file.sha256, modified_at_ms, stored_at_ms: modified_at_ms };
-        web.database.add_price_list(&token, feed, &file).await.map_err(failed)?;
+        web.database.add_price_list(&fence, feed, &file).await.map_err(failed)?;
     }
     Ok(Json(Upload { sha256, path }))
 }

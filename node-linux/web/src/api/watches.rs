@@ -62,7 +62,7 @@ pub(crate) fn routes() -> Routes<WebState> {
     let remove_operation = Operation::new(HttpMethod::Delete, &format!("{PATH}/{{watch}}"), "Remove a watch")
         .needs_token()
         .segment::<String>("watch", "`id` of the watch.")
-        .answers(204, "Success.")
+        .responds(204, "Success.")
         .fails(421, "This node does not lead.");
 
     Routes::new()
@@ -74,22 +74,22 @@ pub(crate) fn routes() -> Routes<WebState> {
 
 /// Adds a watch, or replaces the one with the same recipient.
 pub(crate) async fn set(web: &WebState, item_id: &str, request: WatchRequest) -> Result<WatchView, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     let item = find_item(web, item_id).await?;
     let watch = request.into_watch(&item).map_err(Problem::unprocessable)?;
 
-    web.database.set_watch(&token, &watch).await.map_err(|error| failure::of_write(web, &token, &error))?;
+    web.database.set_watch(&fence, &watch).await.map_err(|error| failure::write_failed(web, &fence, &error))?;
     Ok(watch.into())
 }
 
 /// Removes the watch with this [`watch_id`]. Returns whether there was one.
 pub(crate) async fn remove(web: &WebState, item_id: &str, id: &str) -> Result<bool, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     let watches = web.database.watches(item_id).await.map_err(|error| read_failed(&error))?;
     let Some(watch) = watches.iter().find(|watch| watch_id(&watch.recipient) == id) else { return Ok(false) };
 
-    let removed = web.database.remove_watch(&token, item_id, &watch.recipient).await;
-    removed.map(|()| true).map_err(|error| failure::of_write(web, &token, &error))
+    let removed = web.database.remove_watch(&fence, item_id, &watch.recipient).await;
+    removed.map(|()| true).map_err(|error| failure::write_failed(web, &fence, &error))
 }
 
 /// Returns the id of a recipient's watch. It has 32 bits, too few to reveal a URL.

@@ -1,4 +1,4 @@
-//! `POST /v1/work`: the requests of scrapers. `schedule` hands out runs, and this file tells what they compare with.
+//! `POST /v1/work`: scrapers ask for their next runs, and for the stored items that a run is compared with.
 
 use std::collections::HashMap;
 
@@ -8,6 +8,7 @@ use axum::{
     handler::Handler as _,
 };
 use symphony_model::{
+    item::Item,
     records::Token,
     steering::work::{BODY_SIZE_MAX, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
@@ -17,7 +18,7 @@ use symphony_service::{
     format::request::JsonBody,
     openapi::{HttpMethod, Operation},
 };
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, Store};
 
 use super::{
     authority::{self, Authorized},
@@ -34,37 +35,38 @@ pub(crate) fn routes() -> Routes<WebState> {
     Routes::new().route(
         authority::needs_term(Operation::change::<WorkAnswer>(HttpMethod::Post, "/v1/work", summary))
             .takes::<WorkRequest>(),
-        answer.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+        handle.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
     )
 }
 
 /// Answers a request.
-async fn answer(
+async fn handle(
     State(web): State<WebState>,
-    Authorized(token, JsonBody(request)): Authorized<JsonBody<WorkRequest>>,
+    Authorized(fence, JsonBody(request)): Authorized<JsonBody<WorkRequest>>,
 ) -> Result<Json<WorkAnswer>, Problem> {
     if let WorkRequest::Items { ids, .. } | WorkRequest::Retire { ids, .. } = &request
         && ids.len() > IDS_MAX
     {
         return Err(Problem::unprocessable(format!("{} ids in one request: up to {IDS_MAX} are taken", ids.len())));
     }
-    let answer = Box::pin(respond(&web, &token, request)).await;
-    if matches!(answer, Err(DatabaseError::Unavailable(_))) {
+    let response = Box::pin(respond(&web, &fence, request)).await;
+    if matches!(response, Err(DatabaseError::Unavailable(_))) {
         // The database may come back from a backup.
-        web.work.forget().await;
+        web.scheduler.forget().await;
     }
-    answer.map(Json).map_err(|error| failure::of_write(&web, &token, &error))
+    response.map(Json).map_err(|error| failure::write_failed(&web, &fence, &error))
 }
 
-async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<WorkAnswer, DatabaseError> {
+async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<WorkAnswer, DatabaseError> {
     let database = &web.database;
     let defined = web.definitions.current().await?;
     // A scraper whose file has a former name finds the items all the same.
     let current =
         |site: SiteRef| SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site };
+
     Ok(match request {
         WorkRequest::Declare { source, process, is_start } => {
-            if !web.work.declare(token, &source, process, is_start).await? {
+            if !web.scheduler.declare(fence, &source, process, is_start).await? {
                 return Ok(WorkAnswer::Duplicate);
             }
             let names: Vec<_> = source.entries.into_iter().map(|entry| entry.name).collect();
@@ -72,7 +74,7 @@ async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<
         }
         WorkRequest::Identify { names } => known_sites(&defined, names),
         WorkRequest::Poll(poll) => {
-            web.work.poll(token, &poll).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
+            web.scheduler.poll(fence, &poll).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
         }
         WorkRequest::Baseline { site, .. } if defined.site(&site.id).is_some_and(|it| it.is_busy) => {
             WorkAnswer::Waiting
@@ -92,29 +94,14 @@ async fn respond(web: &WebState, token: &Token, request: WorkRequest) -> Result<
             }
             WorkAnswer::Baseline(database.baseline(&site, after).await?)
         }
-        WorkRequest::Items { site, mut ids } => {
-            let name = current(site).name;
-            let mut items = Vec::new();
-            let mut size = 0;
-            ids.sort_unstable();
-            for ids in ids.chunks(ITEMS_AT_ONCE) {
-                for item in database.items_with_ids(ids).await?.into_iter().filter(|item| item.site == name) {
-                    size += item.to_message().map_or(0, |message| message.len());
-                    if size > BODY_SIZE_MAX / 4 && !items.is_empty() {
-                        return Ok(WorkAnswer::Items(items));
-                    }
-                    items.push(item);
-                }
-            }
-            WorkAnswer::Items(items)
-        }
+        WorkRequest::Items { site, ids } => WorkAnswer::Items(stored_items(database, &current(site).name, ids).await?),
         WorkRequest::Notes { site } => WorkAnswer::Notes(database.site_notes(&site.id).await?),
         WorkRequest::KeepNotes { site, hash, notes } => {
-            database.keep_site_notes(token, &site.id, &hash, &notes).await?;
+            database.keep_site_notes(fence, &site.id, &hash, &notes).await?;
             WorkAnswer::Done
         }
         WorkRequest::Retire { site, ids, at_ms } => {
-            database.retire_items(token, &current(site).name, &ids, at_ms).await?;
+            database.retire_items(fence, &current(site).name, &ids, at_ms).await?;
             WorkAnswer::Done
         }
     })
@@ -128,4 +115,21 @@ fn known_sites(defined: &Defined, names: Vec<String>) -> WorkAnswer {
         Some(KnownSite { site: SiteRef { id: site.id.clone(), name }, is_paused: site.is_paused })
     };
     WorkAnswer::Sites(names.into_iter().filter_map(known).collect())
+}
+
+/// Returns the items of a site with these ids, in the order of the ids, as far as they fit into one response.
+async fn stored_items(database: &Store, site: &str, mut ids: Vec<String>) -> Result<Vec<Item>, DatabaseError> {
+    let mut items = Vec::new();
+    let mut size = 0;
+    ids.sort_unstable();
+    for ids in ids.chunks(ITEMS_AT_ONCE) {
+        for item in database.items_with_ids(ids).await?.into_iter().filter(|item| item.site == site) {
+            size += item.to_message().map_or(0, |message| message.len());
+            if size > BODY_SIZE_MAX / 4 && !items.is_empty() {
+                return Ok(items);
+            }
+            items.push(item);
+        }
+    }
+    Ok(items)
 }

@@ -40,25 +40,25 @@ pub(crate) async fn run(base_url: &str, commander: &Commander, timing: Timing) {
     let Some(client) = own_client(timing.timeout) else { return };
     let url = format!("{base_url}/healthz");
     while commander.feed_watchdog(timing.patience).await.is_ok() {
-        wait_for_answer(&client, &url, timing).await;
+        wait_for_response(&client, &url, timing).await;
     }
 }
 
 /// Returns when the server has responded. After the watchdog has expired, several responses in a row are needed.
-async fn wait_for_answer(client: &reqwest::Client, url: &str, timing: Timing) {
+async fn wait_for_response(client: &reqwest::Client, url: &str, timing: Timing) {
     let fed = Instant::now();
-    let mut answers = 0;
+    let mut responses = 0;
     loop {
         sleep(timing.every).await;
         match client.get(url).send().await.and_then(reqwest::Response::error_for_status) {
-            Ok(_) => answers += 1,
+            Ok(_) => responses += 1,
             Err(error) => {
-                answers = 0;
+                responses = 0;
                 tracing::warn!(error = tls::describe(&error), "this node does not answer its own request");
             }
         }
         let needed = if fed.elapsed() < timing.patience { 1 } else { timing.recovery };
-        if answers >= needed {
+        if responses >= needed {
             return;
         }
     }

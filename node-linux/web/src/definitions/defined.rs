@@ -1,4 +1,4 @@
-//! The definitions at one moment, ready for use.
+//! A snapshot of all sites, feeds and rules, with their settings parsed.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -66,12 +66,12 @@ pub(crate) struct Feeds {
     all: Vec<FeedSettings>,
     paused: HashSet<String>,
     /// The names of those that no file declares.
-    of_api: HashSet<String>,
+    from_api: HashSet<String>,
 }
 
 impl Feeds {
     /// Returns the feed of a file. The files of a paused feed wait for it.
-    pub(crate) fn of(&self, path: &str) -> Option<&FeedSettings> {
+    pub(crate) fn for_path(&self, path: &str) -> Option<&FeedSettings> {
         feed_of(&self.all, path)
     }
 
@@ -87,7 +87,7 @@ impl Feeds {
     pub(crate) fn links(&self, reach: &Reach) -> Vec<(&FeedSettings, ListLink)> {
         let link = |feed: &FeedSettings| {
             let link = list_link(feed)?;
-            Some(if self.of_api.contains(&feed.name) { link.limited_to(reach) } else { link })
+            Some(if self.from_api.contains(&feed.name) { link.limited_to(reach) } else { link })
         };
         self.active().filter_map(|feed| Some((feed, link(feed)?))).collect()
     }
@@ -174,10 +174,10 @@ impl Defined {
             let mut rows: Vec<_> = self.rows_of(Kind::Feed).collect();
             rows.sort_by_key(|row| (!row.declarations.is_empty(), row.place));
             let paused = rows.iter().filter(|row| row.state == State::Paused).map(|row| row.name.clone()).collect();
-            let of_api = rows.iter().filter(|row| row.declarations.is_empty()).map(|row| row.name.clone()).collect();
+            let from_api = rows.iter().filter(|row| row.declarations.is_empty()).map(|row| row.name.clone()).collect();
             let read = |row: &Definition| FeedSettings::deserialize(&row.settings).map_err(|error| error.to_string());
             let (all, faults) = compile(rows.into_iter(), read);
-            self.feeds = Arc::new(Feeds { all, paused, of_api });
+            self.feeds = Arc::new(Feeds { all, paused, from_api });
             self.faults.insert(Kind::Feed, faults);
         }
     }

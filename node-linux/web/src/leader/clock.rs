@@ -6,7 +6,7 @@ use symphony_model::{clock::ClockStep, records::Token};
 use symphony_store::DatabaseError;
 use tokio::time::Instant;
 
-use super::task::Duty;
+use super::task::LeaderTask;
 use crate::WebState;
 
 /// Time between readings.
@@ -28,11 +28,11 @@ struct Reading {
 
 /// Watches the clock while this node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
-    let mut duty = Duty::new(&web, READ_EVERY, "cannot check the database's clock; trying again");
+    let mut task = LeaderTask::new(&web, READ_EVERY, "cannot check the database's clock; trying again");
     let mut saved = None;
     loop {
-        let token = duty.next().await;
-        duty.ended(&token, check(&web, &token, &mut saved).await);
+        let token = task.next().await;
+        task.finish(&token, check(&web, &token, &mut saved).await);
     }
 }
 
@@ -58,7 +58,7 @@ async fn check(web: &WebState, token: &Token, saved: &mut Option<Reading>) -> Re
 
     let save = web.database.save_clock_reading(token, at_ms, step);
     if step.is_some() {
-        web.work.reload_after(save).await?;
+        web.scheduler.reload_after(save).await?;
         web.clock_steps.fetch_add(1, Ordering::Relaxed);
     } else {
         save.await?;

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use crate::{
     WebState,
-    leader::{retention::in_steps, task::Duty},
+    leader::{retention::in_steps, task::LeaderTask},
 };
 
 /// Time between searches for renamed and removed sites.
@@ -19,19 +19,19 @@ const WARN_AFTER: Duration = Duration::from_secs(5);
 /// Carries out renames and removals, forgets the files of former members, and warns of files that disagree, while this
 /// node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
-    let mut duty = Duty::new(&web, EVERY, "cannot carry out a change of a site; trying again");
+    let mut task = LeaderTask::new(&web, EVERY, "cannot carry out a change of a site; trying again");
     let mut known = Vec::new();
     let mut warn_at = None;
     loop {
-        let token = duty.next().await;
-        let turn = async {
+        let token = task.next().await;
+        let round = async {
             let defined = web.definitions.current().await?;
             let is_former =
                 |id: &&String| Source::node(id).is_some_and(|n| n != token.holder && !web.leadership.is_member(n));
             for id in defined.nodes.keys().filter(is_former).collect::<Vec<_>>() {
                 web.database.forget_source(&token, id).await?;
             }
-            web.work.find_silent_sources(&token).await?;
+            web.scheduler.find_silent_sources(&token).await?;
             let found = web.disagreements(&defined);
             drop(defined);
             if found != known {
@@ -42,7 +42,7 @@ pub(crate) async fn run(web: WebState) {
             }
             in_steps(|| web.database.settle_definitions(&token)).await
         };
-        let result = Box::pin(turn).await;
-        duty.ended(&token, result);
+        let result = Box::pin(round).await;
+        task.finish(&token, result);
     }
 }

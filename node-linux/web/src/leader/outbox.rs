@@ -9,7 +9,7 @@ use symphony_store::{Bundle, DatabaseError, Store};
 use tokio::time::Instant;
 
 use self::pace::Pace;
-use super::task::Duty;
+use super::task::LeaderTask;
 use crate::{WebState, alerting::Alerting};
 
 /// Time between searches for alerts that are due.
@@ -17,13 +17,13 @@ const EVERY: Duration = Duration::from_secs(1);
 
 /// Fills the outbox while this node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
-    let mut duty = Duty::new(&web, EVERY, "cannot turn alerts into mails; trying again");
+    let mut task = LeaderTask::new(&web, EVERY, "cannot turn alerts into mails; trying again");
     let mut pace = Pace::default();
     loop {
         let token = tokio::select! {
-            token = duty.next() => token,
+            token = task.next() => token,
             () = web.alerting.run_ended.notified() => {
-                duty.hurry();
+                task.run_again_now();
                 continue;
             }
         };
@@ -31,9 +31,9 @@ pub(crate) async fn run(web: WebState) {
         let summaries = close_summaries(&web, &token).await;
         let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut pace).await;
         if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
-            duty.hurry();
+            task.run_again_now();
         }
-        duty.ended(&token, summaries.and(has_more).map(drop));
+        task.finish(&token, summaries.and(has_more).map(drop));
     }
 }
 

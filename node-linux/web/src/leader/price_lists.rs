@@ -16,7 +16,7 @@ use std::{
 use symphony_model::records::Token;
 use symphony_store::{DatabaseError, FetchedFile};
 
-use super::task::Duty;
+use super::task::LeaderTask;
 use crate::{WebState, definitions::Feeds};
 
 /// Time between searches for lists. A file that this node stores starts one at once.
@@ -38,32 +38,32 @@ struct Search {
 
 /// Reads lists while this node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
-    let mut duty = Duty::new(&web, EVERY, "cannot store a price list; trying again");
+    let mut task = LeaderTask::new(&web, EVERY, "cannot store a price list; trying again");
     let mut search = None;
     loop {
         let token = tokio::select! {
-            token = duty.next() => token,
+            token = task.next() => token,
             () = web.database.file_stored() => {
-                duty.hurry();
+                task.run_again_now();
                 continue;
             }
         };
-        let turn = async {
+        let round = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             find_lists(&web, &feeds, &token, &mut search).await?;
             let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
             Box::pin(import::import(&web, &token, next)).await.map(|()| true)
         };
         let begun = std::time::Instant::now();
-        let has_worked = turn.await;
+        let has_worked = round.await;
         if matches!(has_worked, Ok(false)) {
             web.lists_read.send_replace(Some(begun));
         }
         if matches!(has_worked, Ok(true)) {
             web.alerting.run_ended.notify_one();
-            duty.hurry();
+            task.run_again_now();
         }
-        duty.ended(&token, has_worked.map(drop));
+        task.finish(&token, has_worked.map(drop));
     }
 }
 
@@ -95,14 +95,14 @@ async fn find_lists(
     if feeds.active().next().is_none() {
         return Ok(());
     }
-    let settled_ms = database.now_ms().await? - COMMIT_MS;
+    let committed_until_ms = database.now_ms().await? - COMMIT_MS;
     let mut from_ms = search.since_ms;
     loop {
         let files = database.fetched_files(from_ms).await?;
         let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);
         for file in files {
             if let Some(feed) =
-                feeds.of(&file.path).filter(|feed| feeds.is_active(feed) && !search.seen.contains(&file))
+                feeds.for_path(&file.path).filter(|feed| feeds.is_active(feed) && !search.seen.contains(&file))
             {
                 database.add_price_list(token, feed, &file).await?;
                 search.seen.insert(file);
@@ -112,8 +112,8 @@ async fn find_lists(
             break;
         }
     }
-    search.since_ms = settled_ms;
-    search.seen.retain(|file| file.stored_at_ms >= settled_ms);
+    search.since_ms = committed_until_ms;
+    search.seen.retain(|file| file.stored_at_ms >= committed_until_ms);
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! The leader's care of old data: deletes the expired, and brings those of earlier releases up to date.
+//! Deletes expired data, and converts the data of earlier releases. Only the leader does this.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use symphony_protocols::unix_time::now_ms;
 use symphony_store::{DatabaseError, FetchedFile};
 use tokio::time::{Instant, sleep};
 
-use super::task::Duty;
+use super::task::LeaderTask;
 use crate::WebState;
 
 /// Time between searches for old data.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const CHECK_EVERY: Duration = Duration::from_secs(10);
 
 /// Time between searches for items of an earlier release.
 const SUMMARIZE_EVERY: Duration = Duration::from_secs(2);
@@ -24,22 +24,23 @@ const CLOCKS_APART_MAX: Duration = Duration::from_secs(3600);
 
 /// Deletes old data while this node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
-    let mut duty = Duty::new(&web, LOOK_EVERY, "cannot delete old data; trying again");
+    let mut task = LeaderTask::new(&web, CHECK_EVERY, "cannot delete old data; trying again");
     loop {
-        let token = duty.next().await;
-        duty.ended(&token, delete_expired(&web, &token).await);
+        let token = task.next().await;
+        task.finish(&token, delete_expired(&web, &token).await);
     }
 }
 
 /// Brings the items that an earlier release has written up to date while this node leads, until dropped.
 pub(crate) async fn summarize(web: WebState) {
-    let mut duty = Duty::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
+    let mut task =
+        LeaderTask::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
     loop {
-        let token = duty.next().await;
+        let token = task.next().await;
         let step = || async {
             Ok(web.database.catch_up_items(&token).await? > 0 || web.database.catch_up_sites(&token).await?)
         };
-        duty.ended(&token, in_steps(step).await);
+        task.finish(&token, in_steps(step).await);
     }
 }
 
@@ -108,7 +109,7 @@ async fn awaited_files(web: &WebState, expired: &Expired, since_ms: i64) -> Resu
     let mut files = web.database.unread_files(expired, since_ms).await?;
     if !files.is_empty() {
         let defined = web.definitions.current().await?;
-        files.retain(|file| defined.feeds.of(&file.path).is_some());
+        files.retain(|file| defined.feeds.for_path(&file.path).is_some());
     }
     Ok(files)
 }

@@ -1,4 +1,4 @@
-//! Work that a node does at intervals while it leads.
+//! The timer and the error handling of a task that repeats while this node leads.
 
 use std::time::Duration;
 
@@ -8,24 +8,24 @@ use tokio::time::Interval;
 
 use crate::{WebState, leadership::LeadershipHandle, ticks::every};
 
-/// The turns of such work.
-pub(crate) struct Duty {
+/// Paces the rounds of one task, and logs its failures.
+pub(crate) struct LeaderTask {
     leadership: LeadershipHandle,
     database: Store,
     ticks: Interval,
     /// The log line for the first of several failures.
-    complaint: &'static str,
+    failure_message: &'static str,
     has_failed: bool,
 }
 
-impl Duty {
-    pub(crate) fn new(web: &WebState, interval: Duration, complaint: &'static str) -> Self {
+impl LeaderTask {
+    pub(crate) fn new(web: &WebState, interval: Duration, failure_message: &'static str) -> Self {
         let leadership = web.leadership.clone();
         let database = web.database.clone();
-        Self { leadership, database, ticks: every(interval), complaint, has_failed: false }
+        Self { leadership, database, ticks: every(interval), failure_message, has_failed: false }
     }
 
-    /// Waits for the next turn in which this node leads, and returns its token.
+    /// Waits for the next round in which this node leads, and returns its fence token.
     pub(crate) async fn next(&mut self) -> Token {
         loop {
             self.ticks.tick().await;
@@ -36,13 +36,13 @@ impl Duty {
         }
     }
 
-    /// Lets the next turn begin at once.
-    pub(crate) fn hurry(&mut self) {
+    /// Lets the next round begin at once.
+    pub(crate) fn run_again_now(&mut self) {
         self.ticks.reset_immediately();
     }
 
-    /// Takes the result of a turn. If another leader holds the fence, the promotion of this node ends.
-    pub(crate) fn ended(&mut self, token: &Token, result: Result<(), DatabaseError>) {
+    /// Takes the result of a round. If another leader holds the fence, the promotion of this node ends.
+    pub(crate) fn finish(&mut self, token: &Token, result: Result<(), DatabaseError>) {
         let had_failed = std::mem::take(&mut self.has_failed);
         match result {
             Ok(()) => {}
@@ -50,7 +50,7 @@ impl Duty {
             Err(error) => {
                 self.has_failed = true;
                 if !had_failed {
-                    tracing::warn!(%error, "{}", self.complaint);
+                    tracing::warn!(%error, "{}", self.failure_message);
                 }
             }
         }

@@ -26,7 +26,9 @@ pub(super) async fn log_out(
 ) -> Result<Response, Page> {
     authorize(&console, &headers, &form.csrf).await?;
     let web = &console.web;
-    if let Some(session) = Session::of(&web.bearer, &headers).filter(|it| web.config.api.private || it.is_revocable) {
+    if let Some(session) =
+        Session::from_headers(&web.bearer, &headers).filter(|it| web.config.api.private || it.is_revocable)
+    {
         let ended = web.database.remove_login(&session.cookie_value()).await;
         ended.map_err(|error| Page::database_error(&Frame::without_menu(), &error))?;
     }

@@ -8,8 +8,8 @@ fn state(id: &str, item: &str, site: &str) -> Message {
     raw_message(id, Item { site: site.into(), ..item }.to_message().unwrap())
 }
 
-/// Starts a pump whose leader fails to store the messages `bad`.
-async fn pump(messages: &[Message], bad: &[&str], timeouts: Timeouts) -> (Running, StandIn) {
+/// Starts a consumer whose leader fails to store the messages `bad`.
+async fn consumer(messages: &[Message], bad: &[&str], timeouts: Timeouts) -> (Running, StandIn) {
     let broker = RecordingBroker::default();
     messages.iter().for_each(|message| broker.put(message.clone()));
     let web = StandIn::start(7, []).await;
@@ -24,7 +24,7 @@ fn stored(web: &StandIn) -> Vec<String> {
 #[tokio::test]
 async fn a_later_state_waits_for_a_failing_one_and_other_items_do_not() {
     let messages = [state("a1", "a", "x"), state("b1", "b", "x"), state("a2", "a", "x")];
-    let (running, web) = pump(&messages, &["a1"], long()).await;
+    let (running, web) = consumer(&messages, &["a1"], long()).await;
     eventually(async || !stored(&web).is_empty()).await;
     running.broker.put(state("a3", "a", "x"));
     running.broker.put(state("b2", "b", "x"));
@@ -41,7 +41,7 @@ async fn a_run_waits_for_the_items_of_its_site_and_they_wait_for_it() {
     let timeouts = Timeouts { upload: Duration::from_secs(1), ..long() };
     for (bad, before, after) in [("a", &["c"][..], &["a", "x", "b"][..]), ("x", &["a", "c"], &["x", "b"])] {
         let messages = [state("a", "a", "x"), runs::run("x"), state("b", "b", "x"), state("c", "c", "y")];
-        let (running, web) = pump(&messages, &[bad], timeouts).await;
+        let (running, web) = consumer(&messages, &[bad], timeouts).await;
         eventually(async || stored(&web).len() >= before.len()).await;
         web.set(|script| script.poison.clear());
         running.finished(4).await;
@@ -53,7 +53,7 @@ async fn a_run_waits_for_the_items_of_its_site_and_they_wait_for_it() {
 #[tokio::test]
 async fn a_bad_item_that_holds_others_back_is_given_up_without_further_traffic() {
     let messages = [state("a1", "a", "x"), state("b1", "b", "x"), state("a2", "a", "x"), runs::run("x")];
-    let (running, web) = pump(&messages, &["a1"], long()).await;
+    let (running, web) = consumer(&messages, &["a1"], long()).await;
     running.finished(4).await;
     assert!(running.broker.rejected().keys().eq(["a1"]));
     assert_eq!(stored(&web), ["b1", "a2", "x"]);
@@ -64,7 +64,7 @@ async fn a_bad_item_that_holds_others_back_is_given_up_without_further_traffic()
 async fn while_no_item_is_stored_only_one_at_a_time_is_given_up_for_those_that_wait() {
     let messages = [state("a", "a", "x"), state("b", "b", "x"), state("alone", "c", "y"), runs::run("x")];
     let timeouts = Timeouts { blocking: Duration::from_secs(3), ..long() };
-    let (running, web) = pump(&messages, &["a", "b", "alone"], timeouts).await;
+    let (running, web) = consumer(&messages, &["a", "b", "alone"], timeouts).await;
     eventually(async || !running.broker.rejected().is_empty()).await;
     let posts = web.posts().len();
     // The rest of this round.

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Starts a pump whose leader does not store the batch with the message `m00`.
-async fn pump(broker: &RecordingBroker) -> (Running, StandIn) {
+/// Starts a consumer whose leader does not store the batch with the message `m00`.
+async fn consumer(broker: &RecordingBroker) -> (Running, StandIn) {
     let web = StandIn::start(7, []).await;
     web.set(|script| script.poison = vec![("m00".into(), Mood::NotLeader(None))]);
     let running = Running::led_by(&web, broker, long());
@@ -18,7 +18,7 @@ async fn repeated(web: &StandIn) {
 #[tokio::test]
 async fn one_full_batch_is_uploaded_while_the_one_before_is_not_stored() {
     let broker = filled(3 * BATCH_LEN);
-    let (running, web) = pump(&broker).await;
+    let (running, web) = consumer(&broker).await;
     repeated(&web).await;
     eventually(async || broker.acked().len() >= BATCH_LEN).await;
     assert_eq!(web.stored(), ids(2 * BATCH_LEN)[BATCH_LEN..]);
@@ -34,7 +34,7 @@ async fn an_item_a_message_id_and_a_run_never_overtake_the_batch_before() {
     {
         let broker = filled(2 * BATCH_LEN - 1);
         broker.put(last.clone());
-        let (running, web) = pump(&broker).await;
+        let (running, web) = consumer(&broker).await;
         repeated(&web).await;
         assert_eq!(web.stored(), [""; 0], "{}", last.id);
         web.set(|script| script.poison.clear());

@@ -11,8 +11,8 @@ pub(super) fn run(name: &str) -> Message {
     Message { id: name.into(), content_type: RunMessage::CONTENT_TYPE.into(), body }
 }
 
-/// Starts a pump with these messages. Names that begin with `run` are about runs.
-async fn pump(names: &[&str], poison: &[(&str, Mood)], timeouts: Timeouts) -> (Running, StandIn) {
+/// Starts a consumer with these messages. Names that begin with `run` are about runs.
+async fn consumer(names: &[&str], poison: &[(&str, Mood)], timeouts: Timeouts) -> (Running, StandIn) {
     let broker = RecordingBroker::default();
     for name in names {
         broker.put(if name.starts_with("run") { run(name) } else { message(name) });
@@ -26,7 +26,7 @@ async fn pump(names: &[&str], poison: &[(&str, Mood)], timeouts: Timeouts) -> (R
 #[tokio::test]
 async fn runs_and_items_are_stored_in_the_order_of_the_queue() {
     let names = ["run1", "a", "b", "run2", "run3", "c"];
-    let (running, web) = pump(&names, &[], long()).await;
+    let (running, web) = consumer(&names, &[], long()).await;
     running.finished(6).await;
     assert_eq!(web.set(|script| script.stored.clone()), names);
     assert_eq!(running.broker.acked().len(), 6);
@@ -36,7 +36,7 @@ async fn runs_and_items_are_stored_in_the_order_of_the_queue() {
 
 #[tokio::test]
 async fn a_run_of_another_site_overtakes_an_item_that_keeps_failing_and_does_not_make_it_a_dead_letter() {
-    let (running, web) = pump(&["a", "run1", "run2", "run3", "run4"], &[("a", Mood::Status(500))], long()).await;
+    let (running, web) = consumer(&["a", "run1", "run2", "run3", "run4"], &[("a", Mood::Status(500))], long()).await;
     eventually(async || running.broker.acked().len() == 4).await;
     web.set(|script| script.poison.clear());
     running.finished(5).await;
@@ -47,7 +47,7 @@ async fn a_run_of_another_site_overtakes_an_item_that_keeps_failing_and_does_not
 #[tokio::test]
 async fn runs_are_dropped_if_the_leader_has_no_route_for_them() {
     let poison = [("run1", Mood::Status(404)), ("run2", Mood::Status(405))];
-    let (mut running, web) = pump(&["run1", "a", "run2", "b"], &poison, long()).await;
+    let (mut running, web) = consumer(&["run1", "a", "run2", "b"], &poison, long()).await;
     running.finished(4).await;
     assert_eq!((web.stored(), web.posts().len()), (vec!["a".to_owned(), "b".to_owned()], 4));
     assert!(running.broker.rejected().is_empty() && running.mails.try_next().is_none());
@@ -59,7 +59,7 @@ async fn runs_are_dropped_if_the_leader_has_no_route_for_them() {
 async fn a_run_that_can_never_be_stored_is_a_dead_letter_and_holds_no_item_back() {
     let poison = [("run1", Mood::Content), ("run2", Mood::Status(500))];
     let timeouts = Timeouts { upload: Duration::from_secs(1), ..long() };
-    let (running, web) = pump(&["run1", "run2", "a", "run3"], &poison, timeouts).await;
+    let (running, web) = consumer(&["run1", "run2", "a", "run3"], &poison, timeouts).await;
     running.broker.put(Message { body: "{}".into(), ..run("run4") });
     running.finished(5).await;
     assert!(running.broker.rejected().keys().eq(["run1", "run2", "run4"]));

@@ -25,7 +25,7 @@ pub(super) async fn read(mut form: Multipart, names_format: bool) -> Result<NewF
     let mut modified_at_ms = None;
     let mut sha256 = None;
     let mut file = None;
-    while let Some(part) = form.next_field().await.map_err(|error| of_form(&error))? {
+    while let Some(part) = form.next_field().await.map_err(|error| form_problem(&error))? {
         let name = part.name().unwrap_or_default().to_owned();
         let is_repeated = match name.as_str() {
             "path" => path.replace(text(part, &name).await?).is_some(),
@@ -72,7 +72,7 @@ struct Content {
 async fn content(mut part: Field<'_>) -> Result<Content, Problem> {
     let content_type = part.content_type().unwrap_or("application/octet-stream").to_owned();
     let mut content = Vec::new();
-    while let Some(chunk) = part.chunk().await.map_err(|error| of_form(&error))? {
+    while let Some(chunk) = part.chunk().await.map_err(|error| form_problem(&error))? {
         if content.len().saturating_add(chunk.len()) > CONTENT_SIZE_MAX {
             let detail = format!("a file has at most {CONTENT_SIZE_MAX} bytes");
             return Err(Problem::content(StatusCode::PAYLOAD_TOO_LARGE, detail));
@@ -84,7 +84,7 @@ async fn content(mut part: Field<'_>) -> Result<Content, Problem> {
 
 async fn text(mut part: Field<'_>, name: &str) -> Result<String, Problem> {
     let mut text = Vec::new();
-    while let Some(chunk) = part.chunk().await.map_err(|error| of_form(&error))? {
+    while let Some(chunk) = part.chunk().await.map_err(|error| form_problem(&error))? {
         if text.len().saturating_add(chunk.len()) > TEXT_SIZE_MAX {
             return Err(Problem::unprocessable(format!("{name} has more than {TEXT_SIZE_MAX} bytes")));
         }
@@ -101,6 +101,6 @@ fn valid_path(path: String) -> Result<String, Problem> {
     Ok(path)
 }
 
-fn of_form(error: &MultipartError) -> Problem {
+fn form_problem(error: &MultipartError) -> Problem {
     Problem::new(error.status()).with_detail(error.body_text())
 }

@@ -50,7 +50,7 @@ pub(super) fn read(content: &[u8]) -> Option<Result<Found, String>> {
         unpack(content)
     } else if content.trim_ascii_start().starts_with(b"{") && content.len() as u64 <= JSON_SIZE_MAX {
         serde_json::from_slice(content)
-            .map(Backup::of_one_file)
+            .map(Backup::from_single_file)
             .map_err(|error| format!("the JSON is damaged: {error}"))
     } else {
         return None;
@@ -65,7 +65,7 @@ fn unpack(content: &[u8]) -> Result<Backup, String> {
     let mut backup = Backup::default();
     let mut legacy = None;
     let mut restock = Vec::new();
-    let mut room = JSON_SIZE_MAX;
+    let mut bytes_left = JSON_SIZE_MAX;
     for index in 0..archive.len() {
         let file = archive.by_index(index).map_err(|error| damaged(&error))?;
         let path = String::from_utf8_lossy(file.name_raw()).into_owned();
@@ -75,8 +75,10 @@ fn unpack(content: &[u8]) -> Result<Backup, String> {
             continue;
         }
         let mut json = Vec::new();
-        file.take(room + 1).read_to_end(&mut json).map_err(|error| damaged(&error))?;
-        room = room.checked_sub(json.len() as u64).ok_or("the backup has too many watches; import its url-list.txt")?;
+        file.take(bytes_left + 1).read_to_end(&mut json).map_err(|error| damaged(&error))?;
+        bytes_left = bytes_left
+            .checked_sub(json.len() as u64)
+            .ok_or("the backup has too many watches; import its url-list.txt")?;
         let value: Value = serde_json::from_slice(&json).map_err(|error| format!("{path} is damaged: {error}"))?;
         let id = folder.rsplit('/').next().unwrap_or_default().to_owned();
         match name {
@@ -94,12 +96,14 @@ fn unpack(content: &[u8]) -> Result<Backup, String> {
             .and_then(Value::as_object_mut)
             .map(|it| it.insert("restock_settings".into(), settings));
     }
-    Ok(legacy.filter(|_| backup.settings.is_null() && backup.watches.is_empty()).map_or(backup, Backup::of_one_file))
+    Ok(legacy
+        .filter(|_| backup.settings.is_null() && backup.watches.is_empty())
+        .map_or(backup, Backup::from_single_file))
 }
 
 impl Backup {
     #[expect(clippy::needless_pass_by_value, reason = "for `map`")]
-    fn of_one_file(file: Value) -> Self {
+    fn from_single_file(file: Value) -> Self {
         let watches = at(&file, "/watching").as_object().cloned().unwrap_or_default().into_iter().collect();
         Self { settings: at(&file, "/settings").clone(), watches, tags: BTreeMap::new() }
     }
@@ -109,7 +113,7 @@ impl Backup {
         let mut left_out = Vec::new();
         for watch in self.watches.values() {
             let mut omitted = Vec::new();
-            let what = urls::without_account(at(watch, "/url").as_str().unwrap_or_default());
+            let what = urls::without_credentials(at(watch, "/url").as_str().unwrap_or_default());
             match self.site(watch, &mut omitted) {
                 Ok(site) => sites.push(site),
                 Err(reason) => left_out.push(Omission::new(&what, reason)),
@@ -124,17 +128,17 @@ impl Backup {
 
     /// Returns the site for a watch, and adds the parts that it lacks to `omitted`.
     fn site(&self, watch: &Value, omitted: &mut Vec<&str>) -> Result<WantedSite, String> {
-        let address = at(watch, "/url").as_str().unwrap_or_default();
+        let url = at(watch, "/url").as_str().unwrap_or_default();
         let is_step =
             |step: &Value| !matches!(at(step, "/operation").as_str(), None | Some("Choose one" | "Goto site"));
-        if address.contains("{{") || address.contains("{%") {
+        if url.contains("{{") || url.contains("{%") {
             return Err("its address is a template".into());
         } else if at(watch, "/method").as_str().is_some_and(|method| method != "GET") {
             return Err("it sends another request than GET".into());
         } else if at(watch, "/browser_steps").as_array().is_some_and(|steps| steps.iter().any(is_step)) {
             return Err("it needs steps in a browser".into());
         }
-        let mut wanted = WantedSite::of_product(&urls::parse(address)?);
+        let mut wanted = WantedSite::for_product(&urls::parse(url)?);
         let tags: Vec<_> = at(watch, "/tags").as_array().into_iter().flatten().filter_map(|id| self.tag(id)).collect();
         let titles = tags.iter().filter_map(|tag| at(tag, "/title").as_str()).chain(at(watch, "/tag").as_str());
         let titles = titles.flat_map(|title| title.split(',')).map(str::trim).filter(|title| !title.is_empty());

@@ -1,4 +1,4 @@
-//! Reads addresses as people type them, and as text files and spreadsheets have them.
+//! Reads URLs as people type them, and as text files and spreadsheets have them.
 
 use csv::StringRecord;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
@@ -18,7 +18,7 @@ const ROWS_MAX: usize = 4 * IMPORTED_MAX;
 const QUOTED_LEN_MAX: usize = 100;
 
 /// The headings of the columns that are read.
-const ADDRESS_HEADINGS: [&str; 6] = ["url", "urls", "address", "addresses", "link", "links"];
+const URL_HEADINGS: [&str; 6] = ["url", "urls", "address", "addresses", "link", "links"];
 const TAG_HEADINGS: [&str; 2] = ["tag", "tags"];
 
 /// The sites in a file, and the parts of the file that are not imported.
@@ -27,7 +27,7 @@ pub(super) struct Found {
     pub(super) left_out: Vec<Omission>,
 }
 
-/// Reads an address. One that begins with a domain gets `https://`.
+/// Reads a URL. One that begins with a domain gets `https://`.
 pub(crate) fn parse(text: &str) -> Result<Url, String> {
     let text = text.trim_matches(|char: char| char.is_whitespace() || "\"'<>\u{200b}\u{feff}".contains(char));
     let host = text.split(['/', '?', '#']).next().unwrap_or_default();
@@ -38,10 +38,10 @@ pub(crate) fn parse(text: &str) -> Result<Url, String> {
     url.ok_or_else(|| format!("“{}” is no address such as https://shop.example/oak-table", quoted(text)))
 }
 
-/// Returns an address that can be shown.
-pub(super) fn without_account(address: &str) -> String {
+/// Returns a URL that can be shown.
+pub(super) fn without_credentials(address: &str) -> String {
     let Ok(mut url) = Url::parse(address) else { return quoted(address) };
-    // Only addresses without a host refuse, and they have no account.
+    // Only URLs without a host refuse, and they have no account.
     let _ = (url.set_username(""), url.set_password(None));
     url.into()
 }
@@ -51,7 +51,7 @@ pub(super) fn usual_rule() -> Map<String, Value> {
     Map::from_iter([("price_fell".into(), json!(0)), ("back_in_stock".into(), json!(true))])
 }
 
-/// Reads a table with a column of addresses, or else an address on each line. Words after an address are its tags.
+/// Reads a table with a column of URLs, or else a URL on each line. Words after a URL are its tags.
 pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
     if content.len() > LIST_SIZE_MAX {
         return Err(format!("a list of addresses has at most {} MiB", LIST_SIZE_MAX >> 20));
@@ -68,7 +68,7 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
     for Row { line, address, tags } in rows {
         match parse(&address) {
             Ok(address) => {
-                let mut wanted = WantedSite { rule: has_alerts.then(usual_rule), ..WantedSite::of_product(&address) };
+                let mut wanted = WantedSite { rule: has_alerts.then(usual_rule), ..WantedSite::for_product(&address) };
                 let tags = tags.split([',', ';']).map(str::trim).filter(|tag| !tag.is_empty());
                 wanted.site.insert("tags".into(), tags.collect());
                 sites.push(wanted);
@@ -103,11 +103,11 @@ fn lines(text: &str) -> Vec<Row> {
         let (address, tags) = split.unwrap_or((text, ""));
         Row { line, address: address.to_owned(), tags: tags.to_owned() }
     };
-    let is_heading = |text: &str| ADDRESS_HEADINGS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_matches('"')));
+    let is_heading = |text: &str| URL_HEADINGS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_matches('"')));
     filled.skip_while(|(_, text)| is_heading(text)).map(row).collect()
 }
 
-/// Returns none unless the text is a table: it has a heading for its addresses, or they stand in cells of their own.
+/// Returns none unless the text is a table: it has a heading for its URLs, or they stand in cells of their own.
 fn table(text: &str, left_out: &mut Vec<Omission>) -> Option<Vec<Row>> {
     let Table { headings, rows, address } = [b'\t', b';', b','].into_iter().find_map(|it| Table::parse(text, it))?;
     let width = headings.as_ref().or(rows.first())?.len();
@@ -132,7 +132,7 @@ fn table(text: &str, left_out: &mut Vec<Omission>) -> Option<Vec<Row>> {
 struct Table {
     headings: Option<StringRecord>,
     rows: Vec<StringRecord>,
-    /// The column of the addresses.
+    /// The column of the URLs.
     address: usize,
 }
 
@@ -144,13 +144,13 @@ impl Table {
         let records = reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok);
         let mut rows: Vec<_> = records.filter(|row| row.iter().any(|cell| !cell.is_empty())).collect();
         let with_scheme = |row: &StringRecord| row.iter().position(|cell| cell.contains("://") && parse(cell).is_ok());
-        let has_heading = |row: &StringRecord| column(row, &ADDRESS_HEADINGS).is_some();
+        let has_heading = |row: &StringRecord| column(row, &URL_HEADINGS).is_some();
         let first = rows.iter().position(|row| has_heading(row) || with_scheme(row).is_some())?;
         let first = if rows.get(first).is_some_and(has_heading) { first + 1 } else { first };
         let headings = rows.drain(..first).next_back().filter(|headings| headings.len() > 1);
-        let named = headings.as_ref().and_then(|headings| column(headings, &ADDRESS_HEADINGS));
+        let named = headings.as_ref().and_then(|headings| column(headings, &URL_HEADINGS));
         let address = named.or_else(|| with_scheme(rows.first()?))?;
-        // An address may have commas and semicolons of its own. If it comes first, what follows may be a part of it.
+        // A URL may have commas and semicolons of its own. If it comes first, what follows may be a part of it.
         let has_words = |row: &StringRecord| row.len() == 2 && row.get(1).is_some_and(|cell| cell.contains(' '));
         let is_even = rows.iter().all(|row| Some(row.len()) == rows.first().map(StringRecord::len));
         let is_table = headings.is_some() || address > 0 || (is_even && rows.len() > 1 && rows.iter().any(has_words));
@@ -172,10 +172,10 @@ mod tests {
 
     const OAK: &str = "https://a.example/oak,table;2";
 
-    /// Returns each address with its tags, and what is left out.
+    /// Returns each URL with its tags, and what is left out.
     fn found(content: impl AsRef<[u8]>) -> (Vec<String>, Vec<String>) {
         let Found { sites, left_out } = read(content.as_ref(), false).unwrap();
-        let sites = sites.iter().map(|it| format!("{} {}", it.address(), it.site["tags"])).collect();
+        let sites = sites.iter().map(|it| format!("{} {}", it.url(), it.site["tags"])).collect();
         (sites, left_out.into_iter().map(|it| it.what).collect())
     }
 

@@ -8,7 +8,7 @@ use symphony_model::{
 use symphony_store::{DatabaseError, Store};
 
 /// Returns the last stored list of a feed, and what a reading needs to know of it.
-pub(super) async fn recall(
+pub(super) async fn last_list(
     database: &Store,
     token: &Token,
     feed: &str,

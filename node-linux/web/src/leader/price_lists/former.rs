@@ -1,4 +1,6 @@
-//! Reads the list again that another version has stored last. That tells the supplier's changes from corrections.
+//! After an upgrade, reads a feed's previous list again with the new reader.
+//!
+//! A value that differs only because the reader has changed is then a correction, and not a change by the supplier.
 
 use std::ops::ControlFlow;
 

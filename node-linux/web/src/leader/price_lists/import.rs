@@ -31,7 +31,7 @@ pub(super) async fn import(
     token: &Token,
     NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
-    let (last, memory) = compare::recall(database, token, &list.settings.name).await?;
+    let (last, memory) = compare::last_list(database, token, &list.settings.name).await?;
     let import = Import { database, alerting, definitions, has_scraped_items, token, last };
     let is_begun = list.state == ListState::Storing;
     if is_outdated && !is_begun {

@@ -1,4 +1,4 @@
-//! The part "Channels" of the page Settings: adds, tests and removes the notification services of the usual recipients.
+//! The part "Channels" of the Settings page: adds, tests and removes the notification services of the usual recipients.
 
 use axum::http::Method;
 use maud::{Markup, html};
@@ -11,7 +11,7 @@ use crate::{
     api::channels::{ChannelRequest, ChannelUses, ChannelView},
     ui::{
         forms::{
-            form::{self, Control, Input, Typed},
+            form::{self, Control, FormData, Input},
             operator::Operator,
         },
         widgets::value,
@@ -28,7 +28,7 @@ pub(crate) const INPUTS: [Input; 5] = [
     Input::new("instead_of_mail", "Send no mails about these", Control::Checkbox, ""),
 ];
 
-const SPELLINGS: [(&str, &str); 9] = [
+const URL_EXAMPLES: [(&str, &str); 9] = [
     ("ntfy", "`ntfy://TOPIC`, or `ntfys://USER:PASSWORD@HOST/TOPIC`"),
     ("Telegram", "`tgram://BOT_TOKEN/CHAT_ID`"),
     ("Discord", "the URL of a webhook, as Discord shows it"),
@@ -41,54 +41,54 @@ const SPELLINGS: [(&str, &str); 9] = [
 ];
 
 /// Returns whether a form is this one.
-pub(crate) fn is_own(typed: &Typed) -> bool {
-    typed.get("action") == "add_channel" || typed.has("test_channel") || typed.has("remove_channel")
+pub(crate) fn is_own(data: &FormData) -> bool {
+    data.get("action") == "add_channel" || data.has("test_channel") || data.has("remove_channel")
 }
 
 /// Carries out the form, and returns the notice of the success.
-pub(crate) async fn carry_out(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
+pub(crate) async fn execute(operator: &Operator, data: &FormData) -> Result<Markup, Problem> {
     let path = |name: &str| format!("{PATH}/{}", encoded(name));
     let test = async |name: &str| {
         let outcome = operator.send_sample(SampleRequest { rule: None, channel: Some(name.to_owned()) }).await?;
         Ok(form::success(&format!("A test was {outcome}.")))
     };
-    if typed.has("test_channel") {
-        return test(typed.verbatim("test_channel")).await;
-    } else if typed.has("remove_channel") {
-        operator.ask::<()>(Method::DELETE, &path(typed.verbatim("remove_channel"))).await?;
+    if data.has("test_channel") {
+        return test(data.verbatim("test_channel")).await;
+    } else if data.has("remove_channel") {
+        operator.request::<()>(Method::DELETE, &path(data.verbatim("remove_channel"))).await?;
         return Ok(form::success("The channel is removed."));
     }
     let destinations =
-        Destination::of_url(typed.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
+        Destination::of_url(data.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
     let service = destinations.first().map_or("", |it| it.service.name());
     let known = read(operator).await?;
     let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));
     let free = names.find(|name| known.iter().all(|channel| channel.name != *name)).unwrap_or_default();
-    let name = typed.filled("channel").unwrap_or(&free);
+    let name = data.filled("channel").unwrap_or(&free);
 
     let uses = ChannelUses {
-        alerts: typed.has("alerts"),
-        problems: typed.has("problems"),
-        instead_of_mail: typed.has("instead_of_mail"),
+        alerts: data.has("alerts"),
+        problems: data.has("problems"),
+        instead_of_mail: data.has("instead_of_mail"),
     };
-    let request = ChannelRequest { url: Some(typed.get("url").to_owned()), uses };
+    let request = ChannelRequest { url: Some(data.get("url").to_owned()), uses };
     operator.send::<()>(Method::PUT, &path(name), &request).await?;
     test(name).await.map_err(form::saved_but_not_sent)
 }
 
 pub(crate) async fn read(operator: &Operator) -> Result<Vec<ChannelView>, Problem> {
-    operator.ask(Method::GET, PATH).await
+    operator.request(Method::GET, PATH).await
 }
 
 /// Returns the content of the form.
-pub(crate) fn form(channels: &[ChannelView], mut typed: Typed) -> Markup {
-    typed.set("url", "");
+pub(crate) fn form(channels: &[ChannelView], mut data: FormData) -> Markup {
+    data.set("url", "");
     html! {
         p { "A channel brings alerts to your phone or your chat." }
-        (form::inputs(&INPUTS, &typed))
+        (form::inputs(&INPUTS, &data))
         details {
             summary { "URLs of each service" }
-            ul { @for (service, spelling) in SPELLINGS { li { b { (service) ": " } (value::prose(spelling)) } } }
+            ul { @for (service, example) in URL_EXAMPLES { li { b { (service) ": " } (value::prose(example)) } } }
         }
         div.toolbar { button name="action" value="add_channel" { "Add it and send a test" } }
         ul.entries {

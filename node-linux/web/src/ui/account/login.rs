@@ -69,7 +69,7 @@ pub(crate) async fn page(
 ) -> Response {
     let next = next_page(&console, query.next.as_deref());
     let refusal = query.form_refused.then_some("Nothing was changed, because you are not logged in.");
-    match Session::of(&console.web.bearer, &headers) {
+    match Session::from_headers(&console.web.bearer, &headers) {
         Some(_) => Redirect::to(next).into_response(),
         None => render(&console, next, refusal).await.into_response(),
     }
@@ -154,10 +154,10 @@ pub(crate) async fn set_password(
     let web = &console.web;
     let begun = async {
         web.passwords.set(&web.database, &form.password, Some(&form.code)).await?;
-        if let Some((time_zone, token)) = form.time_zone.clone().zip(web.leadership.current().promoted)
+        if let Some((time_zone, fence)) = form.time_zone.clone().zip(web.leadership.current().promoted)
             && let Ok(general) =
                 (General { time_zone: Some(time_zone), public_url: own_url(&console, &headers) }).checked()
-            && web.database.set_preference(&token, General::NAME, &general).await.is_ok()
+            && web.database.set_preference(&fence, General::NAME, &general).await.is_ok()
         {
             web.general.send_replace(general);
         }
@@ -219,7 +219,7 @@ async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
     Page::ok(layout::page(&frame, "Log in", &main))
 }
 
-fn render_invitation(console: &Console, typed: &Invitation, refusal: Option<&Problem>) -> Page {
+fn render_invitation(console: &Console, data: &Invitation, refusal: Option<&Problem>) -> Page {
     let is_first = *console.web.general.borrow() == General::default();
     let protection = match console.web.config.api.private {
         true => "It protects all pages.",
@@ -229,7 +229,7 @@ fn render_invitation(console: &Console, typed: &Invitation, refusal: Option<&Pro
         div.heading { h1 { "Choose a password" } }
         (form::refusal(refusal, &[]))
         form.card.panel method="post" action="/app/password" {
-            input type="hidden" name="code" value=(typed.code);
+            input type="hidden" name="code" value=(data.code);
             div.inputs {
                 div.field {
                     label for="password" { "Password" }
@@ -237,7 +237,7 @@ fn render_invitation(console: &Console, typed: &Invitation, refusal: Option<&Pro
                         autocomplete="new-password" aria-describedby="hint";
                     p.hint #hint { "At least " (PASSWORD_LEN_MIN) " characters. " (protection) }
                 }
-                @if is_first { (time::zone_choice(&typed.time_zone.clone().unwrap_or_else(time::system_zone))) }
+                @if is_first { (time::zone_choice(&data.time_zone.clone().unwrap_or_else(time::system_zone))) }
             }
             div.toolbar { button { "Save and log in" } }
         }

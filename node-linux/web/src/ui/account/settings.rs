@@ -19,7 +19,7 @@ use crate::{
     api::settings::{NewToken, PasswordRequest, TokenRequest, TokenView},
     ui::{
         forms::{
-            form::{self, Control, Input, Typed},
+            form::{self, Control, FormData, Input},
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
@@ -73,7 +73,7 @@ const PASSWORD: [Input; 2] = [
 /// The form that was sent, with the notice of its success or the reason of its refusal.
 struct SentForm<'a> {
     part: Part,
-    typed: &'a Typed,
+    data: &'a FormData,
     outcome: Result<Markup, Problem>,
 }
 
@@ -114,44 +114,42 @@ pub(crate) async fn page(operator: Operator) -> Page {
 }
 
 /// `POST /app/settings`.
-pub(crate) async fn submit(Submitted(operator, typed): Submitted) -> Response {
-    let part = match typed.get("action") {
-        _ if channels::is_own(&typed) => Part::Channels,
+pub(crate) async fn submit(Submitted(operator, data): Submitted) -> Response {
+    let part = match data.get("action") {
+        _ if channels::is_own(&data) => Part::Channels,
         "general" => Part::General,
         "add_token" | "" => Part::Tokens,
         "password" => Part::Password,
         _ => Part::Mail,
     };
-    match Box::pin(carry_out(&operator, part, &typed)).await {
+    match Box::pin(execute(&operator, part, &data)).await {
         Ok(_) if part == Part::Password => Redirect::to("/app/login").into_response(),
-        outcome => Box::pin(show(&operator, Some(SentForm { part, typed: &typed, outcome }))).await.into_response(),
+        outcome => Box::pin(show(&operator, Some(SentForm { part, data: &data, outcome }))).await.into_response(),
     }
 }
 
 /// Sends a form to the API, and returns the notice of the success.
-async fn carry_out(operator: &Operator, part: Part, typed: &Typed) -> Result<Markup, Problem> {
-    match (part, typed.get("action")) {
-        (Part::Channels, _) => return channels::carry_out(operator, typed).await,
-        (Part::Mail, "test_mail") => return save_and_test_mail(operator, typed).await,
-        (Part::Mail, "forget_mail") => operator.ask::<()>(Method::DELETE, MAIL_PATH).await?,
-        (Part::Mail, _) => operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(typed)?).await?,
+async fn execute(operator: &Operator, part: Part, data: &FormData) -> Result<Markup, Problem> {
+    match (part, data.get("action")) {
+        (Part::Channels, _) => return channels::execute(operator, data).await,
+        (Part::Mail, "test_mail") => return save_and_test_mail(operator, data).await,
+        (Part::Mail, "forget_mail") => operator.request::<()>(Method::DELETE, MAIL_PATH).await?,
+        (Part::Mail, _) => operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(data)?).await?,
         (Part::General, _) => {
             let request = General {
-                time_zone: typed.filled("time_zone").map(str::to_owned),
-                public_url: typed.filled("public_url").map(str::to_owned),
+                time_zone: data.filled("time_zone").map(str::to_owned),
+                public_url: data.filled("public_url").map(str::to_owned),
             };
             operator.send::<()>(Method::PUT, GENERAL_PATH, &request).await?;
         }
-        (Part::Tokens, "add_token") => return add_token(operator, typed).await,
+        (Part::Tokens, "add_token") => return add_token(operator, data).await,
         (Part::Tokens, _) => {
-            operator.ask::<()>(Method::DELETE, &format!("/v1/tokens/{}", encoded(typed.verbatim("revoke")))).await?;
+            operator.request::<()>(Method::DELETE, &format!("/v1/tokens/{}", encoded(data.verbatim("revoke")))).await?;
             return Ok(form::success("The token is revoked."));
         }
         (Part::Password, _) => {
-            let request = PasswordRequest {
-                current: typed.verbatim("current").to_owned(),
-                new: typed.verbatim("new").to_owned(),
-            };
+            let request =
+                PasswordRequest { current: data.verbatim("current").to_owned(), new: data.verbatim("new").to_owned() };
             operator.send::<()>(Method::PUT, "/v1/password", &request).await?;
         }
     }
@@ -159,10 +157,10 @@ async fn carry_out(operator: &Operator, part: Part, typed: &Typed) -> Result<Mar
 }
 
 /// Sends a test mail. A form without a host saves nothing, and tests the present server.
-async fn save_and_test_mail(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
-    let saves = typed.has("host");
+async fn save_and_test_mail(operator: &Operator, data: &FormData) -> Result<Markup, Problem> {
+    let saves = data.has("host");
     if saves {
-        operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(typed)?).await?;
+        operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(data)?).await?;
     }
 
     let sent = operator.send_sample(SampleRequest::default()).await;
@@ -170,30 +168,30 @@ async fn save_and_test_mail(operator: &Operator, typed: &Typed) -> Result<Markup
     Ok(form::success(&format!("A test was {outcome}.")))
 }
 
-fn mail_server(typed: &Typed) -> Result<MailServer, Problem> {
-    let port = typed.filled("port").map(str::parse).transpose();
+fn mail_server(data: &FormData) -> Result<MailServer, Problem> {
+    let port = data.filled("port").map(str::parse).transpose();
     let port = port.map_err(|_| Problem::unprocessable("port: expected a number such as 587"))?;
-    let encryption = match typed.get("encryption") {
+    let encryption = match data.get("encryption") {
         "" | "starttls" => Encryption::Starttls,
         "tls" => Encryption::Tls,
         "none" => Encryption::None,
         _ => return Err(Problem::unprocessable("encryption: expected starttls, tls or none")),
     };
-    let recipients = typed.get("to").split(',').map(str::trim).filter(|address| !address.is_empty());
+    let recipients = data.get("to").split(',').map(str::trim).filter(|address| !address.is_empty());
 
     Ok(MailServer {
-        host: typed.get("host").to_owned(),
+        host: data.get("host").to_owned(),
         port,
         encryption,
-        user: typed.filled("user").map(str::to_owned),
-        password: typed.has("password").then(|| typed.verbatim("password").to_owned()),
-        from: typed.filled("from").map(str::to_owned),
+        user: data.filled("user").map(str::to_owned),
+        password: data.has("password").then(|| data.verbatim("password").to_owned()),
+        from: data.filled("from").map(str::to_owned),
         to: recipients.map(str::to_owned).collect(),
     })
 }
 
-async fn add_token(operator: &Operator, typed: &Typed) -> Result<Markup, Problem> {
-    let request = TokenRequest { name: typed.get("name").to_owned() };
+async fn add_token(operator: &Operator, data: &FormData) -> Result<Markup, Problem> {
+    let request = TokenRequest { name: data.get("name").to_owned() };
     let NewToken { token } = operator.send(Method::POST, "/v1/tokens", &request).await?;
     Ok(html! {
         p.banner.good role="status" { "Copy the token now, as it is not shown again: " code #new-token { (token) } }
@@ -202,9 +200,9 @@ async fn add_token(operator: &Operator, typed: &Typed) -> Result<Markup, Problem
 
 async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     let stored = tokio::try_join!(
-        operator.ask::<Value>(Method::GET, MAIL_PATH),
-        operator.ask::<Value>(Method::GET, GENERAL_PATH),
-        operator.ask::<Vec<TokenView>>(Method::GET, "/v1/tokens"),
+        operator.request::<Value>(Method::GET, MAIL_PATH),
+        operator.request::<Value>(Method::GET, GENERAL_PATH),
+        operator.request::<Vec<TokenView>>(Method::GET, "/v1/tokens"),
         channels::read(operator),
     );
     let refusal = sent.as_ref().and_then(|sent| sent.outcome.as_ref().err());
@@ -215,9 +213,9 @@ async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     };
 
     // A refused form keeps what the user has entered.
-    let typed = |part, stored: &Value, inputs: &[Input]| match &sent {
-        Some(sent) if sent.part == part && sent.outcome.is_err() => sent.typed.clone(),
-        _ => Typed::of(stored, inputs),
+    let data = |part, stored: &Value, inputs: &[Input]| match &sent {
+        Some(sent) if sent.part == part && sent.outcome.is_err() => sent.data.clone(),
+        _ => FormData::from_settings(stored, inputs),
     };
     let section = |part: Part, id: &str, title: &str, inputs: &[Input], content: Markup| {
         html! {
@@ -236,19 +234,19 @@ async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     let usual = json!({"encryption": "starttls"});
     let uses_configured_server = mail.is_null() && has_configured_server(operator).await;
     let uses = json!({"alerts": true, "problems": true, "instead_of_mail": mail.is_null() && !uses_configured_server});
-    let channels_form = channels::form(&known, typed(Part::Channels, &uses, &channels::INPUTS));
+    let channels_form = channels::form(&known, data(Part::Channels, &uses, &channels::INPUTS));
     let mail_form = mail_form(
-        &typed(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL),
+        &data(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL),
         !mail.is_null(),
         uses_configured_server,
     );
-    let general = typed(Part::General, &general, &GENERAL);
+    let general = data(Part::General, &general, &GENERAL);
     let general_form = general_form(&general);
-    let tokens_form = tokens_form(&typed(Part::Tokens, &Value::Null, &TOKEN), &tokens);
+    let tokens_form = tokens_form(&data(Part::Tokens, &Value::Null, &TOKEN), &tokens);
     let web = &operator.console.web;
     // On a public server, a login with the API token outlasts the password.
     let password_button = if web.config.api.private { "Change it, and log out everywhere" } else { "Change it" };
-    let password_form = password_form(&typed(Part::Password, &Value::Null, &PASSWORD), password_button);
+    let password_form = password_form(&data(Part::Password, &Value::Null, &PASSWORD), password_button);
 
     let has_password = web.config.api.private || matches!(web.database.password_hash().await, Ok(Some(_)));
     let main = html! {
@@ -262,12 +260,12 @@ async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     operator.page(Section::Settings, "Settings", main, refusal).await
 }
 
-fn mail_form(typed: &Typed, is_stored: bool, uses_configured_server: bool) -> Markup {
+fn mail_form(data: &FormData, is_stored: bool, uses_configured_server: bool) -> Markup {
     html! {
         @if uses_configured_server {
             p { (value::prose("The server of `[mail]` in the configuration is used, unless you name another one here.")) }
         }
-        (form::inputs(&MAIL, typed))
+        (form::inputs(&MAIL, data))
         div.toolbar {
             button name="action" value="test_mail" { "Save and send a test" }
             button.quiet name="action" value="mail" { "Save" }
@@ -276,17 +274,17 @@ fn mail_form(typed: &Typed, is_stored: bool, uses_configured_server: bool) -> Ma
     }
 }
 
-fn general_form(general: &Typed) -> Markup {
+fn general_form(general: &FormData) -> Markup {
     html! {
         div.inputs { (time::zone_choice(general.get("time_zone"))) @for input in GENERAL.iter().skip(1) { (input.render(general)) } }
         div.toolbar { button name="action" value="general" { "Save" } }
     }
 }
 
-fn tokens_form(typed: &Typed, tokens: &[TokenView]) -> Markup {
+fn tokens_form(data: &FormData, tokens: &[TokenView]) -> Markup {
     html! {
         p { "A program sends a token as " code { "Authorization: Bearer TOKEN" } " to " a href="/app/api" { "the API" } "." }
-        (form::inputs(&TOKEN, typed))
+        (form::inputs(&TOKEN, data))
         div.toolbar { button name="action" value="add_token" { "Make a token" } }
         ul.entries {
             @for TokenView { name, created_at_ms } in tokens {
@@ -300,9 +298,9 @@ fn tokens_form(typed: &Typed, tokens: &[TokenView]) -> Markup {
     }
 }
 
-fn password_form(typed: &Typed, password_button: &str) -> Markup {
+fn password_form(data: &FormData, password_button: &str) -> Markup {
     html! {
-        (form::inputs(&PASSWORD, typed))
+        (form::inputs(&PASSWORD, data))
         div.toolbar { button name="action" value="password" { (password_button) } }
     }
 }

@@ -10,7 +10,7 @@ use symphony_model::steering::definition::{DefinitionView, Kind, State};
 use symphony_protocols::http::Problem;
 
 use super::{
-    form::{self, Typed},
+    form::{self, FormData},
     next_page::own_page,
     operator::{Operator, Submitted, definition_path},
 };
@@ -90,7 +90,7 @@ impl Done {
 }
 
 /// Returns a form around a list whose entries have a [`checkbox`]. It leads `back` to its page.
-pub(crate) fn of_list(csrf: &Markup, back: &str, kind: Kind, list: &Markup) -> Markup {
+pub(crate) fn list_form(csrf: &Markup, back: &str, kind: Kind, list: &Markup) -> Markup {
     let actions = [Action::Check, Action::Pause, Action::Resume, Action::Remove];
     html! {
         form method="post" action="/app/actions" {
@@ -111,7 +111,7 @@ pub(crate) fn checkbox(definition: &DefinitionView) -> Markup {
 }
 
 /// Returns the buttons for one definition.
-pub(crate) fn of_one(csrf: &Markup, back: &str, definition: &DefinitionView, more: &Markup) -> Markup {
+pub(crate) fn toolbar(csrf: &Markup, back: &str, definition: &DefinitionView, more: &Markup) -> Markup {
     html! {
         form.toolbar method="post" action="/app/actions" {
             (csrf)
@@ -133,23 +133,23 @@ fn button(action: Action) -> Markup {
     html! { button.small name="action" value=(action.name()) { (action.label()) } }
 }
 
-pub(crate) async fn run(Submitted(operator, typed): Submitted) -> Response {
-    let back = own_page(typed.filled("back"));
-    let chosen = Kind::ALL.into_iter().flat_map(|kind| typed.all(kind.name()).map(move |name| (kind, name)));
+pub(crate) async fn run(Submitted(operator, data): Submitted) -> Response {
+    let back = own_page(data.filled("back"));
+    let chosen = Kind::ALL.into_iter().flat_map(|kind| data.all(kind.name()).map(move |name| (kind, name)));
     let chosen: Vec<_> = chosen.take(CHOSEN_MAX).collect();
-    let Ok(action) = Action::deserialize(serde_json::json!(typed.get("action"))) else {
+    let Ok(action) = Action::deserialize(serde_json::json!(data.get("action"))) else {
         return operator.failure(&Problem::bad_request("there is no such button")).await.into_response();
     };
-    if action == Action::Remove && !typed.has("confirmed") && !chosen.is_empty() {
+    if action == Action::Remove && !data.has("confirmed") && !chosen.is_empty() {
         return operator
-            .page(Section::Other, "Remove", question(&operator, &typed, &chosen), None)
+            .page(Section::Other, "Remove", question(&operator, &data, &chosen), None)
             .await
             .into_response();
     }
     let mut failures =
         Vec::from_iter(chosen.is_empty().then(|| Problem::unprocessable("tick at least one entry first")));
     for &(kind, name) in &chosen {
-        let failure = Box::pin(carry_out(&operator, action, kind, name)).await.err();
+        let failure = Box::pin(execute(&operator, action, kind, name)).await.err();
         failures.extend(failure.map(|problem| {
             let detail = format!("“{name}”: {}", problem.detail.as_ref().unwrap_or(&problem.title));
             problem.with_detail(detail)
@@ -168,19 +168,19 @@ pub(crate) async fn run(Submitted(operator, typed): Submitted) -> Response {
     action.redirect(list.unwrap_or(back))
 }
 
-async fn carry_out(operator: &Operator, action: Action, kind: Kind, name: &str) -> Result<(), Problem> {
+async fn execute(operator: &Operator, action: Action, kind: Kind, name: &str) -> Result<(), Problem> {
     let path = definition_path(kind, name);
     match action {
         Action::Check if kind != Kind::Site => Err(Problem::unprocessable("only a site can be checked")),
         Action::Remove => {
             let rules = own_rules(operator, kind, name).await;
-            operator.ask::<IgnoredAny>(Method::DELETE, &path).await?;
+            operator.request::<IgnoredAny>(Method::DELETE, &path).await?;
             for rule in rules {
-                operator.ask::<IgnoredAny>(Method::DELETE, &definition_path(Kind::Rule, &rule)).await?;
+                operator.request::<IgnoredAny>(Method::DELETE, &definition_path(Kind::Rule, &rule)).await?;
             }
             Ok(())
         }
-        _ => operator.ask::<IgnoredAny>(Method::POST, &format!("{path}/{}", action.name())).await.map(drop),
+        _ => operator.request::<IgnoredAny>(Method::POST, &format!("{path}/{}", action.name())).await.map(drop),
     }
 }
 
@@ -192,12 +192,12 @@ async fn own_rules(operator: &Operator, kind: Kind, name: &str) -> Vec<String> {
     own.map(|rule| rule.name.clone()).collect()
 }
 
-fn question(operator: &Operator, typed: &Typed, chosen: &[(Kind, &str)]) -> Markup {
+fn question(operator: &Operator, data: &FormData, chosen: &[(Kind, &str)]) -> Markup {
     html! {
         div.heading { h1 { "Remove" } }
         form.card.panel method="post" action="/app/actions" {
             (operator.csrf)
-            (typed.hidden(&["back"]))
+            (data.hidden(&["back"]))
             input type="hidden" name="confirmed" value="true";
             ul { @for (kind, name) in chosen { li { (name) input type="hidden" name=(kind.name()) value=(name); } } }
             @if chosen.iter().any(|(kind, _)| kind.has_items()) {
@@ -208,7 +208,7 @@ fn question(operator: &Operator, typed: &Typed, chosen: &[(Kind, &str)]) -> Mark
             }
             div.toolbar {
                 button name="action" value="remove" { "Remove" }
-                a.button.quiet href=(own_page(typed.filled("back"))) { "Cancel" }
+                a.button.quiet href=(own_page(data.filled("back"))) { "Cancel" }
             }
         }
     }

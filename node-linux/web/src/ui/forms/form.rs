@@ -17,7 +17,7 @@ pub(crate) const INTERVALS: &[(&str, &str)] = &[
 
 /// The fields of a form, as they were typed.
 #[derive(Clone, Default)]
-pub(crate) struct Typed(pub(crate) Vec<(String, String)>);
+pub(crate) struct FormData(pub(crate) Vec<(String, String)>);
 
 /// The input for one key.
 #[derive(Clone, Copy)]
@@ -47,13 +47,13 @@ pub(crate) enum Control {
     Choice(&'static [(&'static str, &'static str)]),
 }
 
-impl Typed {
+impl FormData {
     /// Returns the fields that show some settings.
-    pub(crate) fn of(settings: &Value, inputs: &[Input]) -> Self {
+    pub(crate) fn from_settings(settings: &Value, inputs: &[Input]) -> Self {
         let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let field = |input: &Input| {
             let separator = if matches!(input.control, Control::Lines) { "\n" } else { ", " };
-            let typed = match settings.get(input.key)? {
+            let data = match settings.get(input.key)? {
                 Value::Null | Value::Bool(false) => return None,
                 Value::Array(values) if values.is_empty() && matches!(input.control, Control::Numbers) => {
                     "none".to_owned()
@@ -61,7 +61,7 @@ impl Typed {
                 Value::Array(values) => values.iter().map(text).collect::<Vec<_>>().join(separator),
                 value => text(value),
             };
-            Some((input.key.to_owned(), typed))
+            Some((input.key.to_owned(), data))
         };
         Self(inputs.iter().filter_map(field).collect())
     }
@@ -100,7 +100,7 @@ impl Typed {
     }
 
     /// Returns the settings `before` with the values of the inputs. The API checks them.
-    pub(crate) fn over(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
+    pub(crate) fn apply_to(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
         let number = |text: &str| text.parse::<u64>().map_or_else(|_| text.into(), Value::from);
         let mut keys = before.as_object().cloned().unwrap_or_default();
         for &Input { key, control, .. } in inputs {
@@ -128,9 +128,9 @@ impl Input {
         Self { key, label, hint, control }
     }
 
-    pub(crate) fn render(&self, typed: &Typed) -> Markup {
+    pub(crate) fn render(&self, data: &FormData) -> Markup {
         let Self { key, label, hint, control } = *self;
-        let text = typed.verbatim(key);
+        let text = data.verbatim(key);
         let described = (!hint.is_empty()).then(|| format!("{key}-hint"));
         let described = described.as_deref();
         html! {
@@ -138,7 +138,7 @@ impl Input {
                 @if !matches!(control, Control::Checkbox) { label for=(key) { (label) } }
                 @match control {
                     Control::Checkbox => label.check {
-                        input type="checkbox" name=(key) value="true" checked[typed.has(key)] aria-describedby=[described];
+                        input type="checkbox" name=(key) value="true" checked[data.has(key)] aria-describedby=[described];
                         (label)
                     },
                     Control::Lines => textarea id=(key) name=(key) rows="3" spellcheck="false" autocapitalize="none"
@@ -161,8 +161,8 @@ impl Input {
 }
 
 /// Returns inputs side by side, as far as they fit.
-pub(crate) fn inputs(inputs: &[Input], typed: &Typed) -> Markup {
-    html! { div.inputs { @for input in inputs { (input.render(typed)) } } }
+pub(crate) fn inputs(inputs: &[Input], data: &FormData) -> Markup {
+    html! { div.inputs { @for input in inputs { (input.render(data)) } } }
 }
 
 /// Returns the reason of a refusal as a sentence. The API begins it with a key, and people know the label of its input.
@@ -213,7 +213,7 @@ mod tests {
             "start": ["https://a.example/1,2", "https://a.example/3"], "tags": ["living room", "oak"], "rows": [3, 4],
             "no_rows": [], "port": 25, "browser": true, "password": " spaced ", "retries": 1,
         });
-        assert_eq!(json!(Typed::of(&settings, &inputs).over(&settings, &inputs)), settings);
-        assert_eq!(json!(Typed::default().over(&settings, &inputs)), json!({"retries": 1}));
+        assert_eq!(json!(FormData::from_settings(&settings, &inputs).apply_to(&settings, &inputs)), settings);
+        assert_eq!(json!(FormData::default().apply_to(&settings, &inputs)), json!({"retries": 1}));
     }
 }

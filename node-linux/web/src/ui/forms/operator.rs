@@ -27,7 +27,7 @@ use tower_service::Service as _;
 
 use super::{
     console::Console,
-    form::{self, Typed},
+    form::{self, FormData},
 };
 use crate::{
     api::files::CONTENT_SIZE_MAX,
@@ -40,8 +40,8 @@ use crate::{
     },
 };
 
-/// Largest answer of the API, and largest text in a form with a file, in bytes.
-const ANSWER_SIZE_MAX: usize = 16 << 20;
+/// Largest response of the API, and largest text in a form with a file, in bytes.
+const RESPONSE_SIZE_MAX: usize = 16 << 20;
 const TEXT_SIZE_MAX: usize = 16 << 10;
 
 /// Most text fields in a form with a file. Ours have fewer than ten.
@@ -61,16 +61,16 @@ pub(crate) struct Operator {
 }
 
 /// A form from one of our pages.
-pub(crate) struct Submitted(pub(crate) Operator, pub(crate) Typed);
+pub(crate) struct Submitted(pub(crate) Operator, pub(crate) FormData);
 
 /// A form with the field `file`. The field `csrf` must come before it.
 pub(crate) struct SubmittedFile {
     pub(crate) operator: Operator,
-    pub(crate) typed: Typed,
+    pub(crate) data: FormData,
     /// None if no file was chosen.
     pub(crate) file: Result<Option<ChosenFile>, Problem>,
     /// Keep it until the content is dropped.
-    pub(crate) turn: Option<SemaphorePermit<'static>>,
+    pub(crate) permit: Option<SemaphorePermit<'static>>,
 }
 
 /// The file of a form.
@@ -83,7 +83,7 @@ impl FromRequestParts<Console> for Operator {
     type Rejection = Response;
 
     async fn from_request_parts(head: &mut Parts, console: &Console) -> Result<Self, Response> {
-        let Some(session) = Session::of(&console.web.bearer, &head.headers) else {
+        let Some(session) = Session::from_headers(&console.web.bearer, &head.headers) else {
             return Err(access::to_login(&head.method, &head.uri));
         };
         let headers = head.headers.clone();
@@ -98,9 +98,9 @@ impl FromRequest<Console> for Submitted {
     async fn from_request(request: Request, console: &Console) -> Result<Self, Response> {
         let (operator, request) = Operator::authenticate(request, console).await?;
         let Form(fields) = Form::from_request(request, console).await.map_err(IntoResponse::into_response)?;
-        let typed = Typed(fields);
-        operator.check(&typed).await?;
-        Ok(Self(operator, typed))
+        let data = FormData(fields);
+        operator.check(&data).await?;
+        Ok(Self(operator, data))
     }
 }
 
@@ -110,15 +110,15 @@ impl FromRequest<Console> for SubmittedFile {
     async fn from_request(request: Request, console: &Console) -> Result<Self, Response> {
         let (operator, request) = Operator::authenticate(request, console).await?;
         let mut form = Multipart::from_request(request, console).await.map_err(IntoResponse::into_response)?;
-        let mut typed = Typed::default();
+        let mut data = FormData::default();
         let mut file = Ok(None);
-        let mut turn = None;
+        let mut permit = None;
         while let Ok(Some(mut part)) = form.next_field().await {
             let key = part.name().unwrap_or_default().to_owned();
             let name = part.file_name().map(str::to_owned);
-            if name.is_some() && turn.is_none() {
-                operator.check(&typed).await?;
-                turn = FILES.acquire().await.ok();
+            if name.is_some() && permit.is_none() {
+                operator.check(&data).await?;
+                permit = FILES.acquire().await.ok();
             }
             let mut content = Vec::new();
             let size_max = if name.is_some() { CONTENT_SIZE_MAX } else { TEXT_SIZE_MAX };
@@ -130,17 +130,17 @@ impl FromRequest<Console> for SubmittedFile {
                 }
             };
             match name {
-                _ if !is_whole || typed.0.len() > FORM_FIELDS_MAX => {
+                _ if !is_whole || data.0.len() > FORM_FIELDS_MAX => {
                     let detail = format!("file: it is incomplete, or larger than {} MiB", CONTENT_SIZE_MAX >> 20);
                     file = Err(Problem::unprocessable(detail));
                     break;
                 }
                 Some(name) => file = Ok((!name.is_empty()).then(|| ChosenFile { name, content: content.into() })),
-                None => typed.0.push((key, String::from_utf8_lossy(&content).into_owned())),
+                None => data.0.push((key, String::from_utf8_lossy(&content).into_owned())),
             }
         }
-        operator.check(&typed).await?;
-        Ok(Self { operator, typed, file, turn })
+        operator.check(&data).await?;
+        Ok(Self { operator, data, file, permit })
     }
 }
 
@@ -158,7 +158,7 @@ impl Operator {
     }
 
     /// Sends a request without a body.
-    pub(crate) async fn ask<T: DeserializeOwned>(&self, method: Method, path: &str) -> Result<T, Problem> {
+    pub(crate) async fn request<T: DeserializeOwned>(&self, method: Method, path: &str) -> Result<T, Problem> {
         self.call(http::Request::builder().method(method).uri(path), Body::empty()).await
     }
 
@@ -184,12 +184,12 @@ impl Operator {
     }
 
     pub(crate) async fn definition(&self, kind: Kind, name: &str) -> Result<DefinitionView, Problem> {
-        self.ask(Method::GET, &definition_path(kind, name)).await
+        self.request(Method::GET, &definition_path(kind, name)).await
     }
 
     /// Returns a page of definitions.
     pub(crate) async fn definitions(&self, kind: Kind, cursor: Option<&str>) -> Result<Rows<DefinitionView>, Problem> {
-        self.ask(Method::GET, &list::url(&kind.path(), cursor.map(|cursor| ("cursor", cursor)))).await
+        self.request(Method::GET, &list::url(&kind.path(), cursor.map(|cursor| ("cursor", cursor)))).await
     }
 
     /// Replaces the definition that has this `version`, or else adds one.
@@ -217,8 +217,8 @@ impl Operator {
     }
 
     /// Refuses a form that another site has sent. Its values are not shown, so that nobody is lured into saving them.
-    async fn check(&self, typed: &Typed) -> Result<(), Response> {
-        match Session::check(&self.console.web.bearer, &self.headers, typed.get("csrf")) {
+    async fn check(&self, data: &FormData) -> Result<(), Response> {
+        match Session::check(&self.console.web.bearer, &self.headers, data.get("csrf")) {
             Ok(()) => Ok(()),
             Err(reason) => {
                 Err(self.failure(&Problem::new(StatusCode::FORBIDDEN).with_detail(reason)).await.into_response())
@@ -237,12 +237,12 @@ impl Operator {
 
     async fn call<T: DeserializeOwned>(&self, request: http::request::Builder, body: Body) -> Result<T, Problem> {
         let request = request.header(header::AUTHORIZATION, self.console.web.bearer.header()).body(body);
-        let body = Box::pin(self.answer(request.map_err(|error| Problem::bad_request(error.to_string()))?)).await?;
+        let body = Box::pin(self.dispatch(request.map_err(|error| Problem::bad_request(error.to_string()))?)).await?;
         serde_json::from_slice(if body.is_empty() { b"null" } else { &body }).map_err(|error| unreachable(&error))
     }
 
-    /// Returns the body of a successful answer.
-    async fn answer(&self, mut request: Request) -> Result<Bytes, Problem> {
+    /// Returns the body of a successful response.
+    async fn dispatch(&self, mut request: Request) -> Result<Bytes, Problem> {
         let Console { web, api, managers, .. } = &self.console;
         let leadership = web.leadership.current();
         let response = match leadership.leader_url.filter(|_| leadership.leader != Some(leadership.me)) {
@@ -254,7 +254,7 @@ impl Operator {
             }
         };
         let status = response.status();
-        let body = to_bytes(response.into_body(), ANSWER_SIZE_MAX).await.map_err(|error| unreachable(&error))?;
+        let body = to_bytes(response.into_body(), RESPONSE_SIZE_MAX).await.map_err(|error| unreachable(&error))?;
         match status {
             _ if status.is_success() => Ok(body),
             StatusCode::MISDIRECTED_REQUEST => Err(unreachable(&"no node leads at this moment")),

@@ -40,7 +40,7 @@ pub(crate) struct Frame {
     section: Option<Section>,
     /// None if there is no cluster to tell of.
     leadership: Option<Leadership>,
-    /// Entries of the page Problems, as far as they are known.
+    /// Entries of the Problems page, as far as they are known.
     problems: u64,
 }
 

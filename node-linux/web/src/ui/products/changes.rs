@@ -98,7 +98,7 @@ pub(crate) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
                                 (None, None) => {}
                             }
                         }
-                        @let (class, word) = if values.correction { ("plain", "Correction") } else { look(*kind) };
+                        @let (class, word) = if values.correction { ("plain", "Correction") } else { badge_style(*kind) };
                         td.state { span.badge.(class) { (word) } }
                         @if shows_site { td.site { (site) } }
                         td.moment { (time::ago(*at_ms, now_ms)) }
@@ -155,7 +155,7 @@ fn form(query: &ChangeQuery, sites: &[String]) -> Markup {
                 select #kind name="kind" {
                     option value="" { "All kinds" }
                     @for kind in ChangeKind::ALL {
-                        option value=(kind.name()) selected[query.kind == Some(kind)] { (look(kind).1) }
+                        option value=(kind.name()) selected[query.kind == Some(kind)] { (badge_style(kind).1) }
                     }
                 }
             }
@@ -211,7 +211,7 @@ fn nothing(query: &ChangeQuery) -> Markup {
 }
 
 /// Returns the class and the word for a kind.
-fn look(kind: ChangeKind) -> (&'static str, &'static str) {
+fn badge_style(kind: ChangeKind) -> (&'static str, &'static str) {
     match kind {
         ChangeKind::New => ("good", "New"),
         ChangeKind::Changed => ("plain", "Changed"),

@@ -1,4 +1,4 @@
-//! The way of an item through the pipeline.
+//! The History section of an item's page: when its latest change passed each stage of the pipeline.
 
 use maud::{Markup, html};
 use symphony_model::records::Trace;

@@ -80,7 +80,7 @@ pub(crate) async fn page(
 /// Returns whether the user is logged in, and nothing is tracked yet.
 async fn is_new_user(web: &WebState, headers: &HeaderMap) -> bool {
     let is_empty = |defined: Arc<Defined>| defined.sites().next().is_none() && defined.feeds.active().next().is_none();
-    Session::of(&web.bearer, headers).is_some() && web.definitions.current().await.is_ok_and(is_empty)
+    Session::from_headers(&web.bearer, headers).is_some() && web.definitions.current().await.is_ok_and(is_empty)
 }
 
 /// Returns the selection of the page without a query.

@@ -71,15 +71,15 @@ pub(crate) async fn choices(operator: Operator, Path(id): Path<String>, Query(qu
 }
 
 /// `POST /app/items/{id}/match`.
-pub(crate) async fn submit(Path(id): Path<String>, Submitted(operator, typed): Submitted) -> Response {
+pub(crate) async fn submit(Path(id): Path<String>, Submitted(operator, data): Submitted) -> Response {
     let path = |id: &str| format!("/v1/matches/{}", encoded(id));
-    let done = if typed.has("join") {
-        let request = MatchRequest { with: Some(typed.verbatim("join").to_owned()) };
+    let done = if data.has("join") {
+        let request = MatchRequest { with: Some(data.verbatim("join").to_owned()) };
         operator.send(Method::PUT, &path(&id), &request).await
-    } else if typed.has("part") {
-        operator.send(Method::PUT, &path(typed.verbatim("part")), &MatchRequest { with: None }).await
+    } else if data.has("part") {
+        operator.send(Method::PUT, &path(data.verbatim("part")), &MatchRequest { with: None }).await
     } else {
-        operator.ask(Method::DELETE, &path(&id)).await
+        operator.request(Method::DELETE, &path(&id)).await
     };
     match done {
         Ok(()) => Redirect::to(&format!("{}/match", items::item_url(&id))).into_response(),

@@ -58,7 +58,7 @@ impl WatchSection<'_> {
         let leadership = self.web.leadership.current();
         let path = items::item_url(&self.item.stored.item.id);
         let elsewhere = leadership.promoted.is_none().then(|| at_the_leader(&leadership, self.headers, &path));
-        let content = match Session::of(&self.web.bearer, self.headers) {
+        let content = match Session::from_headers(&self.web.bearer, self.headers) {
             Some(session) => {
                 let watches = self.web.database.watches(&self.item.stored.item.id).await?;
                 let defined = self.web.definitions.current().await?;
@@ -132,7 +132,7 @@ impl WatchSection<'_> {
 
     fn form(&self, session: &Session<'_>, path: &str) -> Markup {
         let empty = WatchForm { back_in_stock: self.item.stock == Some(Stock::OutOfStock), ..WatchForm::default() };
-        let typed = self.refusal.map_or(&empty, |refusal| &refusal.form);
+        let data = self.refusal.map_or(&empty, |refusal| &refusal.form);
         html! {
             form.watch method="post" action={ (path) "/watch#alerts" } {
                 (session.csrf_field())
@@ -140,14 +140,14 @@ impl WatchSection<'_> {
                     @if let Some(price) = self.price {
                         label for="price-below" { "Tell me when the price is below" }
                         span.amount {
-                            input #price-below type="text" name="price_below" value=(typed.price_below) inputmode="decimal"
+                            input #price-below type="text" name="price_below" value=(data.price_below) inputmode="decimal"
                                 autocomplete="off" maxlength="30" aria-describedby="currency";
                             span #currency { @if price.currency != "XXX" { (price.currency) } }
                         }
                         input type="hidden" name="currency" value=(price.currency);
                     }
                     label.check {
-                        input type="checkbox" name="back_in_stock" value="true" checked[typed.back_in_stock];
+                        input type="checkbox" name="back_in_stock" value="true" checked[data.back_in_stock];
                         @if self.price.is_some() { "or it is back in stock" } @else { "Tell me when it is back in stock" }
                     }
                 }
@@ -155,7 +155,7 @@ impl WatchSection<'_> {
                     div.field.grows {
                         label for="recipient" { "Mail address or channel (optional)" }
                         // A URL has a token, and is not shown again.
-                        input #recipient type="text" name="recipient" value=[(!typed.recipient.contains("://")).then_some(&typed.recipient)]
+                        input #recipient type="text" name="recipient" value=[(!data.recipient.contains("://")).then_some(&data.recipient)]
                             inputmode="email" autocomplete="off" autocapitalize="none" maxlength="512" aria-describedby="recipient-hint";
                     }
                     button { "Set alert" }

@@ -37,7 +37,7 @@ pub(crate) async fn set(
         watches::set(&web, &id, request).await.map(drop)
     };
     let done = done.await;
-    answer(&web, &frames, &id, &headers, done, form).await
+    respond(&web, &frames, &id, &headers, done, form).await
 }
 
 /// `POST /app/items/{id}/unwatch`: removes the watch of a recipient.
@@ -55,7 +55,7 @@ pub(crate) async fn remove(
         let watch = if is_id { form.recipient.clone() } else { watch_id(&form.recipient) };
         watches::remove(&web, &id, &watch).await.map(drop)
     };
-    answer(&web, &frames, &id, &headers, done.await, WatchForm::default()).await
+    respond(&web, &frames, &id, &headers, done.await, WatchForm::default()).await
 }
 
 impl WatchForm {
@@ -94,7 +94,7 @@ fn explain(problem: &Problem) -> String {
     }
 }
 
-async fn answer(
+async fn respond(
     web: &WebState,
     frames: &Frames,
     id: &str,

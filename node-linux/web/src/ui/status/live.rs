@@ -26,7 +26,7 @@ use crate::ui::{
 /// Time between checks for a new leader.
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// Time until the second event after a change. By then the other nodes know of it, too.
-const SETTLED_AFTER: Duration = Duration::from_millis(500);
+const SECOND_EVENT_AFTER: Duration = Duration::from_millis(500);
 
 /// A page that updates itself.
 #[derive(Clone, Copy)]
@@ -40,10 +40,10 @@ impl LivePage {
     pub(crate) fn routes(self, console: &Console, stop: &CancellationToken) -> Router<Console> {
         let path = self.path();
         let console = console.clone();
-        let feed = Feed::start(stop, move |feed| self.publish(console.clone(), feed));
+        let stream = Feed::start(stop, move |stream| self.publish(console.clone(), stream));
         Router::new()
             .route(path, get(move |State(console), headers| self.page(console, headers)))
-            .route(&format!("{path}/events"), get(move || async move { feed.subscribe() }))
+            .route(&format!("{path}/events"), get(move || async move { stream.subscribe() }))
     }
 
     fn path(self) -> &'static str {
@@ -91,7 +91,7 @@ impl LivePage {
     }
 
     /// Publishes the page regularly, and at once when the leadership changes.
-    async fn publish(self, console: Console, feed: Feed) {
+    async fn publish(self, console: Console, stream: Feed) {
         let state = || (console.web.leadership.current(), console.dev.as_ref().map(DevControl::running));
         loop {
             let before = state();
@@ -102,20 +102,20 @@ impl LivePage {
             };
             tokio::select! {
                 () = changed => {}
-                () = self.publish_regularly(&console, &feed) => {}
+                () = self.publish_regularly(&console, &stream) => {}
             }
         }
     }
 
-    async fn publish_regularly(self, console: &Console, feed: &Feed) {
-        let mut pause = SETTLED_AFTER;
+    async fn publish_regularly(self, console: &Console, stream: &Feed) {
+        let mut pause = SECOND_EVENT_AFTER;
         loop {
             let content = time::in_zone_of(&console.web, self.content(console)).await;
             let leadership = console.web.leadership.current();
             let content = html! { @if !console.web.is_standalone { (layout::cluster(&leadership)) } (content) };
-            feed.publish(&layout::without_marks(content));
+            stream.publish(&layout::without_marks(content));
             sleep(pause).await;
-            pause = feed.interval();
+            pause = stream.interval();
         }
     }
 }

@@ -34,7 +34,7 @@ fn summary(report: &PipelineReport) -> Markup {
     // A failure makes other stages unknown. Their reasons would only distract from it.
     let concerned = report.stages.iter().filter(|stage| stage.state == state);
     html! {
-        section.summary.(look(state).0) {
+        section.summary.(badge_style(state).0) {
             div {
                 h2 aria-live="polite" { (title) }
                 @if state == StageState::Working { p.muted { "Rates count the last minute. Only new and changed items pass the scraper." } }
@@ -53,7 +53,7 @@ fn summary(report: &PipelineReport) -> Markup {
 
 fn card(stage: &Stage) -> Markup {
     let name = stage.name.as_str();
-    let (tone, state) = look(stage.state);
+    let (tone, state) = badge_style(stage.state);
     let (task, unit) = match stage.name {
         StageName::Site => ("Serves pages", "pages"),
         StageName::Scraper => ("Finds changes", "items"),
@@ -87,7 +87,7 @@ fn card(stage: &Stage) -> Markup {
 }
 
 /// Returns the class and the word for a state.
-fn look(state: StageState) -> (&'static str, &'static str) {
+fn badge_style(state: StageState) -> (&'static str, &'static str) {
     match state {
         StageState::Working => ("good", "works"),
         StageState::Failed => ("bad", "failed"),

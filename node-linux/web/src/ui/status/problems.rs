@@ -130,7 +130,7 @@ pub(crate) async fn failure(console: &Console, headers: &HeaderMap, status: Stat
 async fn retry_at_manager(console: &Console, form: &RetryForm) -> Result<u64, (StatusCode, String)> {
     let category = CATEGORIES.into_iter().find(|category| category.name == form.category);
     let category = category.ok_or_else(|| (StatusCode::BAD_REQUEST, "there is no such list".to_owned()))?;
-    let (manager, _) = console.managers.first_answer().await.map_err(|reason| (StatusCode::BAD_GATEWAY, reason))?;
+    let (manager, _) = console.managers.first_report().await.map_err(|reason| (StatusCode::BAD_GATEWAY, reason))?;
     match console.managers.client.retry_dead(manager, category.kind, form.id.as_deref()).await {
         Ok(retried) => Ok(retried.changed),
         Err(ClientError::Refused { status: 404, .. }) => {
@@ -141,7 +141,7 @@ async fn retry_at_manager(console: &Console, form: &RetryForm) -> Result<u64, (S
 }
 
 async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page {
-    let session = Session::of(&console.web.bearer, headers);
+    let session = Session::from_headers(&console.web.bearer, headers);
     let content = match &session {
         Some(session) => lists(console, session).await,
         None => numbers_and_login(console).await,
@@ -185,7 +185,7 @@ async fn numbers_and_login(console: &Console) -> Markup {
 }
 
 async fn lists(console: &Console, session: &Session<'_>) -> Markup {
-    let manager = match console.managers.first_answer().await {
+    let manager = match console.managers.first_report().await {
         Ok((manager, _)) => manager,
         Err(reason) => return html! { p.banner.bad { "Start a manager to see the entries: " (reason) } },
     };

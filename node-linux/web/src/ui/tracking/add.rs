@@ -1,4 +1,4 @@
-//! The page `/app/add`: from pasted addresses, over what is read there, to sites with their alerts.
+//! The page `/app/add`: previews pasted URLs, and saves them as sites with their alerts.
 
 mod many;
 mod one;
@@ -25,7 +25,7 @@ use crate::{
     ui::{
         account::settings,
         forms::{
-            form::{self, Control, INTERVALS, Input, Typed},
+            form::{self, Control, FormData, INTERVALS, Input},
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
@@ -53,29 +53,29 @@ const BELOW: Input = Input::new("below", "Only when it is below", Control::Text,
 
 /// `GET /app/add`.
 pub(crate) async fn page(operator: Operator) -> Page {
-    first_step(&operator, &Typed::default(), None).await
+    first_step(&operator, &FormData::default(), None).await
 }
 
 /// `POST /app/add`.
-pub(crate) async fn submit(Submitted(operator, mut typed): Submitted) -> Response {
-    let urls = match read(typed.get(ADDRESSES.key)) {
+pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response {
+    let urls = match read(data.get(ADDRESSES.key)) {
         Ok(urls) => urls,
         Err(reason) => {
-            return first_step(&operator, &typed, Some(&Problem::unprocessable(reason))).await.into_response();
+            return first_step(&operator, &data, Some(&Problem::unprocessable(reason))).await.into_response();
         }
     };
-    if !typed.has("every") {
+    if !data.has("every") {
         for (key, text) in [("every", "1h"), (FALLS.key, "true"), (BACK.key, "true")] {
-            typed.set(key, text);
+            data.set(key, text);
         }
     }
     match urls.as_slice() {
-        [url] => Box::pin(one::respond(&operator, typed, url)).await,
-        urls => Box::pin(many::respond(&operator, typed, urls)).await,
+        [url] => Box::pin(one::respond(&operator, data, url)).await,
+        urls => Box::pin(many::respond(&operator, data, urls)).await,
     }
 }
 
-/// Returns each address once.
+/// Returns each URL once.
 fn read(text: &str) -> Result<Vec<Url>, String> {
     let mut urls = Vec::new();
     for url in text.split_whitespace().take(IMPORTED_MAX + 1).map(urls::parse) {
@@ -88,13 +88,13 @@ fn read(text: &str) -> Result<Vec<Url>, String> {
     }
 }
 
-async fn first_step(operator: &Operator, typed: &Typed, refusal: Option<&Problem>) -> Page {
+async fn first_step(operator: &Operator, data: &FormData, refusal: Option<&Problem>) -> Page {
     let main = html! {
         div.heading { h1 { "Add a product" } }
         (form::refusal(refusal, &[]))
         form.card.panel method="post" action="/app/add" {
             (operator.csrf)
-            (ADDRESSES.render(typed))
+            (ADDRESSES.render(data))
             div.toolbar { button { "Read it" } }
         }
         p.part {
@@ -110,17 +110,17 @@ async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SiteP
 }
 
 /// Adds what the user has chosen to a site. A limit is in `currency`.
-fn with_choices(wanted: WantedSite, typed: &Typed, currency: &str) -> Result<WantedSite, Problem> {
+fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<WantedSite, Problem> {
     let mut rule = Map::new();
-    if let Some(limit) = typed.filled(BELOW.key) {
+    if let Some(limit) = data.filled(BELOW.key) {
         let amount = typed_amount(limit).map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
         rule.insert("price_below".into(), json!(format!("{amount} {currency}")));
-    } else if typed.has(FALLS.key) {
+    } else if data.has(FALLS.key) {
         rule.insert("price_fell".into(), json!(0));
     }
-    rule.extend(typed.has(BACK.key).then(|| ("back_in_stock".into(), json!(true))));
+    rule.extend(data.has(BACK.key).then(|| ("back_in_stock".into(), json!(true))));
     Ok(WantedSite {
-        site: typed.over(&wanted.site.into(), &SITE),
+        site: data.apply_to(&wanted.site.into(), &SITE),
         rule: (!rule.is_empty()).then_some(rule),
         paused: false,
     })
@@ -137,25 +137,25 @@ async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, P
 }
 
 /// Returns the inputs for the interval, the tags and the alert. With a currency, a limit can be typed.
-async fn choices(operator: &Operator, typed: &Typed, currency: Option<&str>) -> Markup {
+async fn choices(operator: &Operator, data: &FormData, currency: Option<&str>) -> Markup {
     html! {
         fieldset {
             legend { "Tell me when…" }
             div.sentence {
-                (FALLS.render(typed))
+                (FALLS.render(data))
                 @if let Some(currency) = currency {
                     span.amount {
                         label for=(BELOW.key) { "only below" }
-                        input id=(BELOW.key) type="text" name=(BELOW.key) value=(typed.verbatim(BELOW.key))
+                        input id=(BELOW.key) type="text" name=(BELOW.key) value=(data.verbatim(BELOW.key))
                             inputmode="decimal" autocomplete="off" aria-describedby="unit";
                         span #unit { (currency) }
                     }
                 }
             }
-            (BACK.render(typed))
+            (BACK.render(data))
             (settings::missing_mail_server(operator).await)
         }
-        (form::inputs(&SITE, typed))
+        (form::inputs(&SITE, data))
     }
 }
 

@@ -3,7 +3,6 @@
 mod columns;
 
 use axum::{
-    body::Bytes,
     extract::{Path, Query},
     http::Method,
     response::{IntoResponse as _, Redirect, Response},
@@ -22,7 +21,7 @@ pub(crate) use self::columns::{edit, submit};
 use crate::ui::{
     forms::{
         actions::{self, Done},
-        form::{self, Control, Input, Typed},
+        form::{self, Control, FormData, Input},
         operator::{ChosenFile, Operator, SubmittedFile},
     },
     frame::{layout::Section, response::Page},
@@ -49,41 +48,41 @@ pub(crate) async fn page(
     Query(Cursor { cursor }): Query<Cursor>,
     Query(done): Query<Done>,
 ) -> Page {
-    show(&operator, cursor.as_deref(), &Typed::default(), Ok(done.notice())).await
+    show(&operator, cursor.as_deref(), &FormData::default(), Ok(done.notice())).await
 }
 
 /// `POST /app/lists`: stores a file or fetches a link, and shows how it is read.
-pub(crate) async fn begin(SubmittedFile { operator, mut typed, file, turn }: SubmittedFile) -> Response {
+pub(crate) async fn begin(SubmittedFile { operator, mut data, file, permit }: SubmittedFile) -> Response {
     let stored = async {
-        match (file?, typed.has("url")) {
+        match (file?, data.has("url")) {
             (Some(file), false) => store(&operator, None, file).await,
             (None, true) => {
                 operator
-                    .send(Method::POST, "/v1/previews/link", &SettingsRequest(typed.over(&Value::Null, &LINK)))
+                    .send(Method::POST, "/v1/previews/link", &SettingsRequest(data.apply_to(&Value::Null, &LINK)))
                     .await
             }
             _ => Err(Problem::unprocessable("choose a file, or give an address, but not both")),
         }
     };
     let stored = stored.await;
-    drop(turn);
+    drop(permit);
     match stored {
         Ok(Upload { sha256, path }) => {
             let file_name = path.rsplit('/').next().unwrap_or_default();
             let start = file_name.split(|char: char| char.is_ascii_digit() || char == '.').next().unwrap_or_default();
-            typed.set("name", start.trim_end_matches(|char: char| !char.is_alphabetic()).to_lowercase());
-            typed.set("file_name", file_name);
-            typed.set("sha256", sha256);
-            typed.set("every", "1day");
-            Box::pin(columns::show(&operator, &typed, None, Ok(html! {}))).await.into_response()
+            data.set("name", start.trim_end_matches(|char: char| !char.is_alphabetic()).to_lowercase());
+            data.set("file_name", file_name);
+            data.set("sha256", sha256);
+            data.set("every", "1day");
+            Box::pin(columns::show(&operator, &data, None, Ok(html! {}))).await.into_response()
         }
-        Err(problem) => show(&operator, None, &typed, Err(problem)).await.into_response(),
+        Err(problem) => show(&operator, None, &data, Err(problem)).await.into_response(),
     }
 }
 
 /// `POST /app/lists/{name}`: the next list of a feed.
 pub(crate) async fn upload(Path(name): Path<String>, form: SubmittedFile) -> Response {
-    let SubmittedFile { operator, file, turn: _turn, .. } = form;
+    let SubmittedFile { operator, file, permit: _permit, .. } = form;
     let stored =
         async { store(&operator, Some(&name), file?.ok_or_else(|| Problem::unprocessable("choose a file"))?).await };
     match stored.await {
@@ -101,7 +100,7 @@ async fn store(
     operator.upload(&list::url("/v1/uploads", query), content).await
 }
 
-async fn show(operator: &Operator, cursor: Option<&str>, typed: &Typed, outcome: Result<Markup, Problem>) -> Page {
+async fn show(operator: &Operator, cursor: Option<&str>, data: &FormData, outcome: Result<Markup, Problem>) -> Page {
     let feeds = Box::pin(feeds(operator, cursor)).await.unwrap_or_else(|problem| form::refusal(Some(&problem), &[]));
     let main = html! {
         div.heading { h1 { "Lists" } }
@@ -112,7 +111,7 @@ async fn show(operator: &Operator, cursor: Option<&str>, typed: &Typed, outcome:
             form.card.panel method="post" action="/app/lists" enctype="multipart/form-data" {
                 (operator.csrf)
                 (file_input("Upload its file"))
-                fieldset { legend { "Or fetch it" } (form::inputs(&LINK, typed)) }
+                fieldset { legend { "Or fetch it" } (form::inputs(&LINK, data)) }
                 div.toolbar { button { "Show its first rows" } }
             }
         }
@@ -138,7 +137,7 @@ async fn feeds(operator: &Operator, cursor: Option<&str>) -> Result<Markup, Prob
     }
     let cards = html! { ul.sites { @for card in cards { (card) } } };
     Ok(html! {
-        @if !feeds.rows.is_empty() { (actions::of_list(&operator.csrf, "/app/lists", Kind::Feed, &cards)) }
+        @if !feeds.rows.is_empty() { (actions::list_form(&operator.csrf, "/app/lists", Kind::Feed, &cards)) }
         @if cursor.is_some() || feeds.next.is_some() { (list::pages("/app/lists", &[], cursor.is_none(), feeds.next.as_deref())) }
     })
 }

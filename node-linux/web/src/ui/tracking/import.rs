@@ -1,4 +1,4 @@
-//! The page `/app/import`: addresses from a file, and the report on an import.
+//! The page `/app/import`: URLs from a file, and the report on an import.
 
 use maud::html;
 use symphony_notify::many;
@@ -9,7 +9,7 @@ use crate::{
     api::imports::ImportReport,
     ui::{
         forms::{
-            form::{self, Control, INTERVALS, Input, Typed},
+            form::{self, Control, FormData, INTERVALS, Input},
             operator::{Operator, SubmittedFile},
         },
         frame::{layout::Section, response::Page},
@@ -29,23 +29,23 @@ const INPUTS: [Input; 2] = [
 
 /// `GET /app/import`.
 pub(crate) async fn page(operator: Operator) -> Page {
-    show(&operator, &Typed::of(&serde_json::json!({"every": "1h", "alerts": true}), &INPUTS), None).await
+    show(&operator, &FormData::from_settings(&serde_json::json!({"every": "1h", "alerts": true}), &INPUTS), None).await
 }
 
 /// `POST /app/import`.
-pub(crate) async fn submit(SubmittedFile { operator, typed, file, turn: _turn }: SubmittedFile) -> Page {
+pub(crate) async fn submit(SubmittedFile { operator, data, file, permit: _permit }: SubmittedFile) -> Page {
     let imported = async {
         let file = file?.ok_or_else(|| Problem::unprocessable("choose a file"))?;
-        let query = INPUTS.iter().filter_map(|input| Some((input.key, typed.filled(input.key)?)));
+        let query = INPUTS.iter().filter_map(|input| Some((input.key, data.filled(input.key)?)));
         operator.upload(&list::url("/v1/imports/file", query), file.content).await
     };
     match imported.await {
         Ok(imported) => report(&operator, &imported).await,
-        Err(problem) => show(&operator, &typed, Some(&problem)).await,
+        Err(problem) => show(&operator, &data, Some(&problem)).await,
     }
 }
 
-async fn show(operator: &Operator, typed: &Typed, refusal: Option<&Problem>) -> Page {
+async fn show(operator: &Operator, data: &FormData, refusal: Option<&Problem>) -> Page {
     let main = html! {
         div.heading { h1 { "Import" } }
         (form::refusal(refusal, &INPUTS))
@@ -59,7 +59,7 @@ async fn show(operator: &Operator, typed: &Typed, refusal: Option<&Problem>) -> 
                                    and `tags`, or the ZIP file that changedetection.io makes under Backups."))
                 }
             }
-            (form::inputs(&INPUTS, typed))
+            (form::inputs(&INPUTS, data))
             div.toolbar { button { "Import" } }
         }
     };

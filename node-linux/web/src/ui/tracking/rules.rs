@@ -20,7 +20,7 @@ use crate::{
     ui::{
         forms::{
             actions::{self, Action, Done},
-            form::{self, Control, Input, Typed},
+            form::{self, Control, FormData, Input},
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
@@ -120,7 +120,7 @@ pub(crate) async fn page(
         @if rules.rows.is_empty() {
             div.notice { h2 { "No rules yet" } p { "A rule says which changes are worth an alert, such as falls of 10 % in any shop." } }
         } @else {
-            (actions::of_list(&operator.csrf, "/app/rules", Kind::Rule, &cards))
+            (actions::list_form(&operator.csrf, "/app/rules", Kind::Rule, &cards))
         }
         @if cursor.is_some() || rules.next.is_some() { (list::pages("/app/rules", &[], cursor.is_none(), rules.next.as_deref())) }
     };
@@ -129,47 +129,47 @@ pub(crate) async fn page(
 
 /// `GET /app/rule`: the form of a new rule. The query may name its site.
 pub(crate) async fn new(operator: Operator, Query(query): Query<Vec<(String, String)>>) -> Page {
-    let typed = Typed(query.into_iter().filter(|(key, _)| key == "site").collect());
-    show(&operator, &typed, None, Ok(html! {})).await
+    let data = FormData(query.into_iter().filter(|(key, _)| key == "site").collect());
+    show(&operator, &data, None, Ok(html! {})).await
 }
 
 /// `GET /app/rules/{name}`.
 pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(done): Query<Done>) -> Page {
     match operator.definition(Kind::Rule, &name).await {
-        Ok(rule) => show(&operator, &typed_of(&rule), Some(&rule), Ok(done.notice())).await,
+        Ok(rule) => show(&operator, &form_data(&rule), Some(&rule), Ok(done.notice())).await,
         Err(problem) => operator.failure(&problem).await,
     }
 }
 
-fn typed_of(rule: &DefinitionView) -> Typed {
-    let mut typed = Typed::of(&rule.settings, &all_inputs());
-    typed.set("saved_as", &rule.name);
-    typed.set("version", rule.version.to_string());
-    typed
+fn form_data(rule: &DefinitionView) -> FormData {
+    let mut data = FormData::from_settings(&rule.settings, &all_inputs());
+    data.set("saved_as", &rule.name);
+    data.set("version", rule.version.to_string());
+    data
 }
 
 /// `POST /app/rule`.
-pub(crate) async fn submit(Submitted(operator, mut typed): Submitted) -> Response {
-    let action = typed.get("action").to_owned();
+pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response {
+    let action = data.get("action").to_owned();
     let mut stored = None;
     let outcome = async {
-        if let Some(name) = typed.filled("saved_as") {
+        if let Some(name) = data.filled("saved_as") {
             stored = Some(operator.definition(Kind::Rule, name).await?);
         }
         let before = stored.as_ref().map_or(&Value::Null, |rule| &rule.settings);
-        let request = SettingsRequest(typed.over(before, &all_inputs()));
+        let request = SettingsRequest(data.apply_to(before, &all_inputs()));
         if action == "try" {
             return Ok(Some(trial(&operator.send(Method::POST, "/v1/previews/rule", &request).await?)));
         }
         // The rule of a file can only be tried and tested.
         if action != "test" || stored.as_ref().is_none_or(|rule| rule.declared_by.is_empty()) {
-            let name = typed.filled("saved_as").unwrap_or(typed.get("name"));
-            typed = typed_of(stored.insert(operator.save(Kind::Rule, name, typed.filled("version"), &request).await?));
+            let name = data.filled("saved_as").unwrap_or(data.get("name"));
+            data = form_data(stored.insert(operator.save(Kind::Rule, name, data.filled("version"), &request).await?));
         }
         if action != "test" {
             return Ok(None);
         }
-        let sample = SampleRequest { rule: Some(typed.get("saved_as").to_owned()), channel: None };
+        let sample = SampleRequest { rule: Some(data.get("saved_as").to_owned()), channel: None };
         let outcome = operator.send_sample(sample).await.map_err(form::saved_but_not_sent)?;
         Ok(Some(form::success(&format!("Saved. A test was {outcome}."))))
     };
@@ -179,9 +179,8 @@ pub(crate) async fn submit(Submitted(operator, mut typed): Submitted) -> Respons
             // A URL that is not saved must be typed again, because no page shows a token.
             let hide =
                 |url: &str| if url.contains(PLACEHOLDER) { url.to_owned() } else { destination::hidden(url, None) };
-            typed
-                .set(CHANNELS.key, typed.get(CHANNELS.key).split_whitespace().map(hide).collect::<Vec<_>>().join("\n"));
-            show(&operator, &typed, stored.as_ref(), outcome).await.into_response()
+            data.set(CHANNELS.key, data.get(CHANNELS.key).split_whitespace().map(hide).collect::<Vec<_>>().join("\n"));
+            show(&operator, &data, stored.as_ref(), outcome).await.into_response()
         }
     }
 }
@@ -197,7 +196,7 @@ fn trial(RuleTrial { tried, reported, changes }: &RuleTrial) -> Markup {
 
 async fn show(
     operator: &Operator,
-    typed: &Typed,
+    data: &FormData,
     stored: Option<&DefinitionView>,
     outcome: Result<Markup, Problem>,
 ) -> Page {
@@ -207,14 +206,14 @@ async fn show(
         nav.path aria-label="Breadcrumb" { a href="/app/rules" { "Rules" } }
         div.heading { h1 { (title) } @if stored.is_some_and(|rule| rule.state == State::Paused) { span.badge.plain { "paused" } } }
         @match &outcome { Ok(notice) => (notice), Err(problem) => (form::refusal(Some(problem), &all_inputs())) }
-        @if let Some(rule) = stored { (actions::of_one(&operator.csrf, &url(&rule.name), rule, &html! {})) }
+        @if let Some(rule) = stored { (actions::toolbar(&operator.csrf, &url(&rule.name), rule, &html! {})) }
         form.card.panel method="post" action="/app/rule" {
             (operator.csrf)
-            (typed.hidden(&["saved_as", "version"]))
-            (form::inputs(&NAME, typed))
-            fieldset { legend { "Tell me when…" } (form::inputs(&EVENTS, typed)) }
-            fieldset { legend { "Only for these items" } (form::inputs(&CHOICES, typed)) }
-            fieldset { legend { "Send to" } (form::inputs(&RECIPIENTS, typed)) }
+            (data.hidden(&["saved_as", "version"]))
+            (form::inputs(&NAME, data))
+            fieldset { legend { "Tell me when…" } (form::inputs(&EVENTS, data)) }
+            fieldset { legend { "Only for these items" } (form::inputs(&CHOICES, data)) }
+            fieldset { legend { "Send to" } (form::inputs(&RECIPIENTS, data)) }
             div.toolbar {
                 @if is_own { button name="action" value="save" { "Save" } }
                 button.quiet name="action" value="try" { "Try it on recent changes" }

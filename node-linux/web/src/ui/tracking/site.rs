@@ -20,7 +20,7 @@ use crate::ui::{
     account::settings,
     forms::{
         actions::{self, Action, Done},
-        form::{self, Control, INTERVALS, Input, Typed},
+        form::{self, Control, FormData, INTERVALS, Input},
         operator::{Operator, Submitted},
     },
     frame::{layout::Section, response::Page},
@@ -63,7 +63,7 @@ pub(crate) fn breadcrumb(name: &str) -> Markup {
     html! { nav.path aria-label="Breadcrumb" { a href="/app/sites" { "Sites" } " / " a href=(url(name)) { (name) } } }
 }
 
-/// Returns the address of a site that is one product.
+/// Returns the URL of a site that is one product.
 pub(crate) fn only_product(site: &DefinitionView) -> Option<Url> {
     let [address] = site.settings.get("start")?.as_array()?.as_slice() else { return None };
     address.as_str().filter(|_| site.settings.get("products_only") == Some(&Value::Bool(true)))?.parse().ok()
@@ -99,7 +99,7 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
         nav.path aria-label="Breadcrumb" { a href="/app/sites" { "Sites" } }
         div.heading { h1 { (name) } }
         @if reloads || done.since_ms.is_none() { (done.notice()) }
-        (actions::of_one(&operator.csrf, &url(name), &site, &links))
+        (actions::toolbar(&operator.csrf, &url(name), &site, &links))
         ul.sites { (site_card::card(&site, site_card::Place::Alone, now_ms)) }
         @if !items.rows.is_empty() {
             section.part { h2 { "Items" } (items::table(&items.rows, false, now_ms)) }
@@ -119,36 +119,36 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
 pub(crate) async fn edit(operator: Operator, Path(name): Path<String>) -> Page {
     match operator.definition(Kind::Site, &name).await {
         Ok(site) => {
-            let mut typed = Typed::of(&site.settings, &INPUTS);
-            typed.set("version", site.version.to_string());
-            show_form(&operator, &name, &typed, None).await
+            let mut data = FormData::from_settings(&site.settings, &INPUTS);
+            data.set("version", site.version.to_string());
+            show_form(&operator, &name, &data, None).await
         }
         Err(problem) => operator.failure(&problem).await,
     }
 }
 
 /// `POST /app/sites/{name}/edit`.
-pub(crate) async fn save(Path(name): Path<String>, Submitted(operator, typed): Submitted) -> Response {
+pub(crate) async fn save(Path(name): Path<String>, Submitted(operator, data): Submitted) -> Response {
     let saved = async {
         let before = operator.definition(Kind::Site, &name).await?;
-        let request = SettingsRequest(typed.over(&before.settings, &INPUTS));
-        operator.save(Kind::Site, &name, Some(typed.get("version")), &request).await
+        let request = SettingsRequest(data.apply_to(&before.settings, &INPUTS));
+        operator.save(Kind::Site, &name, Some(data.get("version")), &request).await
     };
     match saved.await {
         Ok(site) => Action::Save.redirect(&url(&site.name)),
-        Err(problem) => show_form(&operator, &name, &typed, Some(&problem)).await.into_response(),
+        Err(problem) => show_form(&operator, &name, &data, Some(&problem)).await.into_response(),
     }
 }
 
-async fn show_form(operator: &Operator, name: &str, typed: &Typed, refusal: Option<&Problem>) -> Page {
+async fn show_form(operator: &Operator, name: &str, data: &FormData, refusal: Option<&Problem>) -> Page {
     let main = html! {
         (breadcrumb(name))
         div.heading { h1 { "Edit the site" } }
         (form::refusal(refusal, &INPUTS))
         form.card.panel method="post" action={ (url(name)) "/edit" } {
             (operator.csrf)
-            (typed.hidden(&["version"]))
-            (form::inputs(&INPUTS, typed))
+            (data.hidden(&["version"]))
+            (form::inputs(&INPUTS, data))
             p.hint { (value::prose("Other keys, such as selectors and headers, stay as they are. `symphony site edit` changes them.")) }
             div.toolbar { button { "Save" } a.button.quiet href=(url(name)) { "Cancel" } }
         }

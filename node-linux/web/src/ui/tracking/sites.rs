@@ -57,7 +57,7 @@ pub(crate) async fn page(
     Query(query): Query<SitesQuery>,
     Query(done): Query<Done>,
 ) -> Page {
-    let csrf = Session::of(&web.bearer, &headers).map(|session| session.csrf_field());
+    let csrf = Session::from_headers(&web.bearer, &headers).map(|session| session.csrf_field());
     match tokio::join!(frames.read(Section::Sites), Box::pin(content(&web, &overviews, query, csrf, &done))) {
         (frame, Ok(content)) => Page::ok(layout::page(&frame, "Sites", &content)),
         (frame, Err(error)) => Page::database_error(&frame, &error),
@@ -78,7 +78,7 @@ async fn content(
         Some(tag) => with_tag(web, tag, cursor.as_deref(), Some(PAGE_LEN)).await?,
         None => worst(web, overviews, &defined, cursor.as_deref()).await?,
     };
-    web.work.add_progress(&mut sites).await;
+    web.scheduler.add_progress(&mut sites).await;
     let is_paged = cursor.is_some() || next.is_some();
     let filter = Vec::from_iter(tag.as_deref().map(|tag| ("tag", tag)));
     let place = if csrf.is_some() { Place::Choice } else { Place::List };
@@ -103,7 +103,7 @@ async fn content(
                 (list::exports("sites", &[]))
             }
             @match &csrf {
-                Some(csrf) => (actions::of_list(csrf, &list::url("/app/sites", filter.clone()), Kind::Site, &cards)),
+                Some(csrf) => (actions::list_form(csrf, &list::url("/app/sites", filter.clone()), Kind::Site, &cards)),
                 None => (cards),
             }
         }
@@ -143,7 +143,7 @@ async fn worst(
     let skipped = cursor.map_or(Ok(0), str::parse::<u32>);
     let skipped = skipped.map_err(|_| DatabaseError::Invalid("the cursor is not one of this list".into()))?;
     let with_items = match defined.sites().nth(MANY_SITES) {
-        Some(_) => overviews.at_hand(&web.database),
+        Some(_) => overviews.cached(&web.database),
         None => Some(overviews.latest(&web.database).await?),
     };
     // Most sites have their name as their id.

@@ -33,14 +33,14 @@ pub(crate) struct Overviews {
 impl Overviews {
     pub(crate) async fn latest(&self, database: &Store) -> Result<Arc<Overview>, DatabaseError> {
         let is_large = self.last.borrow().as_ref().is_some_and(|last| last.sites.len() > MANY_SITES);
-        match is_large.then(|| self.at_hand(database)).flatten() {
+        match is_large.then(|| self.cached(database)).flatten() {
             Some(last) => Ok(last),
             None => self.read(database).await,
         }
     }
 
     /// Returns the last overview without waiting. If it is old, a task reads it for later pages.
-    pub(crate) fn at_hand(&self, database: &Store) -> Option<Arc<Overview>> {
+    pub(crate) fn cached(&self, database: &Store) -> Option<Arc<Overview>> {
         let is_due = |at: &mut Option<Instant>| {
             at.is_none_or(|at| at.elapsed() > READ_AGAIN_AFTER).then(|| *at = Some(Instant::now())).is_some()
         };

@@ -1,4 +1,4 @@
-//! Formats times, in the zone of the page Settings.
+//! Formats times, in the zone of the Settings page.
 
 use std::{env, fs};
 
@@ -123,11 +123,11 @@ fn zone(name: &str) -> Option<TimeZone> {
 
 /// Returns the offset of the zone at a time, and its abbreviation.
 fn offset(moment_ms: i64) -> (UtcOffset, String) {
-    let of_zone = |zone: &Option<TimeZone>| {
+    let zone_offset = |zone: &Option<TimeZone>| {
         let local = zone.as_ref()?.find_local_time_type(moment_ms.div_euclid(1000)).ok()?;
         Some((UtcOffset::from_whole_seconds(local.ut_offset()).ok()?, local.time_zone_designation().to_owned()))
     };
-    ZONE.try_with(of_zone).ok().flatten().unwrap_or_else(|| (UtcOffset::UTC, "UTC".to_owned()))
+    ZONE.try_with(zone_offset).ok().flatten().unwrap_or_else(|| (UtcOffset::UTC, "UTC".to_owned()))
 }
 
 fn with_zone(moment_ms: i64, form: &[BorrowedFormatItem<'_>]) -> String {

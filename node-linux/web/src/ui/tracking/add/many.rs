@@ -1,4 +1,4 @@
-//! Several addresses of products: what is read at each, and which of them to track.
+//! Adds several URLs of products: shows a preview of each, and lets the user choose which to track.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -15,7 +15,7 @@ use crate::{
     api::imports::WantedSite,
     ui::{
         forms::{
-            form::{self, Typed},
+            form::{self, FormData},
             operator::Operator,
         },
         frame::{layout::Section, response::Page},
@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// Addresses that are read before they are saved, and the longest time for that.
+/// URLs that are read before they are saved, and the longest time for that.
 const READ_MAX: usize = 40;
 const READ_TIME_MAX: Duration = Duration::from_secs(30);
 
@@ -33,13 +33,13 @@ const SHOPS_AT_ONCE: usize = 4;
 /// Most bytes of pictures in a page.
 const PICTURES_SIZE_MAX: usize = 6 << 20;
 
-pub(super) async fn respond(operator: &Operator, typed: Typed, urls: &[Url]) -> Response {
-    let is_saving = typed.get("action") == "save";
+pub(super) async fn respond(operator: &Operator, data: FormData, urls: &[Url]) -> Response {
+    let is_saving = data.get("action") == "save";
     let mut refusal = None;
-    let is_chosen = |url: &Url| typed.all("chosen").any(|chosen| chosen == url.as_str());
+    let is_chosen = |url: &Url| data.all("chosen").any(|chosen| chosen == url.as_str());
     if is_saving {
         let sites =
-            urls.iter().filter(|url| is_chosen(url)).map(|url| with_choices(WantedSite::of_product(url), &typed, ""));
+            urls.iter().filter(|url| is_chosen(url)).map(|url| with_choices(WantedSite::for_product(url), &data, ""));
         let saved = match sites.collect::<Result<Vec<_>, _>>() {
             Ok(sites) if sites.is_empty() => Err(Problem::unprocessable("tick at least one address")),
             Ok(sites) => save(operator, sites).await,
@@ -56,7 +56,7 @@ pub(super) async fn respond(operator: &Operator, typed: Typed, urls: &[Url]) -> 
         (form::refusal(refusal.as_ref(), &SITE))
         form.card.panel method="post" action="/app/add" {
             (operator.csrf)
-            (typed.hidden(&[ADDRESSES.key]))
+            (data.hidden(&[ADDRESSES.key]))
             ul.entries.candidates {
                 @for url in urls {
                     @let reading = readings.get(url);
@@ -74,7 +74,7 @@ pub(super) async fn respond(operator: &Operator, typed: Typed, urls: &[Url]) -> 
                     }
                 }
             }
-            (choices(operator, &typed, None).await)
+            (choices(operator, &data, None).await)
             div.toolbar { button name="action" value="save" { "Track the chosen" } a.button.quiet href="/app/add" { "Other addresses" } }
         }
     };
@@ -82,20 +82,20 @@ pub(super) async fn respond(operator: &Operator, typed: Typed, urls: &[Url]) -> 
         .into_response()
 }
 
-/// Returns the product at each address that there was time for, or why there is none.
+/// Returns the product at each URL that there was time for, or why there is none.
 async fn read(operator: &Operator, urls: &[Url]) -> BTreeMap<Url, Result<SitePreview, String>> {
     let mut shops: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for url in urls.iter().take(READ_MAX) {
         shops.entry(url.host_str().map(str::to_owned)).or_default().push(url.clone());
     }
-    let read_one = |url: Url| async move { (preview(operator, &WantedSite::of_product(&url).site).await, url) };
+    let read_one = |url: Url| async move { (preview(operator, &WantedSite::for_product(&url).site).await, url) };
     let shops: Vec<_> = shops.into_values().map(|urls| stream::iter(urls).then(read_one).boxed()).collect();
-    let mut answers = stream::iter(shops).flatten_unordered(SHOPS_AT_ONCE);
+    let mut responses = stream::iter(shops).flatten_unordered(SHOPS_AT_ONCE);
     let deadline = Instant::now() + READ_TIME_MAX;
     let mut readings = BTreeMap::new();
     let mut size = 0;
-    while let Ok(Some((answer, url))) = timeout_at(deadline, answers.next()).await {
-        let reading = answer.and_then(|mut read| {
+    while let Ok(Some((response, url))) = timeout_at(deadline, responses.next()).await {
+        let reading = response.and_then(|mut read| {
             size += read.picture.as_ref().map_or(0, String::len);
             read.picture.take_if(|_| size > PICTURES_SIZE_MAX);
             read.failure.take().map_or(Ok(read), |failure| Err(Problem::unprocessable(failure)))

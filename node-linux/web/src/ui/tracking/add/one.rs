@@ -1,4 +1,4 @@
-//! One address: what is read there, the choice between its product and its shop, and the choice of the price.
+//! Adds one URL: shows its preview, and lets the user choose the product or its whole shop, and pick the price.
 
 use axum::{
     extract::Path,
@@ -24,7 +24,7 @@ use crate::{
     ui::{
         forms::{
             actions::Action,
-            form::{self, Control, Input, Typed},
+            form::{self, Control, FormData, Input},
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
@@ -46,7 +46,7 @@ const CURRENCY: Input = Input::new(
     "The page does not make it clear. Give its code, such as EUR or USD.",
 );
 
-/// What was read at an address.
+/// What was read at a URL.
 struct Reading {
     /// As the page of a product.
     product: SitePreview,
@@ -54,32 +54,32 @@ struct Reading {
     shop: Option<SitePreview>,
 }
 
-pub(super) async fn respond(operator: &Operator, typed: Typed, url: &Url) -> Response {
+pub(super) async fn respond(operator: &Operator, data: FormData, url: &Url) -> Response {
     let mut refusal = None;
-    if typed.get("action") == "save" {
-        match async { save(operator, vec![wanted(operator, &typed, url).await?]).await }.await {
+    if data.get("action") == "save" {
+        match async { save(operator, vec![wanted(operator, &data, url).await?]).await }.await {
             Ok(response) => return response,
             Err(problem) => refusal = Some(problem),
         }
     }
-    let reading = match read(operator, &typed, url).await {
+    let reading = match read(operator, &data, url).await {
         Ok(reading) => reading,
-        Err(problem) => return first_step(operator, &typed, Some(&problem)).await.into_response(),
+        Err(problem) => return first_step(operator, &data, Some(&problem)).await.into_response(),
     };
-    let main = review(operator, typed, url, &reading, refusal.as_ref()).await;
+    let main = review(operator, data, url, &reading, refusal.as_ref()).await;
     Page { shows_pictures: true, ..operator.page(Section::Sites, "Add a product", main, refusal.as_ref()).await }
         .into_response()
 }
 
-/// Returns the settings with which the address is read as a product.
-fn of_product(typed: &Typed, url: &Url) -> Map<String, Value> {
-    let mut site = WantedSite::of_product(url).site;
-    site.extend(typed.has("browser").then(|| ("browser".to_owned(), true.into())));
+/// Returns the settings with which the URL is read as a product.
+fn product_settings(data: &FormData, url: &Url) -> Map<String, Value> {
+    let mut site = WantedSite::for_product(url).site;
+    site.extend(data.has("browser").then(|| ("browser".to_owned(), true.into())));
     site
 }
 
-async fn read(operator: &Operator, typed: &Typed, url: &Url) -> Result<Reading, Problem> {
-    let mut site = of_product(typed, url);
+async fn read(operator: &Operator, data: &FormData, url: &Url) -> Result<Reading, Problem> {
+    let mut site = product_settings(data, url);
     let product = preview(operator, &site).await?;
     site.remove("products_only");
     let shop = if product.items.is_empty() { Some(preview(operator, &site).await?) } else { None };
@@ -96,15 +96,15 @@ async fn read(operator: &Operator, typed: &Typed, url: &Url) -> Result<Reading, 
     }
 }
 
-async fn wanted(operator: &Operator, typed: &Typed, url: &Url) -> Result<WantedSite, Problem> {
-    let mut site = of_product(typed, url);
-    let mut currency = typed.get("shown_currency").to_owned();
-    if let Some(code) = typed.filled(CURRENCY.key) {
+async fn wanted(operator: &Operator, data: &FormData, url: &Url) -> Result<WantedSite, Problem> {
+    let mut site = product_settings(data, url);
+    let mut currency = data.get("shown_currency").to_owned();
+    if let Some(code) = data.filled(CURRENCY.key) {
         currency = code.to_uppercase();
         site.insert("currency".into(), currency.clone().into());
     }
-    match (typed.get("scope"), typed.filled("price")) {
-        ("product", None) if typed.has("needs_price") => {
+    match (data.get("scope"), data.filled("price")) {
+        ("product", None) if data.has("needs_price") => {
             return Err(Problem::unprocessable("pick the price from the amounts on the page"));
         }
         ("product", None) => {}
@@ -120,7 +120,7 @@ async fn wanted(operator: &Operator, typed: &Typed, url: &Url) -> Result<WantedS
             site.insert("start".into(), json!([home.as_ref().unwrap_or(url)]));
         }
     }
-    with_choices(WantedSite { site, ..WantedSite::default() }, typed, &currency)
+    with_choices(WantedSite { site, ..WantedSite::default() }, data, &currency)
 }
 
 /// Makes a site read its price by a selector, and tries that. Returns the currency.
@@ -149,7 +149,7 @@ async fn pick(
 
 async fn review(
     operator: &Operator,
-    mut typed: Typed,
+    mut data: FormData,
     url: &Url,
     reading: &Reading,
     refusal: Option<&Problem>,
@@ -161,35 +161,35 @@ async fn review(
     let shop_scope = if shop.is_some() { "from_here" } else { "shop" };
     let offers_product = shop.is_none() || !product.amounts.is_empty();
     let offers_shop = !found.items.is_empty();
-    if !typed.has("scope") {
-        typed.set("scope", if shop.is_some() && offers_shop { shop_scope } else { "product" });
+    if !data.has("scope") {
+        data.set("scope", if shop.is_some() && offers_shop { shop_scope } else { "product" });
     }
     let unit = currency.as_deref().map(|code| if code == UNKNOWN { "" } else { code });
     let scope = |value: &str, label: &str| {
-        html! { label.check { input type="radio" name="scope" value=(value) checked[typed.get("scope") == value]; (label) } }
+        html! { label.check { input type="radio" name="scope" value=(value) checked[data.get("scope") == value]; (label) } }
     };
     html! {
         div.heading { h1 { "Add a product" } p { (value::source(url.as_str())) } }
         (form::refusal(refusal, &[&SITE[..], &[BELOW, CURRENCY]].concat()))
         form.card.panel method="post" action="/app/add" {
             (operator.csrf)
-            (typed.hidden(&[ADDRESSES.key, "browser"]))
+            (data.hidden(&[ADDRESSES.key, "browser"]))
             input type="hidden" name="shown_currency" value=[&currency];
             @if shop.is_some() { input type="hidden" name="needs_price" value="true"; }
             (findings(reading))
             @if offers_product || offers_shop {
-                (amounts(product, &typed, shop.is_some() && offers_shop))
+                (amounts(product, &data, shop.is_some() && offers_shop))
                 fieldset {
                     legend { "Track" }
                     @if offers_product { (scope("product", "this product")) }
                     @if offers_shop { (scope(shop_scope, "the whole shop")) }
                 }
-                @if unit == Some("") { div.inputs { (CURRENCY.render(&typed)) } }
-                (choices(operator, &typed, unit).await)
+                @if unit == Some("") { div.inputs { (CURRENCY.render(&data)) } }
+                (choices(operator, &data, unit).await)
             }
             div.toolbar {
                 @if offers_product || offers_shop { button name="action" value="save" { "Track it" } }
-                @if shop.is_some() && !typed.has("browser") {
+                @if shop.is_some() && !data.has("browser") {
                     button.quiet[!product.needs_browser] name="browser" value="true" { "Read it with a browser" }
                 }
                 a.button.quiet href="/app/add" { "Another address" }
@@ -228,14 +228,14 @@ fn findings(Reading { product, shop }: &Reading) -> Markup {
 }
 
 /// Returns the amounts of the page as a choice. It is open if the price is missing or uncertain.
-fn amounts(product: &SitePreview, typed: &Typed, is_shop: bool) -> Markup {
+fn amounts(product: &SitePreview, data: &FormData, is_shop: bool) -> Markup {
     let item = product.items.first();
-    let picked = typed.get("price");
+    let picked = data.get("price");
     let price = item.and_then(Item::price).map(|(_, price)| price);
     let is_certain = price.is_some() && item.is_some_and(|item| !item.doubts().contains_key("price"));
     html! {
         @if !product.amounts.is_empty() {
-            details open[!picked.is_empty() || typed.has("version") || !(is_certain || is_shop)] {
+            details open[!picked.is_empty() || data.has("version") || !(is_certain || is_shop)] {
                 summary { "Is the price wrong or missing? Pick it from the page." }
                 fieldset.amounts {
                     legend { "The price is" }
@@ -266,21 +266,21 @@ pub(crate) async fn correction(operator: Operator, Path(name): Path<String>) -> 
 }
 
 /// `POST /app/sites/{name}/price`.
-pub(crate) async fn correct(Path(name): Path<String>, Submitted(operator, typed): Submitted) -> Response {
+pub(crate) async fn correct(Path(name): Path<String>, Submitted(operator, data): Submitted) -> Response {
     let saved = async {
         let (mut keys, url) = without_pick(&operator.definition(Kind::Site, &name).await?)?;
-        if let Some(selector) = typed.filled("price") {
+        if let Some(selector) = data.filled("price") {
             pick(&operator, &mut keys, &url, selector).await?;
         }
-        operator.save(Kind::Site, &name, Some(typed.get("version")), &SettingsRequest(keys)).await
+        operator.save(Kind::Site, &name, Some(data.get("version")), &SettingsRequest(keys)).await
     };
     match Box::pin(saved).await {
         Ok(_) => Action::Check.redirect(&site::url(&name)),
-        Err(problem) => Box::pin(show_correction(&operator, &name, Some(typed), Some(&problem))).await.into_response(),
+        Err(problem) => Box::pin(show_correction(&operator, &name, Some(data), Some(&problem))).await.into_response(),
     }
 }
 
-async fn show_correction(operator: &Operator, name: &str, typed: Option<Typed>, refusal: Option<&Problem>) -> Page {
+async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>, refusal: Option<&Problem>) -> Page {
     let read = async {
         let site = operator.definition(Kind::Site, name).await?;
         Ok((preview(operator, &without_pick(&site)?.0).await?, site))
@@ -289,23 +289,23 @@ async fn show_correction(operator: &Operator, name: &str, typed: Option<Typed>, 
         Ok(read) => read,
         Err(problem) => return operator.failure(&problem).await,
     };
-    let mut typed = typed.unwrap_or_else(|| {
+    let mut data = data.unwrap_or_else(|| {
         let selector = site.settings.pointer("/fields/price/selector").and_then(Value::as_str).unwrap_or_default();
-        Typed(vec![("price".to_owned(), selector.to_owned())])
+        FormData(vec![("price".to_owned(), selector.to_owned())])
     });
-    typed.set("version", site.version.to_string());
+    data.set("version", site.version.to_string());
     let main = html! {
         (site::breadcrumb(name))
         div.heading { h1 { "Pick the price" } }
         (form::refusal(refusal, &[]))
         form.card.panel method="post" action={ (site::url(name)) "/price" } {
             (operator.csrf)
-            (typed.hidden(&["version"]))
+            (data.hidden(&["version"]))
             @if let Some(item) = product.items.first() { (summary(item, product.picture.as_deref())) }
             @if product.amounts.is_empty() {
                 p.banner.bad { "The page shows no amount to pick. " (value::prose(&value::capitalized(product.failure.as_deref().unwrap_or_default()))) }
             } @else {
-                (amounts(&product, &typed, false))
+                (amounts(&product, &data, false))
                 div.toolbar { button { "Save" } }
             }
         }
@@ -313,7 +313,7 @@ async fn show_correction(operator: &Operator, name: &str, typed: Option<Typed>, 
     Page { shows_pictures: true, ..operator.page(Section::Sites, "Pick the price", main, refusal).await }
 }
 
-/// Returns the settings of a product's site without a picked price, and its address.
+/// Returns the settings of a product's site without a picked price, and its URL.
 fn without_pick(site: &DefinitionView) -> Result<(Map<String, Value>, Url), Problem> {
     let url = site::only_product(site).ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
     let mut keys = site.settings.as_object().cloned().unwrap_or_default();

@@ -21,7 +21,7 @@ use crate::{
     ui::{
         forms::{
             actions::{self, Action, Done},
-            form::{self, Control, INTERVALS, Input, Typed},
+            form::{self, Control, FormData, INTERVALS, Input},
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
@@ -86,60 +86,60 @@ pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(don
         Ok(feed) => feed,
         Err(problem) => return operator.failure(&problem).await,
     };
-    let mut typed = Typed::of(&feed.settings, &all_inputs());
-    typed.set("version", feed.version.to_string());
+    let mut data = FormData::from_settings(&feed.settings, &all_inputs());
+    data.set("version", feed.version.to_string());
     for (role, _) in ROLES {
         if let Some(Value::String(column)) = feed.settings.get("columns").and_then(|columns| columns.get(role.name())) {
-            typed.set(&field(role), if column.is_empty() { NO_COLUMN } else { column });
+            data.set(&field(role), if column.is_empty() { NO_COLUMN } else { column });
         }
     }
     if let Ok(Some(list)) = operator.console.web.database.latest_price_list(&name).await {
-        typed.set("sha256", list.sha256);
+        data.set("sha256", list.sha256);
     }
-    Box::pin(show(&operator, &typed, Some(&feed), Ok(done.notice()))).await
+    Box::pin(show(&operator, &data, Some(&feed), Ok(done.notice()))).await
 }
 
 /// `POST /app/list`.
-pub(crate) async fn submit(Submitted(operator, typed): Submitted) -> Response {
+pub(crate) async fn submit(Submitted(operator, data): Submitted) -> Response {
     let mut stored = None;
     let outcome = async {
-        if typed.has("version") {
-            stored = Some(operator.definition(Kind::Feed, typed.get("name")).await?);
+        if data.has("version") {
+            stored = Some(operator.definition(Kind::Feed, data.get("name")).await?);
         }
-        if typed.get("action") == "save" { save(&operator, &typed, stored.as_ref()).await.map(Some) } else { Ok(None) }
+        if data.get("action") == "save" { save(&operator, &data, stored.as_ref()).await.map(Some) } else { Ok(None) }
     };
     match Box::pin(outcome).await {
         Ok(Some(response)) => response,
-        outcome => Box::pin(show(&operator, &typed, stored.as_ref(), outcome.map(|_| html! {}))).await.into_response(),
+        outcome => Box::pin(show(&operator, &data, stored.as_ref(), outcome.map(|_| html! {}))).await.into_response(),
     }
 }
 
-async fn save(operator: &Operator, typed: &Typed, stored: Option<&DefinitionView>) -> Result<Response, Problem> {
-    let name = typed.get("name");
-    let keys = keys(typed, stored);
-    if stored.is_none() && report(operator, typed, None).await?.refusal.is_some() {
+async fn save(operator: &Operator, data: &FormData, stored: Option<&DefinitionView>) -> Result<Response, Problem> {
+    let name = data.get("name");
+    let keys = keys(data, stored);
+    if stored.is_none() && report(operator, data, None).await?.refusal.is_some() {
         return Err(Problem::unprocessable("nothing is saved, because the list cannot be read like this"));
     }
-    operator.save(Kind::Feed, name, typed.filled("version"), &SettingsRequest(keys)).await?;
+    operator.save(Kind::Feed, name, data.filled("version"), &SettingsRequest(keys)).await?;
     // The manager fetches a link, and a feed with new settings reads its last list again.
-    if stored.is_some() || typed.has("url") {
+    if stored.is_some() || data.has("url") {
         return Ok(Action::Save.redirect("/app/lists"));
     }
-    let query = [("feed", name), ("name", typed.get("file_name")), ("sha256", typed.get("sha256"))];
-    let Upload { sha256, .. } = operator.ask(Method::POST, &list::url("/v1/uploads", query)).await?;
+    let query = [("feed", name), ("name", data.get("file_name")), ("sha256", data.get("sha256"))];
+    let Upload { sha256, .. } = operator.request(Method::POST, &list::url("/v1/uploads", query)).await?;
     Ok(Redirect::to(&list_page(&sha256)).into_response())
 }
 
-fn keys(typed: &Typed, stored: Option<&DefinitionView>) -> Map<String, Value> {
-    let mut keys = typed.over(stored.map_or(&Value::Null, |feed| &feed.settings), &all_inputs());
+fn keys(data: &FormData, stored: Option<&DefinitionView>) -> Map<String, Value> {
+    let mut keys = data.apply_to(stored.map_or(&Value::Null, |feed| &feed.settings), &all_inputs());
     let mut columns = keys.remove("columns").and_then(|columns| columns.as_object().cloned()).unwrap_or_default();
     for (role, _) in ROLES {
         columns.remove(role.name());
-        let chosen = typed.filled(&field(role)).map(|column| if column == NO_COLUMN { "" } else { column });
+        let chosen = data.filled(&field(role)).map(|column| if column == NO_COLUMN { "" } else { column });
         columns.extend(chosen.map(|column| (role.name().to_owned(), column.into())));
     }
     keys.insert("columns".into(), columns.into());
-    if !typed.has("url") {
+    if !data.has("url") {
         keys.retain(|key, _| !matches!(key.as_str(), "every" | "user" | "password"));
         let has_path = keys.contains_key("path");
         keys.insert("upload".into(), (!has_path).into());
@@ -147,28 +147,27 @@ fn keys(typed: &Typed, stored: Option<&DefinitionView>) -> Map<String, Value> {
     keys
 }
 
-async fn report(operator: &Operator, typed: &Typed, stored: Option<&DefinitionView>) -> Result<ListReport, Problem> {
-    let request =
-        ListRequest { sha256: typed.get("sha256").to_owned(), settings: SettingsRequest(keys(typed, stored)) };
+async fn report(operator: &Operator, data: &FormData, stored: Option<&DefinitionView>) -> Result<ListReport, Problem> {
+    let request = ListRequest { sha256: data.get("sha256").to_owned(), settings: SettingsRequest(keys(data, stored)) };
     operator.send(Method::POST, "/v1/previews/list", &request).await
 }
 
 pub(super) async fn show(
     operator: &Operator,
-    typed: &Typed,
+    data: &FormData,
     stored: Option<&DefinitionView>,
     outcome: Result<Markup, Problem>,
 ) -> Page {
-    let read = if typed.has("sha256") { report(operator, typed, stored).await.map(Some) } else { Ok(None) };
+    let read = if data.has("sha256") { report(operator, data, stored).await.map(Some) } else { Ok(None) };
     let report = read.as_ref().ok().and_then(Option::as_ref);
     let title = stored.map_or("New list", |feed| &feed.name);
     let is_unread = report.is_some_and(|report| report.refusal.is_some());
     let main = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/lists" { "Lists" } }
-        div.heading { h1 { (title) } p.muted { (typed.get("file_name")) } }
+        div.heading { h1 { (title) } p.muted { (data.get("file_name")) } }
         @match &outcome { Ok(notice) => (notice), Err(problem) => (form::refusal(Some(problem), &all_inputs())) }
         @if let Some(feed) = stored {
-            (actions::of_one(&operator.csrf, &url(&feed.name), feed, &html! {}))
+            (actions::toolbar(&operator.csrf, &url(&feed.name), feed, &html! {}))
             form.card.panel method="post" action=(url(&feed.name)) enctype="multipart/form-data" {
                 (operator.csrf)
                 (file_input("Upload the next list"))
@@ -179,17 +178,17 @@ pub(super) async fn show(
         @if let Some(report) = report { (verdict(report)) (price_list::rows(report, false)) }
         form.card.panel.part method="post" action="/app/list" {
             (operator.csrf)
-            (typed.hidden(&["version", "sha256", "file_name"]))
-            fieldset { legend { "Columns" } div.inputs { @for (role, label) in ROLES { (choice(role, label, typed, report)) } } }
-            details open[is_unread || READING.iter().any(|input| typed.has(input.key))] {
+            (data.hidden(&["version", "sha256", "file_name"]))
+            fieldset { legend { "Columns" } div.inputs { @for (role, label) in ROLES { (choice(role, label, data, report)) } } }
+            details open[is_unread || READING.iter().any(|input| data.has(input.key))] {
                 summary { "More about reading it" }
-                (form::inputs(&READING, typed))
+                (form::inputs(&READING, data))
             }
-            @if typed.has("url") || stored.is_some() { (form::inputs(&[&LINK[..], &EVERY].concat(), typed)) }
-            @if stored.is_some() { (typed.hidden(&["name"])) } @else { (form::inputs(&NAME, typed)) }
+            @if data.has("url") || stored.is_some() { (form::inputs(&[&LINK[..], &EVERY].concat(), data)) }
+            @if stored.is_some() { (data.hidden(&["name"])) } @else { (form::inputs(&NAME, data)) }
             div.toolbar {
                 @if stored.is_none_or(|feed| feed.declared_by.is_empty()) { button name="action" value="save" { "Save" } }
-                @if typed.has("sha256") { button.quiet name="action" value="show" { "Show the rows again" } }
+                @if data.has("sha256") { button.quiet name="action" value="show" { "Show the rows again" } }
             }
         }
     };
@@ -206,10 +205,10 @@ fn verdict(report: &ListReport) -> Markup {
 }
 
 /// Returns the choice of the column for a role.
-fn choice(role: ColumnRole, label: &str, typed: &Typed, report: Option<&ListReport>) -> Markup {
+fn choice(role: ColumnRole, label: &str, data: &FormData, report: Option<&ListReport>) -> Markup {
     let key = field(role);
     let columns = report.map(columns).unwrap_or_default();
-    let chosen = typed.get(&key);
+    let chosen = data.get(&key);
     // A heading still fits when the supplier moves the column.
     let name = |column: &ListColumn| {
         let is_unique = columns.iter().filter(|other| other.heading == column.heading).count() == 1;
