@@ -78,7 +78,7 @@ fn groups() -> Vec<Group> {
         status::routes().also_document(election::probes::operations()).also_document(election::api::operations());
 
     vec![
-        Group::new("Items", symphony_pipeline::items::routes().merge(items::routes())),
+        Group::new("Items", items::routes().merge(symphony_pipeline::items::routes())),
         Group::new("Changes", symphony_pipeline::changes::routes().merge(runs::routes())),
         Group::new("Comparison", comparison::routes()).forwarded(),
         Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
