@@ -5,10 +5,10 @@
 //! uploaded after it.
 //!
 //! A message that returns to the queue counts as delivered, and RabbitMQ allows few deliveries under a policy. So the
-//! pump holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
+//! consumer holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
 //! such leader, and then reads no more until there is one.
 //!
-//! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`turn`]), it begins
+//! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`standby`]), it begins
 //! at the oldest message that is not stored, and it uploads none before those that it must wait for ([`held`]). So a
 //! manager that was frozen may still upload what it holds: each message is either known, or the next of its item.
 
@@ -33,26 +33,25 @@ use symphony_protocols::{
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
 
+pub(super) use self::upload::{Timeouts, Uploader};
 use self::{
     batch::{Batch, BatchEnd, Reader},
     held::Held,
     upload::Uploaded,
 };
-pub(super) use self::{
-    entry::is_about_run,
-    upload::{Timeouts, Uploader},
-};
-use super::{dead_letters::DeadLetters, pipeline_api::Backlog};
+use super::{backlog::Backlog, dead_letters::DeadLetters};
 
 /// Backoff before reading the queue again after messages were returned to it.
-const READ_BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(60));
+const READ_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const READ_BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// Backoff before held messages are tried again, unless others arrive.
-const HOLD_BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(10));
+const HOLD_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const HOLD_BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// Longest time for which messages are held. After 30 minutes, RabbitMQ by default closes their channel.
 const HOLD_TIME_MAX: Duration = Duration::from_secs(20 * 60);
 
 /// Moves items from the queue to the leader.
-pub(crate) struct Pump {
+pub(crate) struct QueueConsumer {
     broker: Arc<dyn Broker>,
     prefetch: u16,
     uploader: Uploader,
@@ -60,13 +59,13 @@ pub(crate) struct Pump {
     /// Messages that are being uploaded, or are held.
     pub(crate) backlog: Backlog,
     pub(crate) is_consuming: watch::Sender<bool>,
-    /// See [`READ_BACKOFF`].
+    /// See [`READ_BACKOFF_MIN`].
     backoff: Backoff,
 }
 
-impl Pump {
+impl QueueConsumer {
     pub(crate) fn new(broker: Arc<dyn Broker>, prefetch: u16, uploader: Uploader, dead_letters: DeadLetters) -> Self {
-        let backoff = Backoff::new(READ_BACKOFF.0, READ_BACKOFF.1);
+        let backoff = Backoff::new(READ_BACKOFF_MIN, READ_BACKOFF_MAX);
         Self {
             broker,
             prefetch: prefetch.max(1),
@@ -83,7 +82,7 @@ impl Pump {
         self.set_consuming(false);
         while let Some(consumer) = shutdown.run_until_cancelled(Box::pin(self.consume())).await {
             match consumer {
-                Ok(consumer) => Box::pin(self.pump(consumer, &shutdown)).await,
+                Ok(consumer) => Box::pin(self.run_subscription(consumer, &shutdown)).await,
                 Err(error) => tracing::error!(%error, "cannot read the queue"),
             }
             shutdown.run_until_cancelled(sleep(self.backoff.next_wait())).await;
@@ -102,12 +101,14 @@ impl Pump {
     }
 
     /// Uploads the messages of one subscription, and returns the rest to the queue.
-    async fn pump(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
+    async fn run_subscription(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
         tracing::info!("this manager consumes the queue");
         self.set_consuming(true);
-        let (mut reader, mut held) = (Reader::new(consumer, self.prefetch), Held::default());
-        let (check, backlog, is_shared) =
-            (self.uploader.check.clone(), self.backlog.clone(), self.broker.server().is_some());
+        let mut reader = Reader::new(consumer, self.prefetch);
+        let mut held = Held::default();
+        let check = self.uploader.check.clone();
+        let backlog = self.backlog.clone();
+        let is_shared = self.broker.server().is_some();
         tokio::select! {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
@@ -132,7 +133,7 @@ impl Pump {
 
     /// Uploads messages until `shutdown`, or until no leader is ready. Leaves those that are not stored in `held`.
     async fn upload_from(&mut self, reader: &mut Reader, held: &mut Held, shutdown: &CancellationToken) {
-        let mut retry = Backoff::new(HOLD_BACKOFF.0, HOLD_BACKOFF.1);
+        let mut retry = Backoff::new(HOLD_BACKOFF_MIN, HOLD_BACKOFF_MAX);
         loop {
             let Batch { items, end, .. } = tokio::select! {
                 biased;

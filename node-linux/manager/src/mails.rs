@@ -1,6 +1,6 @@
 //! Sends the mails in the outbox.
 //!
-//! A mail is sent only after its row is claimed with the leader's token. Its Message-ID contains the id of the row, so
+//! A mail is sent only after its row is claimed with the leader's fence token. Its Message-ID contains the id of the row, so
 //! a mail that is sent twice can be recognised. A burst of mails is sent as one digest. If the server refuses some
 //! recipients, the row notes the others, and later attempts leave them out.
 
@@ -21,14 +21,16 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::known_leader::Route;
+use crate::known_leader::KnownLeader;
 
 /// Time between checks of an empty outbox.
 const EVERY: Duration = Duration::from_secs(1);
 /// Longest time between checks while no mail can be sent.
 const EVERY_MAX: Duration = Duration::from_secs(60);
-/// Number of due mails that counts as a burst, and most mails in a digest.
-const BURST: (u32, u32) = (4, 100);
+/// Number of due mails from which they are sent as one digest.
+const DIGEST_MAILS_MIN: u32 = 4;
+/// Most mails in a digest.
+const DIGEST_MAILS_MAX: u32 = 100;
 /// Pause after a digest, so that a long burst causes few mails.
 const AFTER_DIGEST: Duration = Duration::from_secs(5);
 /// Duration of a claim: longer than sending a mail and storing the outcome.
@@ -44,7 +46,8 @@ const SETTLE_ATTEMPTS_MAX: u32 = 5;
 /// Attempts to send one mail, over about two days.
 const SEND_ATTEMPTS_MAX: u32 = 54;
 /// Backoff between attempts to send a mail.
-const RETRY: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(3600));
+const SEND_BACKOFF_MIN: Duration = Duration::from_secs(5);
+const SEND_BACKOFF_MAX: Duration = Duration::from_secs(3600);
 
 /// Most characters of each mail in a digest.
 const DIGEST_PART_LEN_MAX: usize = 2000;
@@ -53,7 +56,7 @@ const DIGEST_PART_LEN_MAX: usize = 2000;
 pub(crate) struct Mails {
     pub(crate) database: Store,
     pub(crate) mailer: Arc<Mailer>,
-    pub(crate) route: Route,
+    pub(crate) known_leader: KnownLeader,
     pub(crate) health: Dependency,
     /// Ends an idle pause, because there is mail.
     pub(crate) wake: Arc<Notify>,
@@ -76,7 +79,7 @@ struct Attempt {
 
 impl Attempt {
     /// Returns whether other mails would fail too.
-    fn is_trouble(&self) -> bool {
+    fn is_outage(&self) -> bool {
         !self.has_receipt && matches!(self.outcome, MailOutcome::Retry { .. })
     }
 }
@@ -88,7 +91,7 @@ enum PauseReason {
     /// A digest was sent.
     Digest,
     /// The mail server or the database is unavailable.
-    Trouble,
+    Outage,
 }
 
 impl Mails {
@@ -108,7 +111,7 @@ impl Mails {
                     EVERY
                 }
                 PauseReason::Digest => AFTER_DIGEST,
-                PauseReason::Trouble => backoff.next_wait(),
+                PauseReason::Outage => backoff.next_wait(),
             };
             tokio::select! {
                 () = shutdown.cancelled() => return,
@@ -121,28 +124,28 @@ impl Mails {
     /// Claims and sends mails one by one, so that other managers can send the rest.
     async fn send_due(&self, shutdown: &CancellationToken) -> PauseReason {
         while !shutdown.is_cancelled() {
-            let Some(leader) = self.route.current() else { return PauseReason::Idle };
+            let Some(leader) = self.known_leader.current() else { return PauseReason::Idle };
             let claim = Lease::new(BootTime::now(), SEND_WITHIN);
             let claimed = match timeout(DATABASE_TIMEOUT, self.claim(&leader.token)).await {
                 Ok(Ok(claimed)) => claimed,
                 Ok(Err(DatabaseError::Fenced(fence))) => {
-                    self.route.follow_fence(fence);
+                    self.known_leader.follow_fence(fence);
                     return PauseReason::Idle;
                 }
                 Ok(Err(error)) => {
                     tracing::debug!(%error, "cannot read the outbox");
-                    return PauseReason::Trouble;
+                    return PauseReason::Outage;
                 }
-                Err(_) => return PauseReason::Trouble,
+                Err(_) => return PauseReason::Outage,
             };
             match claimed {
                 Claimed::Nothing => {
-                    self.end_trouble().await;
+                    self.end_outage().await;
                     return PauseReason::Idle;
                 }
                 Claimed::Mail(mail) => {
-                    if !self.send_and_settle(&mail, claim).await {
-                        return PauseReason::Trouble;
+                    if !self.send_and_record(&mail, claim).await {
+                        return PauseReason::Outage;
                     }
                 }
                 Claimed::Digest(digest) => return self.send_digest(&digest, claim, shutdown).await,
@@ -155,7 +158,7 @@ impl Mails {
         if !self.database.has_due_mails().await? {
             return Ok(Claimed::Nothing);
         }
-        if let Some(digest) = self.database.claim_digest(token, BURST.0, BURST.1, CLAIM_FOR).await? {
+        if let Some(digest) = self.database.claim_digest(token, DIGEST_MAILS_MIN, DIGEST_MAILS_MAX, CLAIM_FOR).await? {
             return Ok(Claimed::Digest(digest));
         }
         let mail = self.database.claim_mails(token, 1, CLAIM_FOR).await?.into_iter().next();
@@ -163,7 +166,7 @@ impl Mails {
     }
 
     /// Reports the server as available if no mail is delayed. Another manager may have sent the mail that failed here.
-    async fn end_trouble(&self) {
+    async fn end_outage(&self) {
         if !self.health.is_up()
             && matches!(timeout(DATABASE_TIMEOUT, self.database.has_delayed_mails()).await, Ok(Ok(false)))
         {
@@ -172,25 +175,25 @@ impl Mails {
     }
 
     /// Returns whether the next mail can follow at once.
-    async fn send_and_settle(&self, mail: &ClaimedMail, claim: Lease) -> bool {
+    async fn send_and_record(&self, mail: &ClaimedMail, claim: Lease) -> bool {
         let Some(attempt) = self.send(mail, false, claim).await else { return false };
         settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
-        !attempt.is_trouble()
+        !attempt.is_outage()
     }
 
     /// Sends several mails as a digest. If the mail server refuses its content permanently, each mail is sent alone.
     async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> PauseReason {
-        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Trouble };
+        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Outage };
         if matches!(attempt, Attempt { outcome: MailOutcome::Dead { .. }, has_receipt: false }) {
             for mail in &digest.mails {
-                if shutdown.is_cancelled() || !self.send_and_settle(mail, claim).await {
-                    return PauseReason::Trouble;
+                if shutdown.is_cancelled() || !self.send_and_record(mail, claim).await {
+                    return PauseReason::Outage;
                 }
             }
             return PauseReason::Digest;
         }
         settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
-        if attempt.is_trouble() { PauseReason::Trouble } else { PauseReason::Digest }
+        if attempt.is_outage() { PauseReason::Outage } else { PauseReason::Digest }
     }
 
     /// Sends a mail to those who lack it. Returns none if the database does not tell who, or the claim is almost over.
@@ -290,7 +293,7 @@ pub(crate) fn after_temporary_failure(error: String, attempts_before: u32) -> Ma
 
 /// Returns the wait before the next attempt.
 fn retry_delay(attempts_before: u32) -> Duration {
-    Backoff::after(attempts_before, RETRY.0, RETRY.1).next_wait()
+    Backoff::after(attempts_before, SEND_BACKOFF_MIN, SEND_BACKOFF_MAX).next_wait()
 }
 
 fn count(outcome: &'static str) {
@@ -355,7 +358,7 @@ mod tests {
             wake: Arc::default(),
             database: Store::open(&database, None).await.unwrap(),
             mailer: Arc::new(Mailer::new(&settings).unwrap()),
-            route: Route::new(),
+            known_leader: KnownLeader::new(),
             health: Health::new().dependency("mail"),
         };
         let mail = NewMail { key: "a".into(), subject: "A".into(), body: "b".into() };
@@ -369,9 +372,9 @@ mod tests {
 
     #[test]
     fn waits_grow_to_an_hour_and_no_further() {
-        assert!(retry_delay(0) <= RETRY.0);
+        assert!(retry_delay(0) <= SEND_BACKOFF_MIN);
         for attempts in [10, 31, 32, 1000, u32::MAX] {
-            assert!(retry_delay(attempts) >= RETRY.1 / 2 && retry_delay(attempts) <= RETRY.1);
+            assert!(retry_delay(attempts) >= SEND_BACKOFF_MAX / 2 && retry_delay(attempts) <= SEND_BACKOFF_MAX);
         }
     }
 }

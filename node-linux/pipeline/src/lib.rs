@@ -6,20 +6,22 @@
 //! - `preferences`: the values that the Settings page stores.
 //! - `stages`: the report on the pipeline.
 //! - `database`: the wait for the database at the start.
+//! - `wording`: the texts of mails about leaders and files.
+//! - `ftp`: the role `ftp`.
+//! - `cached`, `gauge`, `origin`, `paging`, `problem`: helpers for handlers and metrics.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 pub mod access;
 pub mod cached;
 pub mod changes;
-pub mod database;
+mod database;
 mod error;
 pub mod export;
 pub mod ftp;
 pub mod gauge;
 pub mod items;
 pub mod leader_api;
-pub mod metric_help;
 pub mod origin;
 pub mod paging;
 pub mod preferences;

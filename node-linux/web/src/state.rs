@@ -8,6 +8,7 @@ use std::{
     time::Instant,
 };
 
+use axum::extract::FromRef;
 use symphony_config::Config;
 use symphony_pipeline::{access::password::Passwords, leader_api::LeaderApi, preferences::General};
 use symphony_protocols::http::{Bearer, Health};
@@ -15,7 +16,10 @@ use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle};
-use crate::{alerting::Alerting, schedule::Work};
+use crate::{alerting::Alerting, definitions::Defined, schedule::Scheduler};
+
+/// Most disagreements in the log and in the status.
+const DISAGREEMENTS_MAX: usize = 20;
 
 /// Tells when the leader began its latest search for price lists that found none left to read.
 pub type ListsRead = watch::Sender<Option<Instant>>;
@@ -30,7 +34,7 @@ pub struct WebState {
     pub database: Store,
     /// Who leads, and whether this node may write.
     pub leadership: LeadershipHandle,
-    /// Token of requests that change something.
+    /// The API token, which requests need to change something.
     pub bearer: Bearer,
     /// Reports the dependency `database`.
     pub health: Health,
@@ -38,7 +42,7 @@ pub struct WebState {
     pub(crate) config: Arc<Config>,
     pub(crate) alerting: Arc<Alerting>,
     pub(crate) definitions: Definitions,
-    pub(crate) work: Arc<Work>,
+    pub(crate) scheduler: Arc<Scheduler>,
     /// Set when scraped items arrive. A price list then takes shorter steps.
     pub(crate) has_scraped_items: Arc<AtomicBool>,
     /// Number of the steps of the database's clock that this node has seen.
@@ -66,16 +70,20 @@ impl WebState {
         let usual_url = config.web.managers.first().map_or(url, String::as_str).to_owned();
         let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe()));
         let definitions = Definitions::new(&config, database.clone(), leadership.clone());
+        let config = Arc::new(config);
+        let scheduler =
+            Arc::new(Scheduler::new(database.clone(), definitions.clone(), Arc::clone(&config), bearer.clone()));
+
         Self {
             database,
             leadership,
             bearer,
             health,
             manager_openapi,
-            config: Arc::new(config),
+            config,
             alerting,
             definitions,
-            work: Arc::default(),
+            scheduler,
             has_scraped_items: Arc::default(),
             clock_steps: Arc::default(),
             general,
@@ -85,9 +93,25 @@ impl WebState {
         }
     }
 
+    /// Returns the ids of the scrapers that the leader has not heard lately.
+    pub(crate) fn silent_sources(&self) -> Vec<String> {
+        self.leadership.current().promoted.map(|token| self.scheduler.silent_sources(&token)).unwrap_or_default()
+    }
+
+    /// Returns the first of the sentences that say where files disagree.
+    pub(crate) fn disagreements(&self, defined: &Defined) -> Vec<String> {
+        defined.disagreements(&self.silent_sources()).take(DISAGREEMENTS_MAX).collect()
+    }
+
     /// Makes it the only node of `symphony serve`, which users reach at `url`.
     pub(crate) fn standalone(self, url: String) -> Self {
         let alerting = Arc::new(Alerting::new(&self.config, url, self.general.subscribe()));
         Self { alerting, is_standalone: true, ..self }
+    }
+}
+
+impl FromRef<WebState> for Store {
+    fn from_ref(web: &WebState) -> Self {
+        web.database.clone()
     }
 }

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     acknowledge,
     entry::Entry,
-    held::{Held, Messages, Obstacles, Part},
+    held::{Blockers, Held, Messages, Part},
     upload::{Request, Response, Uploaded, Uploader},
 };
 
@@ -64,9 +64,10 @@ impl Uploader {
 impl Round<'_> {
     /// Goes through the messages in their order.
     async fn pass(&mut self) {
-        let (mut left, mut obstacles) = (VecDeque::new(), Obstacles::default());
+        let mut left = VecDeque::new();
+        let mut blockers = Blockers::default();
         while !self.is_over
-            && let Some((part, must_wait)) = self.held.pop(&obstacles)
+            && let Some((part, must_wait)) = self.held.pop(&blockers)
         {
             let unstored = if must_wait || (part.has_failed && !self.is_retry) {
                 Some(part)
@@ -77,7 +78,7 @@ impl Round<'_> {
                 }
             };
             if let Some(part) = unstored {
-                obstacles.add(&part);
+                blockers.add(&part);
                 left.push_back(part);
             }
         }
@@ -88,9 +89,10 @@ impl Round<'_> {
     /// Returns the items if they have failed.
     async fn upload_items(&mut self, mut items: Vec<Entry>) -> Option<Part> {
         let uploader = self.uploader;
-        let reason = match uploader.post(&Request::items_of(&items), self.give_up, self.shutdown).await {
+        let reason = match uploader.post(&Request::from_entries(&items), self.give_up, self.shutdown).await {
             Response::Results(results) => {
-                (self.has_stored_items, self.outcome) = (true, Uploaded::Done);
+                self.has_stored_items = true;
+                self.outcome = Uploaded::Done;
                 uploader.acknowledge(items, results).await;
                 return None;
             }
@@ -142,7 +144,8 @@ impl Round<'_> {
         if !self.is_retry {
             return Some(part);
         }
-        let (uploader, blocks) = (self.uploader, self.held.waits_for(&part));
+        let uploader = self.uploader;
+        let blocks = self.held.waits_for(&part);
         if (counts || (blocks && uploader.is_suspect(id))) && uploader.count_failure(id) {
             return self.reject(part, &uploader.given_up(error)).await;
         }
@@ -164,7 +167,8 @@ impl Round<'_> {
     }
 
     fn end(&mut self, why: Uploaded, messages: Messages) -> Option<Part> {
-        (self.outcome, self.is_over) = (why, true);
+        self.outcome = why;
+        self.is_over = true;
         Some(failed(messages))
     }
 }

@@ -18,21 +18,25 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::store::{LetterStore, item_id};
-use crate::{consumer::is_about_run, write_check::WriteCheck};
+use super::store::LetterStore;
+use crate::{
+    message::{is_about_run, item_id},
+    write_check::WriteCheck,
+};
 
 /// Time between checks for letters.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Backoff between attempts to store letters that were taken.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
+const KEEP_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const KEEP_BACKOFF_MAX: Duration = Duration::from_secs(30);
 /// Time for the round in progress when the manager stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The task that fills a [`LetterStore`].
 pub(crate) struct Collector {
-    pub(super) store: LetterStore,
-    pub(super) check: WriteCheck,
-    pub(super) requests: mpsc::Receiver<oneshot::Sender<()>>,
+    pub(crate) store: LetterStore,
+    pub(crate) check: WriteCheck,
+    pub(crate) requests: mpsc::Receiver<oneshot::Sender<()>>,
 }
 
 impl Collector {
@@ -82,7 +86,7 @@ impl Collector {
 
     /// Stores letters, however long that takes.
     async fn keep(&self, letters: &[DeadLetter]) {
-        let mut backoff = Backoff::new(BACKOFF.0, BACKOFF.1);
+        let mut backoff = Backoff::new(KEEP_BACKOFF_MIN, KEEP_BACKOFF_MAX);
         while let Err(error) = self.store.keep(letters).await {
             tracing::warn!(%error, letters = letters.len(), "dead letters not stored yet");
             sleep(backoff.next_wait()).await;

@@ -1,10 +1,9 @@
 //! `/v1/channels`: the notification services that belong to the usual recipients.
 
 use axum::{
-    Json, Router,
+    Json,
     extract::{Path, State},
     http::StatusCode,
-    routing::{get, put},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,7 +11,11 @@ use serde_json::{Map, Value};
 use symphony_model::alert::{Destination, UsualChannel, destination};
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 
 use super::{authority, failure, settings};
 use crate::WebState;
@@ -44,13 +47,13 @@ pub(crate) struct ChannelUses {
 }
 
 /// A channel to add or to change.
-#[derive(Deserialize, JsonSchema)]
-struct ChannelRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct ChannelRequest {
     /// In the spelling of Apprise, such as `ntfy://TOPIC`. Without it, the channel keeps its own.
     #[schemars(length(min = 1, max = 512))]
-    url: Option<String>,
+    pub(crate) url: Option<String>,
     #[serde(flatten)]
-    uses: ChannelUses,
+    pub(crate) uses: ChannelUses,
 }
 
 impl Default for ChannelUses {
@@ -59,22 +62,23 @@ impl Default for ChannelUses {
     }
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    let one = Router::new().route("/v1/channels/{name}", put(set).delete(remove));
-    one.route("/v1/channels", get(list))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
+pub(crate) fn routes() -> Routes<WebState> {
     let change = |method, summary| {
-        let operation = Operation::new(method, "/v1/channels/{name}", summary).needs_token().answers(204, "Success.");
+        let operation = Operation::new(method, "/v1/channels/{name}", summary).needs_token().responds(204, "Success.");
         operation.segment::<String>("name", "Name of the channel.").bounded("name", 1..=settings::NAME_LEN_MAX)
     };
-    vec![
-        Operation::change::<Vec<ChannelView>>("get", "/v1/channels", "List the channels of the usual recipients"),
-        change("put", "Add or change a channel").takes::<ChannelRequest>(),
-        change("delete", "Remove a channel"),
-    ]
+
+    Routes::new()
+        .route(
+            Operation::change::<Vec<ChannelView>>(
+                HttpMethod::Get,
+                "/v1/channels",
+                "List the channels of the usual recipients",
+            ),
+            list,
+        )
+        .route(change(HttpMethod::Put, "Add or change a channel").takes::<ChannelRequest>(), set)
+        .route(change(HttpMethod::Delete, "Remove a channel"), remove)
 }
 
 async fn list(State(web): State<WebState>) -> Result<Json<Vec<ChannelView>>, Problem> {
@@ -95,7 +99,7 @@ async fn set(
     // The error of serde would quote the value.
     let unreadable = |_| Problem::unprocessable("expected a text as `url`, and true or false for the other keys");
     let ChannelRequest { url, uses } = ChannelRequest::deserialize(keys).map_err(unreadable)?;
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     settings::check_name(&name)?;
     if let Some(Err(reason)) = url.as_deref().map(Destination::of_url) {
         return Err(Problem::unprocessable(format!("url: {reason}")));
@@ -112,18 +116,18 @@ async fn set(
         channels.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(StatusCode::NO_CONTENT)
     };
-    let edited = web.database.edit_usual_channels(&token, edit).await;
-    edited.map_err(|error| failure::of_write(&web, &token, &error))?.map_err(Problem::unprocessable)
+    let edited = web.database.edit_usual_channels(&fence, edit).await;
+    edited.map_err(|error| failure::write_failed(&web, &fence, &error))?.map_err(Problem::unprocessable)
 }
 
 async fn remove(State(web): State<WebState>, Path(name): Path<String>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     let edit = |channels: &mut Vec<UsualChannel>| channels.extract_if(.., |channel| channel.name == name).count();
     match web
         .database
-        .edit_usual_channels(&token, edit)
+        .edit_usual_channels(&fence, edit)
         .await
-        .map_err(|error| failure::of_write(&web, &token, &error))?
+        .map_err(|error| failure::write_failed(&web, &fence, &error))?
     {
         0 => Err(Problem::not_found(format!("there is no channel {name:?}"))),
         _ => Ok(StatusCode::NO_CONTENT),

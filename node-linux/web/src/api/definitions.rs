@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{DefaultBodyLimit, Path, Query, State},
+    handler::Handler as _,
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
-    routing::{get, post},
 };
 use serde_json::Value;
 use symphony_config::definition::{checked, hide_secrets};
@@ -19,7 +19,11 @@ use symphony_model::{
 };
 use symphony_pipeline::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
 use symphony_protocols::{http::Problem, task};
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{authority, failure};
@@ -28,57 +32,47 @@ use crate::WebState;
 /// Size of the settings on a page, in bytes, after which the next page follows.
 const PAGE_SIZE_FULL: usize = 1 << 20;
 
-/// Most sites of one host or tag in an answer.
-const OF_HOST_MAX: usize = 200;
+/// Most sites of one host or tag in a response.
+const FILTERED_SITES_MAX: usize = 200;
 
 /// `Retry-After` while a rename is being carried out.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-pub(crate) fn routes() -> Router<WebState> {
-    let of_kind = |kind: Kind| {
-        let list_path = kind.path();
-        let named = get(one).put(put).delete(remove).layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX));
-        let router = Router::new()
-            .route(&list_path, get(list))
-            .route(&format!("{list_path}/{{name}}"), named)
-            .route(&format!("{list_path}/{{name}}/pause"), post(set_paused::<true>))
-            .route(&format!("{list_path}/{{name}}/resume"), post(set_paused::<false>));
-        router.layer(Extension(kind))
-    };
-    let all = Kind::ALL.into_iter().map(of_kind).fold(Router::new(), Router::merge);
-    all.route("/v1/sites/{name}/check", post(check))
+pub(crate) fn routes() -> Routes<WebState> {
+    Kind::ALL.into_iter().map(routes_for_kind).fold(Routes::new(), Routes::merge)
 }
 
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let mut operations = Vec::new();
-    for kind in Kind::ALL {
-        let (word, path) = (kind.name(), kind.path());
-        let named = |operation: Operation| operation.segment::<String>("name", &format!("Name of the {word}."));
-        let change = |method, action: &str, summary: String| {
-            named(Operation::change::<DefinitionView>(method, &format!("{path}/{{name}}{action}"), &summary))
-                .fails(409, "The change contradicts a file or another definition.")
-                .fails(421, "This node does not lead. The response names the leader that it knows.")
-        };
-        let guarded = |operation: Operation| {
-            operation
-                .optional_header("If-Match", "The `ETag` that the definition must have.")
-                .fails(412, "The condition does not hold: somebody else has made a change.")
-        };
-        operations.extend([
-            Operation::get::<Page<DefinitionView>>(&path, &format!("List {word}s by name")).query::<DefinitionQuery>(),
-            named(Operation::get::<DefinitionView>(&format!("{path}/{{name}}"), &format!("Get a {word}"))),
-            guarded(change("put", "", format!("Add or replace a {word}")))
-                .optional_header("If-None-Match", "`*` only adds.")
-                .takes::<SettingsRequest>()
-                .returns::<DefinitionView>(201, "It was added."),
-            guarded(change("delete", "", format!("Remove a {word}"))),
-            change("post", "/pause", format!("Pause a {word}")),
-            change("post", "/resume", format!("Resume a {word}")),
-        ]);
-        operations.extend((kind == Kind::Site).then(|| change("post", "/check", "Ask for a run now".into())));
+fn routes_for_kind(kind: Kind) -> Routes<WebState> {
+    let word = kind.name();
+    let path = kind.path();
+    let named = |operation: Operation| operation.segment::<String>("name", &format!("Name of the {word}."));
+    let change = |method, action: &str, summary: String| {
+        named(Operation::change::<DefinitionView>(method, &format!("{path}/{{name}}{action}"), &summary))
+            .fails(409, "The change contradicts a file or another definition.")
+            .fails(421, "This node does not lead. The response names the leader that it knows.")
+    };
+    let guarded = |operation: Operation| {
+        operation
+            .optional_header("If-Match", "The `ETag` that the definition must have.")
+            .fails(412, "The condition does not hold: somebody else has made a change.")
+    };
+
+    let list_operation = Operation::get::<Page<DefinitionView>>(&path, &format!("List {word}s by name"));
+    let put_operation = guarded(change(HttpMethod::Put, "", format!("Add or replace a {word}")))
+        .optional_header("If-None-Match", "`*` only adds.")
+        .takes::<SettingsRequest>()
+        .returns::<DefinitionView>(201, "It was added.");
+    let mut routes = Routes::new()
+        .route(list_operation.query::<DefinitionQuery>(), list)
+        .route(named(Operation::get::<DefinitionView>(&format!("{path}/{{name}}"), &format!("Get a {word}"))), one)
+        .route(put_operation, put.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))
+        .route(guarded(change(HttpMethod::Delete, "", format!("Remove a {word}"))), remove)
+        .route(change(HttpMethod::Post, "/pause", format!("Pause a {word}")), set_paused::<true>)
+        .route(change(HttpMethod::Post, "/resume", format!("Resume a {word}")), set_paused::<false>);
+    if kind == Kind::Site {
+        routes = routes.route(change(HttpMethod::Post, "/check", "Ask for a run now".into()), check);
     }
-    operations
+    routes.map_router(|router| router.layer(Extension(kind)))
 }
 
 async fn list(
@@ -91,7 +85,7 @@ async fn list(
         (None, None) => web.database.definitions(kind, &query).await,
         _ if kind != Kind::Site => return Err(Problem::bad_request("only sites have a host and tags")),
         (Some(_), Some(_)) => return Err(Problem::bad_request("give either a host or a tag")),
-        (Some(host), None) => of_host(&web, host).await,
+        (Some(host), None) => with_host(&web, host).await,
         (None, Some(tag)) => with_tag(&web, tag, query.cursor.as_deref(), query.limit).await,
     };
     let mut page = page.map_err(|error| read_failed(&error))?;
@@ -104,8 +98,8 @@ async fn list(
         page.rows.truncate(last + 1);
         page.next = page.rows.last().map(|row| row.name.clone());
     }
-    page.rows.iter_mut().for_each(|row| hide(row, has_token(&web, &headers)));
-    web.work.add_progress(&mut page.rows).await;
+    page.rows.iter_mut().for_each(|row| hide(row, has_api_token(&web, &headers)));
+    web.scheduler.add_progress(&mut page.rows).await;
     let link = link_to_next(&kind.path(), page.next.as_deref(), |link| {
         link.extend_pairs(query.tag.iter().map(|tag| ("tag", tag)));
         link.extend_pairs(query.limit.map(|limit| ("limit", limit.to_string())));
@@ -113,11 +107,11 @@ async fn list(
     Ok((link, Json(page)))
 }
 
-async fn of_host(web: &WebState, host: &str) -> Result<Page<DefinitionView>, DatabaseError> {
+async fn with_host(web: &WebState, host: &str) -> Result<Page<DefinitionView>, DatabaseError> {
     let defined = web.definitions.current().await?;
     let is_same = |own: &String| own.eq_ignore_ascii_case(host.trim_start_matches("www."));
     let sites = defined.sites().filter(|site| site.hosts.iter().any(is_same));
-    let names: Vec<_> = sites.map(|site| site.name.as_str()).take(OF_HOST_MAX).collect();
+    let names: Vec<_> = sites.map(|site| site.name.as_str()).take(FILTERED_SITES_MAX).collect();
     Ok(Page { rows: views(web, &names).await?, next: None })
 }
 
@@ -129,8 +123,8 @@ pub(crate) async fn with_tag(
     limit: Option<u32>,
 ) -> Result<Page<DefinitionView>, DatabaseError> {
     let limit = limit.unwrap_or(50) as usize;
-    if !(1..=OF_HOST_MAX).contains(&limit) {
-        return Err(DatabaseError::Invalid(format!("the limit must be 1 to {OF_HOST_MAX}")));
+    if !(1..=FILTERED_SITES_MAX).contains(&limit) {
+        return Err(DatabaseError::Invalid(format!("the limit must be 1 to {FILTERED_SITES_MAX}")));
     }
     let defined = web.definitions.current().await?;
     let sites = defined.sites().filter(|site| site.tags.iter().any(|own| own == tag));
@@ -155,7 +149,7 @@ async fn one(
 ) -> Result<Response, Problem> {
     let catalog = web.database.catalog(kind, &[&name]).await.map_err(|error| read_failed(&error))?;
     let found = catalog.get(kind, &name).cloned().or_else(|| catalog.undefined(&name).filter(|_| kind == Kind::Site));
-    answer(&web, found.ok_or_else(|| refused(catalog.missing(kind, &name)))?, has_token(&web, &headers)).await
+    respond(&web, found.ok_or_else(|| refused(catalog.missing(kind, &name)))?, has_api_token(&web, &headers)).await
 }
 
 async fn put(
@@ -173,7 +167,8 @@ async fn put(
     // The secrets that are kept must be those of the version that is replaced.
     let expected = found.map_or(Expected::Absent, |found| Expected::Version(found.version));
     keys.entry("name").or_insert_with(|| name.clone().into());
-    let (before, config) = (found.map(|found| found.settings.clone()).unwrap_or_default(), web.config.clone());
+    let before = found.map(|found| found.settings.clone()).unwrap_or_default();
+    let config = web.config.clone();
     // Compiling patterns may take long.
     let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
     let settings = settings.map_err(|_| Problem::unprocessable("the settings cannot be read"))?;
@@ -190,7 +185,8 @@ async fn remove(
     Path(name): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let (expected, silent) = (expected(&headers)?, web.silent_sources());
+    let expected = expected(&headers)?;
+    let silent = web.silent_sources();
     change(&web, kind, &[&name], |catalog| catalog.remove(kind, &name, expected, &silent)).await
 }
 
@@ -213,34 +209,34 @@ async fn change(
     names: &[&str],
     decide: impl FnOnce(&mut Catalog) -> Result<Definition, Refusal>,
 ) -> Result<Response, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let decision = web.database.edit_definitions(&token, kind, names, decide).await;
-    let definition = decision.map_err(|error| failure::of_write(web, &token, &error))?.map_err(refused)?;
+    let fence = authority::leading(&web.leadership.current())?;
+    let decision = web.database.edit_definitions(&fence, kind, names, decide).await;
+    let definition = decision.map_err(|error| failure::write_failed(web, &fence, &error))?.map_err(refused)?;
     let Definition { name, state, version, .. } = &definition;
     tracing::info!(kind = kind.name(), name, state = state.name(), version, "a request has steered a definition");
-    answer(web, definition, true).await
+    respond(web, definition, true).await
 }
 
-async fn answer(web: &WebState, definition: Definition, has_token: bool) -> Result<Response, Problem> {
-    // A change is committed by now, so its answer must not be an error.
+async fn respond(web: &WebState, definition: Definition, has_api_token: bool) -> Result<Response, Problem> {
+    // A change is committed by now, so its response must not be an error.
     let with_run = web.database.with_runs(vec![definition.clone()]).await.ok().and_then(|mut views| views.pop());
     let mut view = with_run.unwrap_or_else(|| definition.into());
-    hide(&mut view, has_token);
-    web.work.add_progress(std::slice::from_mut(&mut view)).await;
+    hide(&mut view, has_api_token);
+    web.scheduler.add_progress(std::slice::from_mut(&mut view)).await;
     let headers = [(header::ETAG, format!("\"{}\"", view.version)), (header::CACHE_CONTROL, "no-store".into())];
     Ok((headers, Json(view)).into_response())
 }
 
 /// Hides secrets from everybody, and mail addresses from those without the token.
-fn hide(view: &mut DefinitionView, has_token: bool) {
+fn hide(view: &mut DefinitionView, has_api_token: bool) {
     hide_secrets(&mut view.settings);
-    let recipients = view.settings.get_mut("to").and_then(Value::as_array_mut).filter(|_| !has_token);
+    let recipients = view.settings.get_mut("to").and_then(Value::as_array_mut).filter(|_| !has_api_token);
     recipients.into_iter().flatten().for_each(|address| *address = PLACEHOLDER.into());
 }
 
-fn has_token(web: &WebState, headers: &HeaderMap) -> bool {
+fn has_api_token(web: &WebState, headers: &HeaderMap) -> bool {
     let given = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.rsplit(' ').next());
-    given.is_some_and(|token| web.bearer.is_token(token))
+    given.is_some_and(|secret| web.bearer.is_token(secret))
 }
 
 /// Reads the condition of a request (RFC 9110, section 13.1).

@@ -5,26 +5,49 @@ use std::{
     sync::atomic::Ordering,
 };
 
-use axum::{Json, extract::State};
+use axum::{
+    Json,
+    extract::{DefaultBodyLimit, State},
+    handler::Handler as _,
+};
 use symphony_model::{
     api::{ItemResult, ItemsRequest, ItemsResponse},
     change::reading::{self, ItemBatch},
     records::{Incoming, Outcome},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::{DatabaseError, Store};
 
-use super::{authority::Authorized, failure};
+use super::{
+    authority::{self, Authorized},
+    failure,
+};
 use crate::{WebState, definitions::Defined};
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
 
+pub(crate) fn routes() -> Routes<WebState> {
+    Routes::new().route(
+        authority::needs_term(Operation::change::<ItemsResponse>(
+            HttpMethod::Post,
+            "/v1/items",
+            "Store a batch of items",
+        ))
+        .takes::<ItemBatch>(),
+        store.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+    )
+}
+
 /// `POST /v1/items`: stores a batch in one transaction.
-pub(crate) async fn store(
+async fn store(
     State(web): State<WebState>,
-    Authorized(token, JsonBody(request)): Authorized<JsonBody<ItemBatch>>,
+    Authorized(fence, JsonBody(request)): Authorized<JsonBody<ItemBatch>>,
 ) -> Result<Json<ItemsResponse>, Problem> {
     let entries = request.items.len();
     if entries == 0 || entries > ItemsRequest::ENTRIES_MAX {
@@ -32,11 +55,11 @@ pub(crate) async fn store(
         return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
     }
     web.has_scraped_items.store(true, Ordering::Relaxed);
-    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let ids = stored_ids(&web.database, &defined, &request).await;
-    let ids = ids.map_err(|error| failure::of_write(&web, &token, &error))?;
-    let outcomes = web.database.store_read_items(&token, &request.items, &request.readings, &ids, &defined.rules).await;
-    let outcomes = outcomes.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let ids = ids.map_err(|error| failure::write_failed(&web, &fence, &error))?;
+    let outcomes = web.database.store_read_items(&fence, &request.items, &request.readings, &ids, &defined.rules).await;
+    let outcomes = outcomes.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let results: Vec<_> = request
         .items
         .into_iter()
@@ -46,7 +69,7 @@ pub(crate) async fn store(
     for result in &results {
         metrics::counter!("symphony_items_received_total", "outcome" => label(result.outcome)).increment(1);
     }
-    Ok(Json(ItemsResponse { term: token.term, results }))
+    Ok(Json(ItemsResponse { term: fence.term, results }))
 }
 
 /// Returns the metric label of an outcome.
@@ -56,14 +79,6 @@ pub(crate) fn label(outcome: Outcome) -> &'static str {
         Outcome::Duplicate => "duplicate",
         Outcome::Conflict => "conflict",
     }
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![
-        super::authority::describe(Operation::change::<ItemsResponse>("post", "/v1/items", "Store a batch of items"))
-            .takes::<ItemBatch>(),
-    ]
 }
 
 /// Returns the ids under which moved products are stored, by the ids in a batch. A scraper that has not reached a leader
@@ -80,8 +95,8 @@ async fn stored_ids(
     let mut ids = HashMap::new();
     for name in names {
         let Some(site) = defined.sites().find(|site| site.name == name) else { continue };
-        let mut of_site = reading::stored_ids(&database.site_notes(&site.id).await?.unwrap_or_default());
-        ids.extend(items.iter().filter_map(|item| of_site.remove_entry(&item.id)));
+        let mut site_ids = reading::stored_ids(&database.site_notes(&site.id).await?.unwrap_or_default());
+        ids.extend(items.iter().filter_map(|item| site_ids.remove_entry(&item.id)));
     }
     if !ids.is_empty() {
         let sent: Vec<_> = ids.keys().cloned().collect();

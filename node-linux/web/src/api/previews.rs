@@ -1,6 +1,6 @@
 //! Shows what a feed or a rule would do, before it is saved.
 
-use axum::{Json, Router, extract::State, routing::post};
+use axum::{Json, extract::State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -15,7 +15,11 @@ use symphony_model::{
 use symphony_notify::dry_run;
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::{http::Problem, task};
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{files::UPLOADS, uploads};
@@ -24,7 +28,7 @@ use crate::WebState;
 /// The latest changes that a rule is tried on.
 const TRIED_MAX: usize = 1000;
 
-/// Most changes in the answer.
+/// Most changes in the response.
 const SHOWN_MAX: usize = 50;
 
 /// Changes and items that are read at once.
@@ -54,19 +58,23 @@ pub(crate) struct RuleTrial {
     pub(crate) changes: Vec<Change>,
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new().route("/v1/previews/list", post(list)).route("/v1/previews/rule", post(rule))
-}
-
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    vec![
-        Operation::change::<ListReport>("post", "/v1/previews/list", "Read a stored file as a feed would")
+pub(crate) fn routes() -> Routes<WebState> {
+    Routes::new()
+        .route(
+            Operation::change::<ListReport>(
+                HttpMethod::Post,
+                "/v1/previews/list",
+                "Read a stored file as a feed would",
+            )
             .takes::<ListRequest>()
             .fails(404, "The file is not stored."),
-        Operation::change::<RuleTrial>("post", "/v1/previews/rule", "Try a rule on the latest changes")
-            .takes::<SettingsRequest>(),
-    ]
+            list,
+        )
+        .route(
+            Operation::change::<RuleTrial>(HttpMethod::Post, "/v1/previews/rule", "Try a rule on the latest changes")
+                .takes::<SettingsRequest>(),
+            rule,
+        )
 }
 
 async fn list(
@@ -79,7 +87,11 @@ async fn list(
     let permit = UPLOADS.acquire().await;
     let content = uploads::stored(&web, &sha256).await?;
     // The reading goes on if the client hangs up, so it keeps the permit.
-    let report = task::blocking(move || (symphony_feed::check(content, &settings, Scope::Whole).0, permit).0).await;
+    let report = task::blocking(move || {
+        let _permit = permit;
+        symphony_feed::check(content, &settings, Scope::Whole).0
+    })
+    .await;
     let report = report.map_err(|_| Problem::unprocessable("the file is damaged"))?;
     Ok(Json(ListReport { reading: None, ..report }))
 }
@@ -107,7 +119,8 @@ fn read<T: DeserializeOwned>(
 async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseError> {
     web.definitions.current().await?.follow_renames(&mut rule);
     let mut query = ChangeQuery { site: rule.site.clone(), limit: Some(PAGE_LEN), ..ChangeQuery::default() };
-    let (mut changes, mut items) = (Vec::new(), std::collections::HashMap::new());
+    let mut changes = Vec::new();
+    let mut items = std::collections::HashMap::new();
     while changes.len() < TRIED_MAX {
         let page = web.database.latest_changes(&query).await?;
         changes.extend(page.rows);
@@ -121,7 +134,8 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
         items.extend(web.database.items_with_ids(ids).await?.into_iter().map(|item| (item.id.clone(), item)));
     }
     let alerts = dry_run::alerts(&rule, &changes, &items);
-    let (tried, reported) = (changes.len(), alerts.len());
+    let tried = changes.len();
+    let reported = alerts.len();
     Ok(RuleTrial {
         tried,
         reported,

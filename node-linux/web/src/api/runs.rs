@@ -9,7 +9,11 @@ use symphony_model::{
     run::{RunMessage, RunResponse, RunResult},
 };
 use symphony_protocols::http::Problem;
-use symphony_service::{format::request::JsonBody, openapi::Operation};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::DatabaseError;
 
 use super::{
@@ -18,34 +22,45 @@ use super::{
 };
 use crate::WebState;
 
+pub(crate) fn routes() -> Routes<WebState> {
+    let operation = Operation::change::<RunResponse>(
+        HttpMethod::Post,
+        "/v1/runs",
+        "Store the start, the gone items or the result of a run",
+    );
+
+    Routes::new().route(authority::needs_term(operation).takes::<RunMessage>(), store)
+}
+
 /// Stores a message about a run in one transaction.
-pub(crate) async fn store(
+async fn store(
     State(web): State<WebState>,
-    Authorized(token, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
+    Authorized(fence, JsonBody(message)): Authorized<JsonBody<RunMessage>>,
 ) -> Result<Json<RunResponse>, Problem> {
-    let (count, max) = (message.gone.len(), RunMessage::GONE_MAX);
+    let count = message.gone.len();
+    let max = RunMessage::GONE_MAX;
     if count > max {
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }
-    let defined = web.definitions.current().await.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let site = defined.present_name(&message.site);
     if let Some(result) = message.result.as_ref().filter(|result| !result.unread.is_empty()) {
-        let reported = Box::pin(report_unread(&web, &token, site, message.started_at_ms, result)).await;
-        reported.map_err(|error| failure::of_write(&web, &token, &error))?;
+        let reported = Box::pin(report_unread(&web, &fence, site, message.started_at_ms, result)).await;
+        reported.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     }
-    let turned = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
-    let gone = web.database.store_run(&token, &message, &defined.rules, turned).await;
-    let gone = gone.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let notice = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
+    let gone = web.database.store_run(&fence, &message, &defined.rules, notice).await;
+    let gone = gone.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     if message.result.is_some() {
         web.alerting.run_ended.notify_one();
     }
-    Ok(Json(RunResponse { term: token.term, gone }))
+    Ok(Json(RunResponse { term: fence.term, gone }))
 }
 
 /// Reports the tracked products that a run is the first not to read. The keys make a repeated message harmless.
 async fn report_unread(
     WebState { database, alerting, .. }: &WebState,
-    token: &Token,
+    fence: &Token,
     site: &str,
     started_at_ms: i64,
     result: &RunResult,
@@ -67,15 +82,8 @@ async fn report_unread(
         let items: Vec<_> = items.iter().collect();
         if !items.is_empty() {
             let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
-            database.report(token, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
+            database.report(fence, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
         }
     }
     Ok(())
-}
-
-/// Describes the route for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let store =
-        Operation::change::<RunResponse>("post", "/v1/runs", "Store the start, the gone items or the result of a run");
-    vec![authority::describe(store).takes::<RunMessage>()]
 }

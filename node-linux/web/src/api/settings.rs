@@ -1,12 +1,11 @@
-//! `/v1/settings`, `/v1/tokens` and `/v1/password`: what the page Settings changes.
+//! `/v1/settings`, `/v1/tokens` and `/v1/password`: what the Settings page changes.
 
 use std::{net::SocketAddr, time::Duration};
 
 use axum::{
-    Extension, Json, Router,
+    Extension, Json,
     extract::{ConnectInfo, Path, State},
     http::StatusCode,
-    routing::{delete, get, put},
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,16 +17,17 @@ use symphony_pipeline::{
 };
 use symphony_protocols::http::Problem;
 use symphony_service::{
+    Routes,
     format::{request::JsonBody, unknown::Parsed},
-    openapi::Operation,
+    openapi::{HttpMethod, Operation},
 };
 use symphony_store::ProgramToken;
 
 use super::{authority, failure};
-use crate::{WebState, ticks::every};
+use crate::WebState;
 
-/// Time between checks for general settings that another node has stored.
-const FOLLOW_EVERY: Duration = Duration::from_secs(2);
+/// `Retry-After` if the system has no random numbers for a new token.
+const RETRY_AFTER: Duration = Duration::from_secs(2);
 
 /// Longest name of a token or a channel, in characters.
 pub(crate) const NAME_LEN_MAX: usize = 60;
@@ -42,11 +42,11 @@ pub(crate) struct TokenView {
 }
 
 /// The name for a new token.
-#[derive(Deserialize, JsonSchema)]
-struct TokenRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct TokenRequest {
     /// What it is for.
     #[schemars(length(min = 1, max = NAME_LEN_MAX))]
-    name: String,
+    pub(crate) name: String,
 }
 
 /// A new token.
@@ -57,58 +57,62 @@ pub(crate) struct NewToken {
 }
 
 /// A change of the password.
-#[derive(Deserialize, JsonSchema)]
-struct PasswordRequest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct PasswordRequest {
     /// The present password.
-    current: String,
+    pub(crate) current: String,
     /// The next one.
-    new: String,
+    pub(crate) new: String,
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new()
-        .route("/v1/settings/general", get(general).put(set_general))
-        .route("/v1/settings/mail", get(mail).put(set_mail).delete(remove_mail))
-        .route("/v1/tokens", get(tokens).post(add_token))
-        .route("/v1/tokens/{name}", delete(remove_token))
-        .route("/v1/password", put(change_password))
-}
+pub(crate) fn routes() -> Routes<WebState> {
+    let done = |method, path, summary| Operation::new(method, path, summary).needs_token().responds(204, "Success.");
+    let general = "/v1/settings/general";
+    let mail = "/v1/settings/mail";
 
-/// Describes the routes for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let done = |method, path, summary| Operation::new(method, path, summary).needs_token().answers(204, "Success.");
-    let (general, mail) = ("/v1/settings/general", "/v1/settings/mail");
-    vec![
-        Operation::change::<General>("get", general, "Get the time zone and the address of the pages"),
-        done("put", general, "Set the time zone and the address of the pages").takes::<General>(),
-        Operation::change::<Option<MailServer>>("get", mail, "Get the mail server; null if `[mail]` counts"),
-        done("put", mail, "Set the mail server and the usual recipients").takes::<MailServer>(),
-        done("delete", mail, "Go back to `[mail]` of the managers"),
-        Operation::change::<Vec<TokenView>>("get", "/v1/tokens", "List the tokens of programs"),
-        Operation::change::<NewToken>("post", "/v1/tokens", "Make a token for a program")
-            .takes::<TokenRequest>()
-            .fails(409, "The name is taken."),
-        done("delete", "/v1/tokens/{name}", "Revoke a token").segment::<String>("name", "Name of the token."),
-        done("put", "/v1/password", "Change the password, and end its logins")
-            .takes::<PasswordRequest>()
-            .fails(429, "There were too many wrong passwords."),
-    ]
-}
-
-/// Keeps this node's copy of the general settings, until dropped. So no page waits for them.
-pub(crate) async fn follow(web: WebState) {
-    let mut ticks = every(FOLLOW_EVERY);
-    loop {
-        ticks.tick().await;
-        // A change on this node during the query is the later one.
-        let changes = web.general.subscribe();
-        if let Ok(stored) = web.database.preference::<General>(General::NAME).await
-            && !changes.has_changed().unwrap_or(true)
-        {
-            web.general.send_replace(stored.unwrap_or_default());
-        }
-        web.database.rest().await;
-    }
+    Routes::new()
+        .route(
+            Operation::change::<General>(HttpMethod::Get, general, "Get the time zone and the address of the pages"),
+            get_general,
+        )
+        .route(
+            done(HttpMethod::Put, general, "Set the time zone and the address of the pages").takes::<General>(),
+            set_general,
+        )
+        .route(
+            Operation::change::<Option<MailServer>>(
+                HttpMethod::Get,
+                mail,
+                "Get the mail server; null if `[mail]` counts",
+            ),
+            get_mail,
+        )
+        .route(
+            done(HttpMethod::Put, mail, "Set the mail server and the usual recipients").takes::<MailServer>(),
+            set_mail,
+        )
+        .route(done(HttpMethod::Delete, mail, "Go back to `[mail]` of the managers"), remove_mail)
+        .route(
+            Operation::change::<Vec<TokenView>>(HttpMethod::Get, "/v1/tokens", "List the tokens of programs"),
+            list_tokens,
+        )
+        .route(
+            Operation::change::<NewToken>(HttpMethod::Post, "/v1/tokens", "Make a token for a program")
+                .takes::<TokenRequest>()
+                .fails(409, "The name is taken."),
+            add_token,
+        )
+        .route(
+            done(HttpMethod::Delete, "/v1/tokens/{name}", "Revoke a token")
+                .segment::<String>("name", "Name of the token."),
+            remove_token,
+        )
+        .route(
+            done(HttpMethod::Put, "/v1/password", "Change the password, and end its logins")
+                .takes::<PasswordRequest>()
+                .fails(429, "There were too many wrong passwords."),
+            change_password,
+        )
 }
 
 /// Checks a name that becomes a part of a path.
@@ -118,7 +122,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), Problem> {
     if fits { Ok(()) } else { Err(Problem::unprocessable(format!("name: expected 1 to {NAME_LEN_MAX} characters"))) }
 }
 
-async fn general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
+async fn get_general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
     let stored = web.database.preference(General::NAME).await.map_err(|error| read_failed(&error))?;
     Ok(Json(stored.unwrap_or_default()))
 }
@@ -129,37 +133,37 @@ async fn set_general(
 ) -> Result<StatusCode, Problem> {
     // By itself, serde would take a list for the struct too.
     let general = Parsed::<General>::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
-    let token = authority::leading(&web.leadership.current())?;
+    let fence = authority::leading(&web.leadership.current())?;
     let general = general.accept("request").checked().map_err(Problem::unprocessable)?;
-    let stored = web.database.set_preference(&token, General::NAME, &general).await;
-    stored.map_err(|error| failure::of_write(&web, &token, &error))?;
+    let stored = web.database.set_preference(&fence, General::NAME, &general).await;
+    stored.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     web.general.send_replace(general);
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn mail(State(web): State<WebState>) -> Result<Json<Option<MailServer>>, Problem> {
+async fn get_mail(State(web): State<WebState>) -> Result<Json<Option<MailServer>>, Problem> {
     let stored = web.database.preference(MailServer::NAME).await.map_err(|error| read_failed(&error))?;
     Ok(Json(stored.map(MailServer::hidden)))
 }
 
 async fn set_mail(State(web): State<WebState>, JsonBody(server): JsonBody<MailServer>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let failed = |error| failure::of_write(&web, &token, &error);
+    let fence = authority::leading(&web.leadership.current())?;
+    let failed = |error| failure::write_failed(&web, &fence, &error);
     let before = web.database.preference(MailServer::NAME).await.map_err(failed)?;
     let server = server.checked(before).map_err(Problem::unprocessable)?;
-    web.database.set_preference(&token, MailServer::NAME, &server).await.map_err(failed)?;
+    web.database.set_preference(&fence, MailServer::NAME, &server).await.map_err(failed)?;
     // Mails that the former server has not taken would wait for up to an hour.
-    web.database.hurry_mails(&token).await.map_err(failed)?;
+    web.database.hurry_mails(&fence).await.map_err(failed)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn remove_mail(State(web): State<WebState>) -> Result<StatusCode, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let removed = web.database.remove_preference(&token, MailServer::NAME).await;
-    removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::of_write(&web, &token, &error))
+    let fence = authority::leading(&web.leadership.current())?;
+    let removed = web.database.remove_preference(&fence, MailServer::NAME).await;
+    removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::write_failed(&web, &fence, &error))
 }
 
-async fn tokens(State(web): State<WebState>) -> Result<Json<Vec<TokenView>>, Problem> {
+async fn list_tokens(State(web): State<WebState>) -> Result<Json<Vec<TokenView>>, Problem> {
     let tokens = web.database.tokens().await.map_err(|error| read_failed(&error))?;
     Ok(Json(tokens.into_iter().map(|ProgramToken { name, created_at_ms }| TokenView { name, created_at_ms }).collect()))
 }
@@ -169,10 +173,10 @@ async fn add_token(
     JsonBody(TokenRequest { name }): JsonBody<TokenRequest>,
 ) -> Result<Json<NewToken>, Problem> {
     check_name(&name)?;
-    let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), FOLLOW_EVERY))?;
-    let token = format!("{TOKEN_PREFIX}{secret}");
-    match web.database.add_token(&token, &name).await.map_err(|error| read_failed(&error))? {
-        true => Ok(Json(NewToken { token })),
+    let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), RETRY_AFTER))?;
+    let secret = format!("{TOKEN_PREFIX}{secret}");
+    match web.database.add_token(&secret, &name).await.map_err(|error| read_failed(&error))? {
+        true => Ok(Json(NewToken { token: secret })),
         false => Err(Problem::new(StatusCode::CONFLICT).with_detail(format!("there is a token {name:?} already"))),
     }
 }

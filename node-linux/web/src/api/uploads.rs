@@ -1,11 +1,10 @@
 //! `POST /v1/uploads`: a price list that comes over HTTP, for a feed or only to be looked at.
 
 use axum::{
-    Json, Router,
+    Json,
     body::{Body, Bytes, to_bytes},
     extract::{Query, State},
     http::StatusCode,
-    routing::post,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -16,14 +15,17 @@ use symphony_model::{
 };
 use symphony_pipeline::{previews::Upload, problem::read_failed};
 use symphony_protocols::{http::Problem, task};
-use symphony_service::openapi::Operation;
+use symphony_service::{
+    Routes,
+    openapi::{HttpMethod, Operation},
+};
 use symphony_store::FetchedFile;
 
 use super::{
     authority, failure,
     files::{CONTENT_SIZE_MAX, UPLOADS},
 };
-use crate::{WebState, leader::price_lists};
+use crate::{WebState, stored_file};
 
 /// What an upload is for.
 #[derive(Default, Deserialize, JsonSchema)]
@@ -37,14 +39,11 @@ struct UploadQuery {
     sha256: Option<String>,
 }
 
-pub(crate) fn routes() -> Router<WebState> {
-    Router::new().route("/v1/uploads", post(store))
-}
+pub(crate) fn routes() -> Routes<WebState> {
+    let upload =
+        Operation::change::<Upload>(HttpMethod::Post, "/v1/uploads", "Upload a price list").query::<UploadQuery>();
 
-/// Describes the route for OpenAPI.
-pub(crate) fn describe() -> Vec<Operation> {
-    let upload = Operation::change::<Upload>("post", "/v1/uploads", "Upload a price list").query::<UploadQuery>();
-    vec![takes_file(upload).fails(404, "There is no such feed or stored file.")]
+    Routes::new().route(takes_file(upload).fails(404, "There is no such feed or stored file."), store)
 }
 
 /// Describes an operation whose body is a file.
@@ -64,7 +63,7 @@ pub(crate) async fn read(body: Body) -> Result<Bytes, Problem> {
 
 /// Returns the content of a stored file.
 pub(crate) async fn stored(web: &WebState, sha256: &str) -> Result<Bytes, Problem> {
-    let content = price_lists::content(&web.database, sha256).await.map_err(|error| read_failed(&error))?;
+    let content = stored_file::content(&web.database, sha256).await.map_err(|error| read_failed(&error))?;
     Some(content)
         .filter(|it| !it.is_empty())
         .ok_or_else(|| Problem::not_found("the file is not stored; upload it again"))
@@ -75,8 +74,8 @@ async fn store(
     Query(query): Query<UploadQuery>,
     body: Body,
 ) -> Result<Json<Upload>, Problem> {
-    let token = authority::leading(&web.leadership.current())?;
-    let failed = |error| failure::of_write(&web, &token, &error);
+    let fence = authority::leading(&web.leadership.current())?;
+    let failed = |error| failure::write_failed(&web, &fence, &error);
     let _permit = UPLOADS.acquire().await;
     let content = match &query.sha256 {
         Some(sha256) => stored(&web, sha256).await?,
@@ -84,7 +83,7 @@ async fn store(
     };
     let path = upload_path(query.feed.as_deref().unwrap_or_default(), &query.name);
     let feeds = web.definitions.current().await.map_err(failed)?.feeds.clone();
-    let feed = feeds.of(&path);
+    let feed = feeds.for_path(&path);
     if let (Some(name), None) = (&query.feed, feed) {
         return Err(Problem::not_found(format!("there is no feed {name:?}")));
     }
@@ -94,12 +93,12 @@ async fn store(
     let state = FileState { path: path.clone(), size: content.len() as u64, modified_at_ms };
     let content_type = "application/octet-stream".to_owned();
     let file = NewFile { path: path.clone(), modified_at_ms, content_type, sha256: sha256.clone(), content };
-    web.database.store_file(&token, &file, None).await.map_err(failed)?;
+    web.database.store_file(&fence, &file, None).await.map_err(failed)?;
     // No listing of an FTP server will end its entry in the ledger.
-    web.database.mark_gone(&token, &[state]).await.map_err(failed)?;
+    web.database.mark_gone(&fence, &[state]).await.map_err(failed)?;
     if let Some(feed) = feed.filter(|feed| feeds.is_active(feed)) {
         let file = FetchedFile { path: file.path, sha256: file.sha256, modified_at_ms, stored_at_ms: modified_at_ms };
-        web.database.add_price_list(&token, feed, &file).await.map_err(failed)?;
+        web.database.add_price_list(&fence, feed, &file).await.map_err(failed)?;
     }
     Ok(Json(Upload { sha256, path }))
 }

@@ -13,7 +13,7 @@ use zip::ZipArchive;
 
 use super::{
     Omission, WantedSite,
-    addresses::{self, Found},
+    urls::{self, Found},
 };
 
 /// Most bytes of JSON that are unpacked.
@@ -50,7 +50,7 @@ pub(super) fn read(content: &[u8]) -> Option<Result<Found, String>> {
         unpack(content)
     } else if content.trim_ascii_start().starts_with(b"{") && content.len() as u64 <= JSON_SIZE_MAX {
         serde_json::from_slice(content)
-            .map(Backup::of_one_file)
+            .map(Backup::from_single_file)
             .map_err(|error| format!("the JSON is damaged: {error}"))
     } else {
         return None;
@@ -62,7 +62,10 @@ pub(super) fn read(content: &[u8]) -> Option<Result<Found, String>> {
 fn unpack(content: &[u8]) -> Result<Backup, String> {
     let damaged = |error: &dyn std::fmt::Display| format!("the ZIP file is damaged: {error}");
     let mut archive = ZipArchive::new(Cursor::new(content)).map_err(|error| damaged(&error))?;
-    let (mut backup, mut legacy, mut restock, mut room) = (Backup::default(), None, Vec::new(), JSON_SIZE_MAX);
+    let mut backup = Backup::default();
+    let mut legacy = None;
+    let mut restock = Vec::new();
+    let mut bytes_left = JSON_SIZE_MAX;
     for index in 0..archive.len() {
         let file = archive.by_index(index).map_err(|error| damaged(&error))?;
         let path = String::from_utf8_lossy(file.name_raw()).into_owned();
@@ -72,8 +75,10 @@ fn unpack(content: &[u8]) -> Result<Backup, String> {
             continue;
         }
         let mut json = Vec::new();
-        file.take(room + 1).read_to_end(&mut json).map_err(|error| damaged(&error))?;
-        room = room.checked_sub(json.len() as u64).ok_or("the backup has too many watches; import its url-list.txt")?;
+        file.take(bytes_left + 1).read_to_end(&mut json).map_err(|error| damaged(&error))?;
+        bytes_left = bytes_left
+            .checked_sub(json.len() as u64)
+            .ok_or("the backup has too many watches; import its url-list.txt")?;
         let value: Value = serde_json::from_slice(&json).map_err(|error| format!("{path} is damaged: {error}"))?;
         let id = folder.rsplit('/').next().unwrap_or_default().to_owned();
         match name {
@@ -91,21 +96,24 @@ fn unpack(content: &[u8]) -> Result<Backup, String> {
             .and_then(Value::as_object_mut)
             .map(|it| it.insert("restock_settings".into(), settings));
     }
-    Ok(legacy.filter(|_| backup.settings.is_null() && backup.watches.is_empty()).map_or(backup, Backup::of_one_file))
+    Ok(legacy
+        .filter(|_| backup.settings.is_null() && backup.watches.is_empty())
+        .map_or(backup, Backup::from_single_file))
 }
 
 impl Backup {
     #[expect(clippy::needless_pass_by_value, reason = "for `map`")]
-    fn of_one_file(file: Value) -> Self {
+    fn from_single_file(file: Value) -> Self {
         let watches = at(&file, "/watching").as_object().cloned().unwrap_or_default().into_iter().collect();
         Self { settings: at(&file, "/settings").clone(), watches, tags: BTreeMap::new() }
     }
 
     fn sites(&self) -> Found {
-        let (mut sites, mut left_out) = (Vec::new(), Vec::new());
+        let mut sites = Vec::new();
+        let mut left_out = Vec::new();
         for watch in self.watches.values() {
             let mut omitted = Vec::new();
-            let what = addresses::without_account(at(watch, "/url").as_str().unwrap_or_default());
+            let what = urls::without_credentials(at(watch, "/url").as_str().unwrap_or_default());
             match self.site(watch, &mut omitted) {
                 Ok(site) => sites.push(site),
                 Err(reason) => left_out.push(Omission::new(&what, reason)),
@@ -115,22 +123,22 @@ impl Backup {
         }
         let reason = "Symphony begins a history of its own, and sends alerts to the recipients on the page Settings";
         left_out.push(Omission::new("the history and the notification settings", reason));
-        (sites, left_out)
+        Found { sites, left_out }
     }
 
     /// Returns the site for a watch, and adds the parts that it lacks to `omitted`.
     fn site(&self, watch: &Value, omitted: &mut Vec<&str>) -> Result<WantedSite, String> {
-        let address = at(watch, "/url").as_str().unwrap_or_default();
+        let url = at(watch, "/url").as_str().unwrap_or_default();
         let is_step =
             |step: &Value| !matches!(at(step, "/operation").as_str(), None | Some("Choose one" | "Goto site"));
-        if address.contains("{{") || address.contains("{%") {
+        if url.contains("{{") || url.contains("{%") {
             return Err("its address is a template".into());
         } else if at(watch, "/method").as_str().is_some_and(|method| method != "GET") {
             return Err("it sends another request than GET".into());
         } else if at(watch, "/browser_steps").as_array().is_some_and(|steps| steps.iter().any(is_step)) {
             return Err("it needs steps in a browser".into());
         }
-        let mut wanted = WantedSite::of_product(&addresses::parse(address)?);
+        let mut wanted = WantedSite::for_product(&urls::parse(url)?);
         let tags: Vec<_> = at(watch, "/tags").as_array().into_iter().flatten().filter_map(|id| self.tag(id)).collect();
         let titles = tags.iter().filter_map(|tag| at(tag, "/title").as_str()).chain(at(watch, "/tag").as_str());
         let titles = titles.flat_map(|title| title.split(',')).map(str::trim).filter(|title| !title.is_empty());
@@ -169,7 +177,7 @@ impl Backup {
 }
 
 fn rule(restock: &Value, currency: &Value, omitted: &mut Vec<&str>) -> Map<String, Value> {
-    let mut rule = addresses::usual_rule();
+    let mut rule = urls::usual_rule();
     let number = |key| {
         Some(at(restock, key)).filter(|it| is_set(it)).map(|it| it.as_str().map_or(it.to_string(), str::to_owned))
     };
@@ -229,7 +237,7 @@ mod tests {
             archive.start_file(*name, SimpleFileOptions::default()).unwrap();
             archive.write_all(json.to_string().as_bytes()).unwrap();
         }
-        let (sites, left_out) = read(archive.finish().unwrap().get_ref()).unwrap().unwrap();
+        let Found { sites, left_out } = read(archive.finish().unwrap().get_ref()).unwrap().unwrap();
         (json!(sites), left_out)
     }
 
@@ -250,7 +258,8 @@ mod tests {
             ("w/watch.json", watch.clone()),
         ]);
         let mut watch = watch;
-        (watch["restock_settings"], settings["application"]["tags"]) = (restock, json!({"t": {"title": "Wood"}}));
+        watch["restock_settings"] = restock;
+        settings["application"]["tags"] = json!({"t": {"title": "Wood"}});
         assert_eq!(found(&[("url-watches.json", json!({"watching": {"w": watch}, "settings": settings}))]), later);
         let site = json!({
             "start": ["https://a.example/oak"], "products_only": true, "tags": ["Wood"], "every": "10800s", "headers": {},

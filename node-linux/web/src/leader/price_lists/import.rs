@@ -2,7 +2,6 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bytes::Bytes;
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     change::FormerList,
@@ -17,14 +16,9 @@ use super::{
     compare, former, late,
     missing::Missing,
     steps::{BATCH_ITEMS, Steps},
+    unreadable,
 };
-use crate::{WebState, alerting::Alerting, definitions::Definitions};
-
-/// Bytes of a file that one query reads.
-const PART_LEN: u32 = 4 << 20;
-
-/// Bytes of a file that does not fit into a node's memory beside the largest comparison.
-const LARGE_SIZE: u64 = 16 << 20;
+use crate::{WebState, alerting::Alerting, definitions::Definitions, stored_file};
 
 /// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
 const READ_ATTEMPTS_MAX: i64 = 3;
@@ -37,12 +31,13 @@ pub(super) async fn import(
     token: &Token,
     NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
-    let (last, memory) = compare::recall(database, token, &list.settings.name).await?;
+    let (last, memory) = compare::last_list(database, token, &list.settings.name).await?;
     let import = Import { database, alerting, definitions, has_scraped_items, token, last };
     let is_begun = list.state == ListState::Storing;
     if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
     }
+
     let mut fields = None;
     if list.settings.changes_only {
         fields = late::set_by(database, &newer, &memory).await?;
@@ -50,15 +45,20 @@ pub(super) async fn import(
             return import.set_aside(list, ListState::Outdated).await;
         }
     }
+
     let former = former::read(database, token, &list, import.last.as_ref()).await?;
     let needs_comparison = list.needs_comparison();
     let (report, checked) = import.read(&list, memory).await?;
-    (list.report, list.doubts) = (report, Vec::new());
+    list.report = report;
+    list.doubts = Vec::new();
     let Some(mut checked) = checked else { return import.set_aside(list, ListState::Refused).await };
     if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
         list.doubts = compare::doubts(database, &list, &mut checked, last).await?;
     }
-    let (mut before, mut missing) = (0, Missing::default());
+
+    // Find the stored items that the list lacks.
+    let mut before = 0;
+    let mut missing = Missing::default();
     if !list.settings.changes_only && !checked.has_damaged_key() {
         if let Some(count) = checked.count_if_all_mentioned() {
             before = count;
@@ -76,33 +76,12 @@ pub(super) async fn import(
         list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
         list.stored_row = 0;
     }
+
     if list.must_be_held() {
         return import.set_aside(list, ListState::Held).await;
     }
     let fields = fields.map(|fields| ListFields { own: checked.fields(), ..fields });
     import.store(list, checked, fields, missing, former.as_ref()).await
-}
-
-/// Returns the content of a stored file; nothing if it is deleted.
-pub(crate) async fn content(database: &Store, sha256: &str) -> Result<Bytes, DatabaseError> {
-    let size = database.file(sha256).await?.map_or(0, |file| file.size);
-    if size > LARGE_SIZE {
-        database.forget_offers();
-    }
-    symphony_service::memory::return_freed_memory();
-    let mut content = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
-    while (content.len() as u64) < size {
-        let part = database.file_content(sha256, content.len() as u64, PART_LEN).await?;
-        if part.is_empty() {
-            return Ok(Bytes::new());
-        }
-        content.extend(part);
-    }
-    Ok(content.into())
-}
-
-pub(super) fn unreadable() -> DatabaseError {
-    DatabaseError::Unavailable("a checked list cannot be read again".into())
 }
 
 fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
@@ -132,9 +111,10 @@ impl Import<'_> {
                 "three leaders have ended while they read it: give the web nodes more memory, and retry",
             ));
         }
-        let content = content(database, &list.sha256).await?;
+        let content = stored_file::content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
-        let (settings, (sender, stored)) = (list.settings.clone(), oneshot::channel());
+        let settings = list.settings.clone();
+        let (sender, stored) = oneshot::channel();
         let stored = || stored.blocking_recv().unwrap_or_default();
         let checking = task::blocking(move || symphony_feed::check_changes(content, &settings, &memory, stored));
         let loading = async {
@@ -197,7 +177,9 @@ impl Import<'_> {
 
 fn log(list: &PriceList) {
     let PriceList { settings, path, state, effect, report, .. } = list;
-    let (feed, state, refusal) = (&settings.name, state.name(), &report.refusal);
+    let feed = &settings.name;
+    let state = state.name();
+    let refusal = &report.refusal;
     tracing::info!(
         feed,
         path,
