@@ -2,11 +2,10 @@
 
 mod former_list;
 mod offers;
-mod order;
+pub(crate) mod order;
 pub mod product;
 pub mod reading;
 mod state;
-mod update;
 
 use std::collections::BTreeMap;
 
@@ -17,9 +16,8 @@ pub use self::{
     former_list::{FormerList, FormerRow, FormerRows},
     offers::{Candidate, OFFERS_MAX, Offers},
     state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
-    update::{Arrival, Raised, Update},
 };
-pub use crate::clock::is_ahead;
+pub use crate::compat::Update;
 use crate::{
     item::{Doubt, Item, Money},
     stock::Stock,

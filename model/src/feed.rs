@@ -16,7 +16,7 @@ pub use self::{
     reading::{FeedMemory, KeyColumn, ListKey, ListReading},
     versions::ListVersion,
 };
-use crate::steering::secret::Secret;
+use crate::secret::Secret;
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";

@@ -1,9 +1,14 @@
 //! The data that Symphony's roles exchange, and the decisions about them.
 //!
-//! This crate does no I/O and depends on no other crate of Symphony.
-//! Other programs may use the modules that are not hidden. Of the hidden ones, `change` decides what counts as a change,
-//! `change::product` which items are one product, `alert` which alert fires, `feed` what becomes of a price list, and `run`
-//! what a run means for its site.
+//! This crate does no I/O and depends on no other crate of Symphony. Other programs may use the modules that are not
+//! hidden. The hidden ones make the decisions:
+//!
+//! - `change`: whether a state of an item is a change, and which items are one product.
+//! - `alert`: which rules report a change. `update` applies both to a batch of items.
+//! - `feed`: whether a price list is stored, held or outdated.
+//! - `definition`: how requests and files change sites, feeds and rules.
+//! - `schedule`, `run`: which scraper reads a site next, and the condition of a site after a run.
+//! - `clock`: whether the wall clock has stepped.
 
 #[doc(hidden)]
 pub mod alert;
@@ -12,25 +17,43 @@ pub mod api;
 pub mod change;
 #[doc(hidden)]
 pub mod clock;
+mod compat;
+#[doc(hidden)]
+pub mod definition;
 #[doc(hidden)]
 pub mod feed;
 #[doc(hidden)]
 pub mod gtin;
 pub mod item;
 #[doc(hidden)]
+pub mod lease;
+#[doc(hidden)]
 pub mod listing;
 pub mod pipeline;
 #[doc(hidden)]
+pub mod preview;
+#[doc(hidden)]
 pub mod price;
+#[doc(hidden)]
+pub mod reach;
 pub mod records;
 #[doc(hidden)]
 pub mod run;
+#[doc(hidden)]
+pub mod schedule;
 pub mod schema;
 #[doc(hidden)]
-pub mod steering;
+pub mod secret;
 #[doc(hidden)]
 pub mod stock;
 #[doc(hidden)]
 pub mod table;
 #[doc(hidden)]
 pub mod text;
+#[doc(hidden)]
+pub mod update;
+#[doc(hidden)]
+pub mod work;
+
+#[doc(hidden)]
+pub use compat::steering;

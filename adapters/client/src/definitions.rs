@@ -6,8 +6,8 @@ use reqwest::{
 };
 use serde::de::DeserializeOwned;
 use symphony_model::{
+    definition::{DefinitionView, Expected, Kind, SettingsRequest},
     records::Page,
-    steering::definition::{DefinitionView, Expected, Kind, SettingsRequest},
 };
 use url::form_urlencoded::byte_serialize;
 

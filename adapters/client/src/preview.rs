@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use symphony_model::steering::preview::{SITE_PREVIEW_PATH, SitePreview};
+use symphony_model::preview::{SITE_PREVIEW_PATH, SitePreview};
 
 use super::{ClientError, WebClient, check, join, read_up_to, send};
 

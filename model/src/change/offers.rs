@@ -55,7 +55,7 @@ impl Offers {
     }
 
     /// Notes in a change which offers of other sites it passes, and takes its price. `item` is the state after it.
-    pub(super) fn compare(&mut self, item: &Item, change: &mut Change) {
+    pub(crate) fn compare(&mut self, item: &Item, change: &mut Change) {
         if self.by_product.is_empty() {
             return;
         }

@@ -10,14 +10,14 @@ use crate::{
 };
 
 /// Sorts the states of an item by their times. If one of them is wrong, they stay in the order of their arrival.
-pub(super) fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) {
+pub(crate) fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) {
     if !states.iter().any(|state| is_ahead(at_ms(state), now_ms)) {
         states.sort_by_key(at_ms);
     }
 }
 
 /// Returns whether a state at `at_ms` is later than one at `before_ms` that came before it in the same batch.
-pub(super) fn is_later(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
+pub(crate) fn is_later(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
     at_ms >= before_ms || follows_step_back(at_ms, before_ms, now_ms)
 }
 
@@ -25,7 +25,7 @@ pub(super) fn is_later(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
 ///
 /// A stored state from the future yields to one that was scraped after its arrival. The exception is a state that is at
 /// least half as far ahead: that is an earlier one from the same clock.
-pub(super) fn is_later_than_stored(at_ms: i64, stored: &Item, stored_at_ms: i64, now_ms: i64) -> bool {
+pub(crate) fn is_later_than_stored(at_ms: i64, stored: &Item, stored_at_ms: i64, now_ms: i64) -> bool {
     let before_ms = stored.scraped_at_ms;
     at_ms > before_ms
         || (is_ahead(stored_at_ms, now_ms) && follows_step_back(at_ms, before_ms, now_ms))

@@ -64,7 +64,7 @@ impl ItemReading {
     }
 
     /// Marks a change that this reading has made. Returns none if it is no change.
-    pub(super) fn judge(self, mut change: Change) -> Option<Change> {
+    pub(crate) fn judge(self, mut change: Change) -> Option<Change> {
         let is_changed = change.kind == ChangeKind::Changed;
         if self.may_move && is_changed && change.values.old_url.is_some() && change.values.fields.is_empty() {
             return None;
@@ -94,7 +94,7 @@ pub fn stored_ids(notes: &str) -> HashMap<String, String> {
 }
 
 /// Returns a change of a known item without the values that the earlier version has not recognised.
-pub(super) fn without_recognised(change: &Change) -> Change {
+pub(crate) fn without_recognised(change: &Change) -> Change {
     let mut change = change.clone();
     if change.kind != ChangeKind::Changed {
         return change;
@@ -130,8 +130,9 @@ mod tests {
     use super::*;
     use crate::{
         alert::{Event, Limit, Rule, Rules},
-        change::{Arrival, ItemState, MessageKind, Update},
+        change::{ItemState, MessageKind},
         item::Item,
+        update::{Arrival, Update},
     };
 
     #[derive(Debug, PartialEq)]

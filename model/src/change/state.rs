@@ -75,7 +75,7 @@ pub struct LastKnown {
 
 impl ItemState {
     /// Returns the state of a new item, and its change.
-    pub(super) fn new(item: Item, now_ms: i64) -> (Self, Change) {
+    pub(crate) fn new(item: Item, now_ms: i64) -> (Self, Change) {
         let state = Self {
             item,
             stored_at_ms: now_ms,
@@ -91,7 +91,7 @@ impl ItemState {
 
     /// Applies a message, and returns the change that it makes. Messages may arrive out of order, so an older state
     /// never replaces a newer one.
-    pub(super) fn apply(&mut self, item: Item, kind: MessageKind, now_ms: i64) -> Option<Change> {
+    pub(crate) fn apply(&mut self, item: Item, kind: MessageKind, now_ms: i64) -> Option<Change> {
         let at_ms = item.scraped_at_ms;
         let Item { id: _, site, url, title, fields, scraped_at_ms: stored_ms } = &self.item;
         let differs = (site, url, title, fields) != (&item.site, &item.url, &item.title, &item.fields);
@@ -124,7 +124,7 @@ impl ItemState {
     }
 
     /// Marks the item as gone, unless it was seen after `at_ms`.
-    pub(super) fn leave(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
+    pub(crate) fn leave(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
         if self.notes.gone_at_ms.is_some() || !self.is_unseen_since(at_ms, now_ms) {
             return None;
         }
@@ -132,12 +132,12 @@ impl ItemState {
     }
 
     /// Marks the item as no longer tracked, whenever it was seen.
-    pub(super) fn retire(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
+    pub(crate) fn retire(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
         self.notes.gone_at_ms.is_none().then(|| self.mark_gone(at_ms, true, now_ms))
     }
 
     /// Tracks a retired item again, as it was.
-    pub(super) fn resume(&mut self, now_ms: i64) -> Option<Change> {
+    pub(crate) fn resume(&mut self, now_ms: i64) -> Option<Change> {
         self.notes.gone_at_ms.take_if(|gone_ms| Some(*gone_ms) == self.notes.retired_at_ms)?;
         self.notes.retired_at_ms = None;
         self.dirty = self.dirty.max(Dirty::Notes);
@@ -154,19 +154,19 @@ impl ItemState {
     }
 
     /// Returns whether the item was last seen before `at_ms`.
-    pub(super) fn is_unseen_since(&self, at_ms: i64, now_ms: i64) -> bool {
+    pub(crate) fn is_unseen_since(&self, at_ms: i64, now_ms: i64) -> bool {
         !self.is_confirmed_after(at_ms, now_ms) && self.is_before(at_ms, now_ms)
     }
 
     /// Drops the notes about the latest change of the price. A misread price is nothing to compare with.
-    pub(super) fn forget_old_price(&mut self) {
+    pub(crate) fn forget_old_price(&mut self) {
         self.notes.old_price = None;
         self.notes.price_changed_at_ms = None;
         self.notes.price_change = None;
     }
 
     /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
-    pub(super) fn catch_up(&mut self, latest: Option<&Change>) {
+    pub(crate) fn catch_up(&mut self, latest: Option<&Change>) {
         let Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, .. } = self.notes;
         let gone_at_ms = gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
         self.notes = Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, ..Notes::default() };

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::FeedSettings;
-use crate::steering::work::Reach;
+use crate::reach::Reach;
 
 /// The start of the path of a fetched file. A path from the FTP server starts with `/`.
 const PATH_PREFIX: &str = "url:";

@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use percent_encoding::percent_decode_str;
-use symphony_model::steering::definition::PLACEHOLDER;
+use symphony_model::secret::PLACEHOLDER;
 use url::Url;
 
 use crate::Site;

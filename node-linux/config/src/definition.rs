@@ -8,8 +8,9 @@ use serde::{Deserialize as _, Serialize};
 use serde_json::{Map, Value};
 use symphony_model::{
     alert::destination,
+    definition::{Entry, Kind},
     feed::FeedSettings,
-    steering::definition::{Entry, Kind, PLACEHOLDER},
+    secret::PLACEHOLDER,
 };
 use url::Url;
 

@@ -51,7 +51,7 @@ mod text_file;
 mod tree;
 mod validate;
 
-pub use symphony_model::steering::secret::Secret;
+pub use symphony_model::secret::Secret;
 
 pub use self::{
     account::without_accounts,

@@ -1,6 +1,6 @@
 //! Which values an error must not repeat.
 
-use symphony_model::{alert::destination, steering::definition::PLACEHOLDER};
+use symphony_model::{alert::destination, secret::PLACEHOLDER};
 
 use crate::{
     path::{Path, Segment},

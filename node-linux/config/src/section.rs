@@ -14,10 +14,9 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-
-use symphony_model::steering::work::Reach;
 use symphony_model::{
     feed::{FeedSettings, link::feed_of_path},
+    reach::Reach,
     run::is_report,
 };
 use symphony_protocols::{
@@ -27,12 +26,14 @@ use symphony_protocols::{
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 use url::Url;
 
+pub use self::{
+    floating::FloatingAddress,
+    node::{CheckScope, Member, MemberKind, Node},
+    retention::RetentionSettings,
+    scraper::Scraper,
+    site::{Field, FieldKind, Site},
+};
 use crate::{AlertSettings, PathPattern, Secret, compat::log_filter};
-pub use floating::FloatingAddress;
-pub use node::{CheckScope, Member, MemberKind, Node};
-pub use retention::RetentionSettings;
-pub use scraper::Scraper;
-pub use site::{Field, FieldKind, Site};
 
 /// The configuration. All sections and keys are optional.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

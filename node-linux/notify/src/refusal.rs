@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::Value;
-use symphony_model::steering::definition::PLACEHOLDER;
+use symphony_model::secret::PLACEHOLDER;
 
 use crate::{encoded, text::shorten};
 

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_config::{http_url, is_sender, without_secrets};
-use symphony_model::steering::definition::PLACEHOLDER;
+use symphony_model::secret::PLACEHOLDER;
 use symphony_notify::encoded;
 use symphony_protocols::smtp::{self, MailSettings};
 

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_model::steering::{
+use symphony_model::{
     definition::SettingsRequest,
     preview::{SITE_PREVIEW_PATH, SitePreview},
 };

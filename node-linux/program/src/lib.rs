@@ -27,15 +27,14 @@ use std::{io, process::ExitCode, time::Duration};
 
 use clap::{CommandFactory as _, FromArgMatches as _};
 use symphony_config::Loaded;
-use symphony_model::steering::definition::Kind;
+use symphony_model::definition::Kind;
 use symphony_service::{ServiceError, shutdown::Shutdown};
 
+pub use self::commands::cert;
 use crate::{
     cli::{Cli, Command, roles::RoleCommand},
     commands::{health, init, key, packet, preview, trace},
 };
-
-pub use commands::cert;
 
 /// Longest wait for blocking work after the role has ended.
 const RUNTIME_END_MAX: Duration = Duration::from_secs(5);

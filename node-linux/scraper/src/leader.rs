@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_model::steering::work::{WorkAnswer, WorkRequest};
+use symphony_model::work::{WorkAnswer, WorkRequest};
 use symphony_protocols::broker::{
     Broker,
     request::{Ask, AskError},

@@ -5,7 +5,7 @@ pub(crate) mod json_path;
 use regex::Regex;
 use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
-use symphony_model::{change::reading::PAGE_READER, steering::definition::file_name};
+use symphony_model::{change::reading::PAGE_READER, definition::file_name};
 use url::Url;
 
 use self::json_path::Outline;

@@ -12,7 +12,7 @@ use std::{
 use symphony_config::Site;
 use symphony_model::{
     item::Item,
-    steering::preview::{ShownAmount, SitePreview},
+    preview::{ShownAmount, SitePreview},
 };
 use symphony_protocols::{tls::Tls, unix_time::now_ms};
 use tokio::{

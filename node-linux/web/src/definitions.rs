@@ -6,7 +6,7 @@ mod replica;
 use std::sync::Arc;
 
 use symphony_config::Config;
-use symphony_model::{records::Token, steering::definition::Source};
+use symphony_model::{definition::Source, records::Token};
 use symphony_store::{DatabaseError, Store};
 use tokio::sync::Mutex;
 

@@ -4,12 +4,10 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use symphony_config::Config;
 use symphony_model::{
+    definition::{DefinitionView, Source},
     records::Token,
-    steering::{
-        definition::{DefinitionView, Source},
-        schedule::{Schedule, Wish},
-        work::{Orders, Poll, SiteRef},
-    },
+    schedule::{Schedule, Wish},
+    work::{Orders, Poll, SiteRef},
 };
 use symphony_protocols::http::Bearer;
 use symphony_store::{DatabaseError, Store};

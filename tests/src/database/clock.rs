@@ -6,7 +6,7 @@ use symphony_model::{
     clock::ClockStep,
     feed::{FeedSettings, link::ListLink},
     records::{MailOutcome, Retention},
-    steering::schedule::Turn,
+    schedule::Turn,
 };
 use symphony_store::Store;
 

@@ -9,9 +9,9 @@ use symphony_adapters::{
 use symphony_model::{
     alert::{Event, Rule, Rules, Watch},
     change::{ChangeKind, ChangeQuery},
+    definition::{DefinitionQuery, Entry, Expected, Kind, Source, State},
     listing::{ItemSelection, ItemSort},
     run::{RunFinding, RunMessage, RunResult},
-    steering::definition::{DefinitionQuery, Entry, Expected, Kind, Source, State},
 };
 
 use super::{

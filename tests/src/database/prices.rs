@@ -5,9 +5,10 @@ use sqlx::{AnyConnection, Connection as _};
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
     alert::Rules,
-    change::{MessageKind, Update},
+    change::MessageKind,
     item::{Fingerprint, Item, Money},
     listing::ItemSelection,
+    update::Update,
 };
 use symphony_store::Store;
 

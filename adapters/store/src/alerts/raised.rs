@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
-use symphony_model::change::Raised;
+use symphony_model::update::Raised;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::channels;

@@ -1,8 +1,8 @@
 //! Changes definitions: by the declarations of files, and by requests.
 
 use symphony_model::{
+    definition::{Catalog, Kind, Refusal, Source, State, name_key},
     records::Token,
-    steering::definition::{Catalog, Kind, Refusal, Source, State, name_key},
 };
 use symphony_protocols::sql::DatabaseError;
 

@@ -1,7 +1,7 @@
 //! Lets a node keep a copy of all definitions, by reading only what has changed.
 
 use serde::Deserialize;
-use symphony_model::steering::definition::Definition;
+use symphony_model::definition::Definition;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows::{self, Row};

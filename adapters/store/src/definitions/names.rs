@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use symphony_model::steering::definition::{Definition, Kind, Names, name_key};
+use symphony_model::definition::{Definition, Kind, Names, name_key};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows::{self, Row};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use serde::Deserialize;
-use symphony_model::steering::definition::Definition;
+use symphony_model::definition::Definition;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::{
     alert::{Notice, Rules},
-    change::{Arrival, MessageKind, is_ahead, reading::ItemReading},
+    change::{MessageKind, reading::ItemReading},
+    clock::is_ahead,
     item::Item,
     records::{Incoming, Outcome, Token},
     run::RunMessage,
+    update::Arrival,
 };
 use symphony_protocols::sql::DatabaseError;
 

@@ -2,8 +2,8 @@
 
 use symphony_model::{
     alert::Rules,
+    definition::{Definition, Names, name_key},
     records::Token,
-    steering::definition::{Definition, Names, name_key},
 };
 use symphony_protocols::sql::DatabaseError;
 

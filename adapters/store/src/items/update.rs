@@ -2,7 +2,7 @@
 
 use futures_util::future::join;
 use serde::Deserialize;
-use symphony_model::{alert::Rules, change::Update, records::Token};
+use symphony_model::{alert::Rules, records::Token, update::Update};
 use symphony_protocols::{sql::DatabaseError, task};
 use tokio::sync::oneshot;
 

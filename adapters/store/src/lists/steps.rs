@@ -6,12 +6,13 @@
 use symphony_model::{
     alert::{Channel, Notice, Rules},
     change::{
-        Arrival, ChangeKind, FormerList, MessageKind,
+        ChangeKind, FormerList, MessageKind,
         reading::{Cause, ItemReading, LIST_READER},
     },
     feed::{LastList, ListFields, ListState, PriceList},
     item::Item,
     records::Token,
+    update::Arrival,
 };
 use symphony_protocols::sql::DatabaseError;
 

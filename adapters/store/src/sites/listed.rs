@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use serde::Deserialize;
 use symphony_model::{
+    definition::{Definition, DefinitionQuery, DefinitionView, Kind},
     records::{Page, Token},
     run::{RunResult, SiteRuns},
-    steering::definition::{Definition, DefinitionQuery, DefinitionView, Kind},
 };
 use symphony_protocols::sql::DatabaseError;
 

@@ -5,7 +5,7 @@ use symphony_model::{
     item::Item,
     records::Token,
     run::SiteRuns,
-    steering::work::{BaselineCursor, BaselinePage, SiteRef},
+    work::{BaselineCursor, BaselinePage, SiteRef},
 };
 use symphony_protocols::sql::DatabaseError;
 

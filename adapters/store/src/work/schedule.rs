@@ -1,6 +1,6 @@
 //! When each site is due.
 
-use symphony_model::{records::Token, steering::schedule::Turn};
+use symphony_model::{records::Token, schedule::Turn};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, batch_row};

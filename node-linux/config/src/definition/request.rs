@@ -3,8 +3,9 @@
 use serde_json::{Map, Value, json};
 use symphony_model::{
     alert::destination,
+    definition::{Kind, file_name},
     feed::FeedSettings,
-    steering::definition::{Kind, PLACEHOLDER, file_name},
+    secret::PLACEHOLDER,
 };
 use url::Url;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use symphony_model::steering::work::Reach;
+use symphony_model::reach::Reach;
 use url::Url;
 
 use crate::Secret;

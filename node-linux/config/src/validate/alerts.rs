@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use symphony_model::{alert::Destination, steering::definition::PLACEHOLDER};
+use symphony_model::{alert::Destination, secret::PLACEHOLDER};
 
 use super::{Check, text};
 use crate::{AlertSettings, path::Path};

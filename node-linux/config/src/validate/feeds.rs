@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use symphony_extract::locale::Currency;
-use symphony_model::{feed::FeedSettings, steering::definition::PLACEHOLDER};
+use symphony_model::{feed::FeedSettings, secret::PLACEHOLDER};
 use url::Url;
 
 use super::{

@@ -14,15 +14,13 @@ use symphony_client::WebClient;
 use symphony_config::{AlertSettings, Config, Site, definition::checked, list_link, mail_client};
 use symphony_model::{
     alert::Channel,
+    definition::{Kind, SettingsRequest},
     feed::{
         FeedSettings,
         link::{LinkValidators, file_name, upload_path},
     },
+    preview::SitePreview,
     records::FileState,
-    steering::{
-        definition::{Kind, SettingsRequest},
-        preview::SitePreview,
-    },
 };
 use symphony_notify::{Notices, sample};
 use symphony_pipeline::{

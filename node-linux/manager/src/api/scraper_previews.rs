@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use symphony_client::WebClient;
-use symphony_model::steering::preview::SitePreview;
+use symphony_model::preview::SitePreview;
 use symphony_pipeline::access;
 use symphony_protocols::{
     http::{Bearer, ClientError, Problem},

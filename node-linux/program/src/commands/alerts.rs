@@ -14,7 +14,8 @@ use symphony_config::{AlertSettings, Config, Sources, mail_client};
 use symphony_model::{
     alert::{Alert, Channel, Rule},
     change::{Change, ChangeFeed},
-    steering::definition::{Kind, PLACEHOLDER},
+    definition::Kind,
+    secret::PLACEHOLDER,
 };
 use symphony_notify::{Line, Notices, dry_run, encoded, many, sample};
 use symphony_protocols::http::ClientError;

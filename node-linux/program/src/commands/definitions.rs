@@ -10,7 +10,7 @@ use std::{path::PathBuf, process::ExitCode};
 use clap::{Args, Subcommand};
 use symphony_client::DefinitionAction;
 use symphony_config::{Setting, Sources, definition::is_of_section};
-use symphony_model::steering::definition::{DefinitionView, Kind};
+use symphony_model::definition::{DefinitionView, Kind};
 
 use self::remote::DefinitionClient;
 pub(super) use self::remote::stored;

@@ -7,8 +7,10 @@ use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Pat
 
 use clap::Args;
 use symphony_config::{self as config, Config, Site, Sources};
-use symphony_model::item::{Item, Source};
-use symphony_model::steering::definition::Kind;
+use symphony_model::{
+    definition::Kind,
+    item::{Item, Source},
+};
 use symphony_scraper::preview::{self, Preview, SAVED_SIZE_MAX};
 use url::Url;
 

@@ -3,7 +3,10 @@
 use std::{path::Path, time::Duration};
 
 use symphony_config::{Config, Site};
-use symphony_model::steering::definition::{Definition, Kind, PLACEHOLDER};
+use symphony_model::{
+    definition::{Definition, Kind},
+    secret::PLACEHOLDER,
+};
 use symphony_store::{DatabaseError, Lock, SERVE_LOCK, Store};
 use tokio::time::sleep;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use symphony_model::{item::Item, steering::preview::ShownAmount};
+use symphony_model::{item::Item, preview::ShownAmount};
 use url::Url;
 
 use crate::hash::{Hash128, PageId};

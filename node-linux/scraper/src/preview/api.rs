@@ -13,9 +13,10 @@ use axum::{
 };
 use serde_json::Value;
 use symphony_config::Site;
-use symphony_model::steering::{
+use symphony_model::{
     preview::{SITE_PREVIEW_PATH, SitePreview},
-    work::{Orders, Reach},
+    reach::Reach,
+    work::Orders,
 };
 use symphony_protocols::{
     http::{Bearer, Problem},

@@ -22,7 +22,7 @@ use symphony_model::{
         Changed,
         published::{PAGE_LEN_MAX, PATH, PublishAgain, PublishedMessage, PublishedPage, PublishedSite, PublishedSites},
     },
-    steering::definition::file_name,
+    definition::file_name,
 };
 use symphony_protocols::{broker::Broker, http::Problem, task};
 use symphony_service::format::request::JsonBody;

@@ -11,9 +11,9 @@ use std::{
 };
 
 use symphony_model::{
-    change::is_ahead,
+    clock::is_ahead,
     item::Item,
-    steering::work::{BODY_SIZE_MAX, BaselinePage, IDS_MAX, SiteRef, WorkAnswer, WorkRequest},
+    work::{BODY_SIZE_MAX, BaselinePage, IDS_MAX, SiteRef, WorkAnswer, WorkRequest},
 };
 use symphony_protocols::{backoff::Backoff, task};
 use tokio::time::{Instant, sleep, timeout};

@@ -8,7 +8,10 @@ use std::{
 };
 
 use symphony_config::{Site, is_public_without_fields};
-use symphony_model::steering::work::{Grant, KnownSite, Orders, Reach, SiteRef};
+use symphony_model::{
+    reach::Reach,
+    work::{Grant, KnownSite, Orders, SiteRef},
+};
 use symphony_protocols::task;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;

@@ -4,9 +4,10 @@ use std::{collections::HashMap, fs, time::Duration};
 
 use futures_util::future::BoxFuture;
 use symphony_config::{Scraper, Site};
-use symphony_model::steering::{
+use symphony_model::{
     definition::Source,
-    work::{Ended, KnownSite, LEASE_MS, Orders, Poll, WorkAnswer, WorkRequest},
+    lease::LEASE_MS,
+    work::{Ended, KnownSite, Orders, Poll, WorkAnswer, WorkRequest},
 };
 use symphony_protocols::broker::request::AskError;
 use tokio::time::{Instant, sleep_until};

@@ -7,7 +7,10 @@ use std::{
 };
 
 use symphony_config::Site;
-use symphony_model::steering::work::{Ended, Grant, RunProgress, Running, SiteRef};
+use symphony_model::{
+    lease::RunProgress,
+    work::{Ended, Grant, Running, SiteRef},
+};
 use tokio::{
     sync::Semaphore,
     task::{Id, JoinSet},

@@ -25,7 +25,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 use symphony_config::Site;
-use symphony_model::steering::definition::file_name;
+use symphony_model::definition::file_name;
 
 use super::{files, journal};
 use crate::{ScrapeError, hash::Hash128};

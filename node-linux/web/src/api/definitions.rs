@@ -12,10 +12,9 @@ use axum::{
 use serde_json::Value;
 use symphony_config::definition::{checked, hide_secrets};
 use symphony_model::{
+    definition::{Catalog, Definition, DefinitionQuery, DefinitionView, Expected, Kind, Refusal, SettingsRequest},
     records::Page,
-    steering::definition::{
-        Catalog, Definition, DefinitionQuery, DefinitionView, Expected, Kind, PLACEHOLDER, Refusal, SettingsRequest,
-    },
+    secret::PLACEHOLDER,
 };
 use symphony_pipeline::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
 use symphony_protocols::{http::Problem, task};

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use symphony_config::{Config, Site, definition::checked};
 use symphony_model::{
-    steering::definition::{Catalog, Expected, Kind, file_name},
+    definition::{Catalog, Expected, Kind, file_name},
     text::fold,
 };
 use symphony_protocols::{http::Problem, task};

@@ -9,8 +9,8 @@ use symphony_feed::Scope;
 use symphony_model::{
     alert::Rule,
     change::{Change, ChangeQuery},
+    definition::{Kind, SettingsRequest},
     feed::{FeedSettings, ListReport},
-    steering::definition::{Kind, SettingsRequest},
 };
 use symphony_notify::dry_run;
 use symphony_pipeline::problem::read_failed;

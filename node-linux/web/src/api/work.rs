@@ -10,7 +10,7 @@ use axum::{
 use symphony_model::{
     item::Item,
     records::Token,
-    steering::work::{BODY_SIZE_MAX, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
+    work::{BODY_SIZE_MAX, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
 use symphony_protocols::http::Problem;
 use symphony_service::{

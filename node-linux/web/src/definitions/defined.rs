@@ -10,11 +10,10 @@ use serde_json::Value;
 use symphony_config::{AlertSettings, Site, feed_of, list_link};
 use symphony_model::{
     alert::{Rule, Rules},
+    definition::{Definition, Kind, State},
     feed::{FeedSettings, link::ListLink},
-    steering::{
-        definition::{Definition, Kind, PLACEHOLDER, State},
-        work::Reach,
-    },
+    reach::Reach,
+    secret::PLACEHOLDER,
 };
 
 /// The sites, feeds and rules that are not removed.

@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use symphony_model::steering::definition::Kind;
+use symphony_model::definition::Kind;
 use symphony_store::{DatabaseError, DefinitionHead, Revised, Store};
 
 use super::Defined;
@@ -80,8 +80,8 @@ mod tests {
 
     use serde_json::json;
     use symphony_model::{
+        definition::{Entry, Source},
         records::{Leader, MailText, Token},
-        steering::definition::{Entry, Source},
     };
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_model::steering::definition::Source;
+use symphony_model::definition::Source;
 use tokio::time::Instant;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! Lists the amounts of a page, each with a selector, so that a user can point at the price.
 
 use scraper::{ElementRef, Html, Selector};
-use symphony_model::{item::Money, steering::preview::ShownAmount};
+use symphony_model::{item::Money, preview::ShownAmount};
 use url::Url;
 
 use super::{amounts::VisibleAmount, outline::Part, page::Page};

@@ -12,7 +12,7 @@ use std::{
 use serde_json::Value;
 use symphony_client::DefinitionAction;
 use symphony_config::{Site, page_url};
-use symphony_model::steering::definition::{DefinitionView, Expected, Kind, SettingsRequest, State};
+use symphony_model::definition::{DefinitionView, Expected, Kind, SettingsRequest, State};
 use symphony_protocols::unix_time::now_ms;
 use url::Url;
 

@@ -9,7 +9,7 @@ use std::{
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 use symphony_config::{AlertSettings, Site};
-use symphony_model::{feed::FeedSettings, steering::definition::Kind};
+use symphony_model::{definition::Kind, feed::FeedSettings};
 
 use crate::commands::manager::RequestError;
 

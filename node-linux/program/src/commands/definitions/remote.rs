@@ -4,7 +4,7 @@ use std::{cell::RefCell, time::Duration};
 
 use symphony_client::{DefinitionAction, WebClient};
 use symphony_config::Config;
-use symphony_model::steering::definition::{DefinitionView, Kind};
+use symphony_model::definition::{DefinitionView, Kind};
 use symphony_protocols::http::ClientError;
 use tokio::{
     runtime,

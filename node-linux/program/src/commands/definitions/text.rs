@@ -3,8 +3,9 @@
 use serde_json::Value;
 use symphony_cluster::operate::format_span;
 use symphony_model::{
+    definition::{DefinitionView, Kind, State},
     run::Condition,
-    steering::definition::{DefinitionView, Kind, PLACEHOLDER, State},
+    secret::PLACEHOLDER,
 };
 use symphony_protocols::unix_time::now_ms;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use symphony_model::steering::preview::ShownAmount;
+use symphony_model::preview::ShownAmount;
 use symphony_protocols::task;
 use tokio::sync::SemaphorePermit;
 use url::Url;

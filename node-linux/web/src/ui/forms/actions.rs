@@ -6,7 +6,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::{Deserialize, de::IgnoredAny};
-use symphony_model::steering::definition::{DefinitionView, Kind, State};
+use symphony_model::definition::{DefinitionView, Kind, State};
 use symphony_protocols::http::Problem;
 
 use super::{

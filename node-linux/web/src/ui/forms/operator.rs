@@ -13,8 +13,8 @@ use axum::{
 use maud::Markup;
 use serde::{Serialize, de::DeserializeOwned};
 use symphony_model::{
+    definition::{DefinitionView, Kind, SettingsRequest},
     records::Page as Rows,
-    steering::definition::{DefinitionView, Kind, SettingsRequest},
 };
 use symphony_notify::encoded;
 use symphony_pipeline::{

@@ -10,10 +10,7 @@ use axum::{
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 use symphony_model::{
-    item::Item,
-    price::typed_amount,
-    steering::{definition::SettingsRequest, preview::SitePreview},
-    stock::Stock,
+    definition::SettingsRequest, item::Item, preview::SitePreview, price::typed_amount, stock::Stock,
 };
 use symphony_protocols::http::Problem;
 use url::Url;

@@ -10,8 +10,8 @@ use axum::{
 use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
+    definition::{DefinitionView, Kind, SettingsRequest, State},
     feed::ListState,
-    steering::definition::{DefinitionView, Kind, SettingsRequest, State},
 };
 use symphony_notify::{encoded, list_page, standing};
 use symphony_pipeline::{previews::Upload, problem::read_failed};

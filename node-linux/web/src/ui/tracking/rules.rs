@@ -9,7 +9,8 @@ use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     alert::destination,
-    steering::definition::{DefinitionView, Kind, PLACEHOLDER, SettingsRequest, State},
+    definition::{DefinitionView, Kind, SettingsRequest, State},
+    secret::PLACEHOLDER,
 };
 use symphony_notify::many;
 use symphony_pipeline::previews::SampleRequest;

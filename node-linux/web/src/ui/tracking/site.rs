@@ -7,8 +7,8 @@ use axum::{
 use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
+    definition::{DefinitionView, Kind, SettingsRequest, State},
     listing::ItemSelection,
-    steering::definition::{DefinitionView, Kind, SettingsRequest, State},
 };
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;

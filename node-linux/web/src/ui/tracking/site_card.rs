@@ -3,12 +3,10 @@
 use maud::{Markup, html};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
+    definition::{self, DefinitionView, Kind},
+    lease::RunProgress,
     listing::ItemSelection,
     run::{Condition, RunResult},
-    steering::{
-        definition::{self, DefinitionView, Kind},
-        work::RunProgress,
-    },
 };
 use symphony_notify::{encoded, many};
 

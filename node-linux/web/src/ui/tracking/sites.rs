@@ -10,8 +10,8 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::{
+    definition::{DefinitionView, Kind},
     records::Page as Rows,
-    steering::definition::{DefinitionView, Kind},
 };
 use symphony_pipeline::access::session::Session;
 use symphony_store::DatabaseError;

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_model::steering::definition::{Definition, State};
+use symphony_model::definition::{Definition, State};
 use symphony_notify::encoded;
 
 use super::value;

@@ -8,11 +8,9 @@ use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 use symphony_config::is_public_host;
 use symphony_model::{
+    definition::{DefinitionView, Kind, SettingsRequest},
     item::Item,
-    steering::{
-        definition::{DefinitionView, Kind, SettingsRequest},
-        preview::SitePreview,
-    },
+    preview::SitePreview,
 };
 use symphony_notify::many;
 use symphony_protocols::http::Problem;

@@ -8,8 +8,8 @@ use axum::{
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 use symphony_model::{
+    definition::{DefinitionView, Kind, SettingsRequest},
     feed::{ColumnRole, ListColumn, ListReport},
-    steering::definition::{DefinitionView, Kind, SettingsRequest},
 };
 use symphony_notify::{list_page, many};
 use symphony_pipeline::previews::Upload;

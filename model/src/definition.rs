@@ -18,9 +18,6 @@ pub use self::{
     view::{DeclaredBy, DefinitionQuery, DefinitionView, SettingsRequest},
 };
 
-/// The text that is shown in place of a secret.
-pub const PLACEHOLDER: &str = "[secret]";
-
 /// What a definition describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]

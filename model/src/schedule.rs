@@ -11,10 +11,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use serde::Deserialize;
 
-use super::work::{Ended, Grant, LEASE_MS, Orders, Poll, RunProgress, Running, SiteRef};
-
-/// Time after its last poll at which a scraper counts as dead. It has stopped fetching by then.
-pub const SILENT_AFTER_MS: i64 = LEASE_MS.cast_signed() + 5_000;
+use super::work::{Ended, Grant, Orders, Poll, Running, SiteRef};
+use crate::lease::{RunProgress, SILENT_AFTER_MS};
 
 /// A scraper leaves a run to one that has at least this many runs fewer.
 const IMBALANCE: usize = 4;

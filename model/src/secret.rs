@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::definition::PLACEHOLDER;
+/// The text that is shown in place of a secret.
+pub const PLACEHOLDER: &str = "[secret]";
 
 /// A value that logs and error messages do not show. It is serialized as a placeholder.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]

@@ -7,9 +7,8 @@ use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
 
-use super::{
-    Catalog, Declaration, Definition, Entry, Kind, PLACEHOLDER, Refusal, Source, fingerprint, source::is_named,
-};
+use super::{Catalog, Declaration, Definition, Entry, Kind, Refusal, Source, fingerprint, source::is_named};
+use crate::secret::PLACEHOLDER;
 
 /// Most contents that are remembered for a definition.
 const CONTENTS_MAX: usize = 16;

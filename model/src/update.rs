@@ -6,14 +6,14 @@ use std::{
     time::Duration,
 };
 
-use super::{
-    Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
-    reading::{self, Cause, ItemReading},
-};
 use crate::{
     alert::{Channel, Event, Examined, Rule, Rules, Watch},
+    change::{
+        Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
+        reading::{self, Cause, ItemReading},
+    },
+    definition::Names,
     item::Item,
-    steering::definition::Names,
     text,
 };
 

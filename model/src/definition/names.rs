@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::{Definition, State};
-use crate::steering::schedule::SILENT_AFTER_MS;
+use crate::lease::SILENT_AFTER_MS;
 
 /// The names that no longer mean what they meant.
 #[derive(Debug, Default)]

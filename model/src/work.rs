@@ -5,10 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::definition::Source;
-use crate::item::Item;
-
-/// Time for which a scraper may fetch after the leader has answered it, in milliseconds.
-pub const LEASE_MS: u64 = 15_000;
+use crate::{item::Item, lease::RunProgress, reach::Reach};
 
 /// Largest request or answer, in bytes.
 pub const BODY_SIZE_MAX: usize = 8 * 1024 * 1024;
@@ -122,17 +119,6 @@ pub struct Running {
     pub progress: RunProgress,
 }
 
-/// How far a run has come.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct RunProgress {
-    /// Pages that it has visited.
-    pub pages_visited: u64,
-    /// Known pages that it has not visited yet.
-    pub pages_waiting: u64,
-    /// Items that it has found.
-    pub items_seen: u64,
-}
-
 /// A run that has ended.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Ended {
@@ -162,16 +148,6 @@ pub struct Orders {
     pub reach: Reach,
     /// The token with which managers ask scrapers for previews. It opens nothing else.
     pub preview_token: Option<String>,
-}
-
-/// The private addresses that sites and feeds from the API may reach.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Reach {
-    /// Whether they may reach all.
-    pub private_network: bool,
-    /// The hosts that they may reach in any case.
-    #[serde(default)]
-    pub private_hosts: Vec<String>,
 }
 
 /// A run that is given to a scraper.
