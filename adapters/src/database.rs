@@ -64,7 +64,7 @@ impl Database {
     /// See [`Store::of_cluster`].
     #[must_use]
     pub fn of_cluster(self, name: &str, origin: u32) -> Self {
-        Self(self.0.of_cluster(name, origin))
+        Self(self.0.for_cluster(name, origin))
     }
 
     /// Stores a batch of items and their changes in one transaction. Returns an outcome for each, in the same order.

@@ -155,7 +155,7 @@ impl Channel {
 
 impl Limit {
     /// Returns a price as a limit; none if its amount is no number.
-    pub fn of(price: &Money) -> Option<Self> {
+    pub fn from_price(price: &Money) -> Option<Self> {
         Some(Self { currency: price.currency.clone(), micros: price.micros()? })
     }
 
@@ -171,8 +171,8 @@ impl<'a> Examined<'a> {
         let fallen = values.prices().filter(|(old, new)| new.compare(old) == Some(Ordering::Less));
         Self {
             change,
-            old_price: values.old_price.as_ref().and_then(Limit::of),
-            price: values.price.as_ref().and_then(Limit::of),
+            old_price: values.old_price.as_ref().and_then(Limit::from_price),
+            price: values.price.as_ref().and_then(Limit::from_price),
             fall: fallen.and_then(|(old, new)| new.whole_change_from(old)).map(i64::saturating_neg),
         }
     }
@@ -219,7 +219,7 @@ impl Rule {
         events.copied().filter(move |event| is_of_site && examined.is(*event, self))
     }
 
-    /// Returns whether an item has the words and the field of this rule. `text` is its [`crate::text::of_item`].
+    /// Returns whether an item has the words and the field of this rule. `text` is its [`crate::text::searchable`].
     pub fn chooses(&self, item: &Item, text: &str) -> bool {
         let has_value = |field: &Value| self.value.as_ref().is_none_or(|wanted| is_value(field, wanted));
         self.field.as_ref().is_none_or(|name| item.fields.get(name).is_some_and(has_value))
@@ -248,7 +248,7 @@ impl From<&Watch> for Rule {
     fn from(watch: &Watch) -> Self {
         Self {
             channel: watch.channel(),
-            price_below: watch.price_below.as_ref().and_then(Limit::of),
+            price_below: watch.price_below.as_ref().and_then(Limit::from_price),
             events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
             ..Self::default()
         }
@@ -293,7 +293,7 @@ mod tests {
 
     #[test]
     fn a_limit_fires_when_it_is_crossed_in_its_own_currency() {
-        let rule = Rule { price_below: Limit::of(&"200 EUR".parse().unwrap()), ..Rule::default() };
+        let rule = Rule { price_below: Limit::from_price(&"200 EUR".parse().unwrap()), ..Rule::default() };
         let fires = |old, new| events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceBelow];
         assert!(fires("€249", "€199.99") && fires("€200", "€199") && fires("", "€1") && fires("$100", "€100"));
         assert!(!fires("€249", "€200") && !fires("€199", "€150") && !fires("€249", "$100") && !fires("€249", ""));
@@ -340,7 +340,7 @@ mod tests {
             let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
             let words = words.split_whitespace().map(str::to_owned).collect();
             Rule { words, field: some(field), value: some(value), ..Rule::default() }
-                .chooses(&item, &text::of_item(&item))
+                .chooses(&item, &text::searchable(&item))
         };
         assert!(chooses("oak cafe", "", "") && chooses("", "tags", "mobel") && chooses("", "seats", "4"));
         assert!(!chooses("oak chair", "", "") && !chooses("", "tags", "mob") && !chooses("", "colour", ""));

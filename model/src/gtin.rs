@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::item::Item;
 
 /// Returns the GTIN in an item's field `gtin` or `ean`, with 14 digits. A UPC and its EAN then are equal.
-pub fn of(item: &Item) -> Option<String> {
+pub fn from_item(item: &Item) -> Option<String> {
     ["gtin", "ean"].iter().find_map(|name| {
         let digits = match item.fields.get(*name)? {
             Value::String(text) => text.replace([' ', '-'], ""),

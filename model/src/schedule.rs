@@ -23,9 +23,9 @@ const BALANCE_WAIT_MS: i64 = 2_000;
 /// Longest time for which a host rests.
 const REST_MAX_MS: u64 = 24 * 3600 * 1000;
 
-/// What users want of a site.
+/// A site as its definition has it: the input of the schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wish {
+pub struct ScheduledSite {
     /// The site.
     pub site: SiteRef,
     /// The hosts of its start pages.
@@ -40,14 +40,14 @@ pub struct Wish {
     pub declared_by: Vec<(String, bool)>,
 }
 
-/// What is stored about the runs of a site. Times are by the database's clock.
+/// When a site is due, and which scraper had it last. The database stores this. Times are by the database's clock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct Turn {
+pub struct SiteSchedule {
     /// Id of the site.
     pub site: String,
     /// When the next run is due; none if it has no interval.
     pub due_at_ms: Option<i64>,
-    /// The [`Wish::wanted_at_ms`] that the last run has served.
+    /// The [`ScheduledSite::wanted_at_ms`] that the last run has served.
     pub served_at_ms: Option<i64>,
     /// The scraper of its latest run.
     pub holder: Option<String>,
@@ -60,18 +60,18 @@ pub struct Turn {
 /// The sites, the scrapers and their runs, as one leader knows them.
 #[derive(Default)]
 pub struct Schedule {
-    wishes: HashMap<String, Wish>,
-    turns: HashMap<String, Turn>,
+    sites: HashMap<String, ScheduledSite>,
+    schedules: HashMap<String, SiteSchedule>,
     /// The active sites, by the time at which they are due.
     queue: BTreeSet<(i64, String)>,
     scrapers: BTreeMap<String, Scraper>,
     /// Until when each host gets no request.
     rests: HashMap<String, i64>,
-    /// The sites whose turns have changed since they were stored.
+    /// The sites whose schedules have changed since they were stored.
     unsaved: BTreeSet<String>,
     began_at_ms: i64,
-    /// When the wishes were set. A wish with a later time comes from a clock that was ahead.
-    wishes_set_at_ms: i64,
+    /// When the sites were set. A request for a run with a later time comes from a clock that was ahead.
+    sites_set_at_ms: i64,
 }
 
 #[derive(Default)]
@@ -88,28 +88,30 @@ struct Scraper {
 }
 
 impl Schedule {
-    /// Begins with the stored turns. Their scrapers count as alive, because they may have runs.
-    pub fn new(turns: Vec<Turn>, now_ms: i64) -> Self {
+    /// Begins with the stored schedules. Their scrapers count as alive, because they may have runs.
+    pub fn new(schedules: Vec<SiteSchedule>, now_ms: i64) -> Self {
         let alive =
             |id: &String| (id.clone(), Scraper { alive_until_ms: now_ms + SILENT_AFTER_MS, ..Scraper::default() });
-        let scrapers = turns.iter().filter_map(|turn| turn.holder.as_ref()).map(alive).collect();
-        let turns = turns.into_iter().map(|turn| (turn.site.clone(), turn)).collect();
-        Self { turns, scrapers, began_at_ms: now_ms, ..Self::default() }
+        let scrapers = schedules.iter().filter_map(|schedule| schedule.holder.as_ref()).map(alive).collect();
+        let schedules = schedules.into_iter().map(|schedule| (schedule.site.clone(), schedule)).collect();
+        Self { schedules, scrapers, began_at_ms: now_ms, ..Self::default() }
     }
 
-    /// Replaces all wishes.
-    pub fn set_wishes(&mut self, wishes: impl Iterator<Item = Wish>, now_ms: i64) {
-        self.wishes_set_at_ms = now_ms;
-        let before = std::mem::replace(&mut self.wishes, wishes.map(|wish| (wish.site.id.clone(), wish)).collect());
+    /// Replaces all sites.
+    pub fn set_sites(&mut self, sites: impl Iterator<Item = ScheduledSite>, now_ms: i64) {
+        self.sites_set_at_ms = now_ms;
+        let before = std::mem::replace(&mut self.sites, sites.map(|wanted| (wanted.site.id.clone(), wanted)).collect());
         for (id, old) in before {
-            let has_ended = |new: &Wish| new.version != old.version || (old.is_active && !new.is_active);
-            if self.wishes.get(&id).is_none_or(has_ended) {
+            let has_ended = |new: &ScheduledSite| new.version != old.version || (old.is_active && !new.is_active);
+            if self.sites.get(&id).is_none_or(has_ended) {
                 self.tell_holder(old.site);
             }
         }
-        self.queue = self.wishes.keys().filter_map(|id| Some((self.due_at_ms(id)?, id.clone()))).collect();
-        for (wish, turn) in self.wishes.values().filter_map(|wish| Some((wish, self.turns.get(&wish.site.id)?))) {
-            rest(&mut self.rests, &wish.hosts, turn.rest_until_ms);
+        self.queue = self.sites.keys().filter_map(|id| Some((self.due_at_ms(id)?, id.clone()))).collect();
+        for (wanted, schedule) in
+            self.sites.values().filter_map(|wanted| Some((wanted, self.schedules.get(&wanted.site.id)?)))
+        {
+            rest(&mut self.rests, &wanted.hosts, schedule.rest_until_ms);
         }
     }
 
@@ -130,11 +132,13 @@ impl Schedule {
             *scraper = Scraper { process: Some(process), ..Scraper::default() };
         }
         scraper.alive_until_ms = now_ms + SILENT_AFTER_MS;
-        let is_own = |wish: &&Wish| is_start && wish.declared_by.iter().any(|(source, _)| source == id);
+        let is_own = |wanted: &&ScheduledSite| is_start && wanted.declared_by.iter().any(|(source, _)| source == id);
         let is_free = |site: &String| self.holder(site).is_none_or(|it| it == id || self.is_silent(it, now_ms));
-        let own: Vec<_> = self.wishes.values().filter(is_own).map(|it| it.site.id.clone()).filter(is_free).collect();
+        let own: Vec<_> = self.sites.values().filter(is_own).map(|it| it.site.id.clone()).filter(is_free).collect();
         for site in own {
-            self.change(&site, |turn| turn.due_at_ms = Some(turn.due_at_ms.map_or(now_ms, |at_ms| at_ms.min(now_ms))));
+            self.change(&site, |schedule| {
+                schedule.due_at_ms = Some(schedule.due_at_ms.map_or(now_ms, |at_ms| at_ms.min(now_ms)));
+            });
         }
     }
 
@@ -166,9 +170,9 @@ impl Schedule {
         Some(orders)
     }
 
-    /// Returns the turns that must be stored.
-    pub fn unsaved(&self) -> Vec<&Turn> {
-        self.unsaved.iter().filter_map(|site| self.turns.get(site)).collect()
+    /// Returns the schedules that must be stored.
+    pub fn unsaved(&self) -> Vec<&SiteSchedule> {
+        self.unsaved.iter().filter_map(|site| self.schedules.get(site)).collect()
     }
 
     /// Notes that they are stored.
@@ -180,31 +184,31 @@ impl Schedule {
         let Ended { run, was_stopped, wanted_at_ms, due_in_ms, is_large } = ended;
         let rest_until_ms = rest_end(run, now_ms);
         rest(&mut self.rests, &run.hosts, rest_until_ms);
-        let Some(first_wish) = self.wishes.get(&run.site).map(|wish| wish.wanted_at_ms) else { return };
-        self.change(&run.site, |turn| turn.rest_until_ms = turn.rest_until_ms.max(rest_until_ms));
+        let Some(first_request_ms) = self.sites.get(&run.site).map(|wanted| wanted.wanted_at_ms) else { return };
+        self.change(&run.site, |schedule| schedule.rest_until_ms = schedule.rest_until_ms.max(rest_until_ms));
         if *was_stopped || self.runs_elsewhere(&run.site, scraper, now_ms) {
             return;
         }
         self.give(&run.site, scraper);
-        self.change(&run.site, |turn| {
-            turn.due_at_ms = due_in_ms.map(|ms| now_ms.saturating_add_unsigned(ms));
-            turn.served_at_ms = wanted_at_ms.or(turn.served_at_ms).or(Some(first_wish));
-            turn.is_large = *is_large;
+        self.change(&run.site, |schedule| {
+            schedule.due_at_ms = due_in_ms.map(|ms| now_ms.saturating_add_unsigned(ms));
+            schedule.served_at_ms = wanted_at_ms.or(schedule.served_at_ms).or(Some(first_request_ms));
+            schedule.is_large = *is_large;
         });
     }
 
     /// Renews the lease of a run. Returns its site if the run must stop.
     fn renew(&mut self, scraper: &str, run: &Running, now_ms: i64) -> Option<SiteRef> {
         rest(&mut self.rests, &run.hosts, rest_end(run, now_ms));
-        let Some(wish) = self.wishes.get(&run.site) else {
+        let Some(wanted) = self.sites.get(&run.site) else {
             return Some(SiteRef { id: run.site.clone(), name: run.site.clone() });
         };
-        let is_outdated = !wish.is_active || run.version.is_some_and(|version| version != wish.version);
+        let is_outdated = !wanted.is_active || run.version.is_some_and(|version| version != wanted.version);
         // Another scraper may have stored changes since this run has read its baseline.
         let is_displaced =
             |holder: &str| holder != scraper && (run.version.is_some() || !self.is_silent(holder, now_ms));
         if is_outdated || self.holder(&run.site).is_some_and(is_displaced) {
-            return Some(wish.site.clone());
+            return Some(wanted.site.clone());
         }
         self.give(&run.site, scraper);
         None
@@ -223,21 +227,21 @@ impl Schedule {
                 next_at_ms = next_at_ms.min(*due_at_ms);
                 break;
             }
-            let Some(wish) = self.wishes.get(id).filter(|_| !in_progress.contains(id)) else { continue };
-            let is_large = self.turns.get(id).is_some_and(|turn| turn.is_large);
-            let is_free = wish.hosts.iter().all(|host| !taken.contains(host));
-            if !is_free || (is_large && large_slots == 0) || self.able(wish, now_ms).next().is_none() {
+            let Some(wanted) = self.sites.get(id).filter(|_| !in_progress.contains(id)) else { continue };
+            let is_large = self.schedules.get(id).is_some_and(|schedule| schedule.is_large);
+            let is_free = wanted.hosts.iter().all(|host| !taken.contains(host));
+            if !is_free || (is_large && large_slots == 0) || self.able(wanted, now_ms).next().is_none() {
                 continue;
             }
             // A host waits for its site that has been due longest, whichever scraper will take that.
-            taken.extend(&wish.hosts);
+            taken.extend(&wanted.hosts);
             if let Some(until_ms) =
-                wish.hosts.iter().filter_map(|host| self.rests.get(host)).max().filter(|ms| **ms > now_ms)
+                wanted.hosts.iter().filter_map(|host| self.rests.get(host)).max().filter(|ms| **ms > now_ms)
             {
                 next_at_ms = next_at_ms.min(*until_ms);
-            } else if self.goes_to(wish, *due_at_ms, &poll.scraper, poll.running.len() + started.len(), now_ms) {
+            } else if self.goes_to(wanted, *due_at_ms, &poll.scraper, poll.running.len() + started.len(), now_ms) {
                 large_slots -= usize::from(is_large);
-                let Wish { site, version, wanted_at_ms, hosts, .. } = wish.clone();
+                let ScheduledSite { site, version, wanted_at_ms, hosts, .. } = wanted.clone();
                 started.push(Running { site: id.clone(), hosts, version: Some(version), ..Running::default() });
                 orders.start.push(Grant { site, version, wanted_at_ms, is_large, settings: None });
             }
@@ -251,21 +255,21 @@ impl Schedule {
     }
 
     /// Returns whether a due run goes to a scraper that has `runs` already.
-    fn goes_to(&self, wish: &Wish, due_at_ms: i64, scraper: &str, runs: usize, now_ms: i64) -> bool {
-        let holder = self.holder(&wish.site.id);
+    fn goes_to(&self, wanted: &ScheduledSite, due_at_ms: i64, scraper: &str, runs: usize, now_ms: i64) -> bool {
+        let holder = self.holder(&wanted.site.id);
         // The last scraper has the site's pages in its cache. It may also have begun the run without a leader.
         let comes_first = |id: &str, other: &Scraper| {
             let is_idler = other.slots > 0 && other.running.len() + IMBALANCE <= runs;
             (holder == Some(id) && other.polled_at_ms < Some(due_at_ms))
                 || (is_idler && now_ms - due_at_ms < BALANCE_WAIT_MS)
         };
-        self.able(wish, now_ms).any(|(id, _)| id == scraper)
-            && !self.able(wish, now_ms).any(|(id, other)| id != scraper && comes_first(id, other))
+        self.able(wanted, now_ms).any(|(id, _)| id == scraper)
+            && !self.able(wanted, now_ms).any(|(id, other)| id != scraper && comes_first(id, other))
     }
 
     /// Returns the scrapers that may run a site. One with outdated settings may only if no other is alive.
-    fn able<'a>(&'a self, wish: &'a Wish, now_ms: i64) -> impl Iterator<Item = (&'a str, &'a Scraper)> {
-        let sources = &wish.declared_by;
+    fn able<'a>(&'a self, wanted: &'a ScheduledSite, now_ms: i64) -> impl Iterator<Item = (&'a str, &'a Scraper)> {
+        let sources = &wanted.declared_by;
         let has_current = sources.iter().any(|(id, counts)| *counts && self.alive(id, now_ms).is_some());
         let may = move |id: &str| sources.is_empty() || sources.iter().any(|it| it.0 == id && (it.1 || !has_current));
         let all = self.scrapers.iter().map(|(id, scraper)| (id.as_str(), scraper));
@@ -279,38 +283,43 @@ impl Schedule {
     }
 
     fn give(&mut self, site: &str, scraper: &str) {
-        if let Some(wish) = self.wishes.get(site).filter(|_| self.holder(site) != Some(scraper)) {
-            self.tell_holder(wish.site.clone());
-            self.change(site, |turn| turn.holder = Some(scraper.to_owned()));
+        if let Some(wanted) = self.sites.get(site).filter(|_| self.holder(site) != Some(scraper)) {
+            self.tell_holder(wanted.site.clone());
+            self.change(site, |schedule| schedule.holder = Some(scraper.to_owned()));
         }
     }
 
     fn tell_holder(&mut self, site: SiteRef) {
-        let holder = self.turns.get(&site.id).and_then(|turn| turn.holder.as_ref());
+        let holder = self.schedules.get(&site.id).and_then(|schedule| schedule.holder.as_ref());
         if let Some(holder) = holder.and_then(|holder| self.scrapers.get_mut(holder)) {
             holder.stop.push(site);
         }
     }
 
-    fn change(&mut self, site: &str, change: impl FnOnce(&mut Turn)) {
+    fn change(&mut self, site: &str, change: impl FnOnce(&mut SiteSchedule)) {
         if let Some(at_ms) = self.due_at_ms(site) {
             self.queue.remove(&(at_ms, site.to_owned()));
         }
-        change(self.turns.entry(site.to_owned()).or_insert_with(|| Turn { site: site.to_owned(), ..Turn::default() }));
+        change(
+            self.schedules
+                .entry(site.to_owned())
+                .or_insert_with(|| SiteSchedule { site: site.to_owned(), ..SiteSchedule::default() }),
+        );
         self.queue.extend(self.due_at_ms(site).map(|at_ms| (at_ms, site.to_owned())));
         self.unsaved.insert(site.to_owned());
     }
 
     fn due_at_ms(&self, site: &str) -> Option<i64> {
-        let wish = self.wishes.get(site).filter(|wish| wish.is_active)?;
-        let turn = self.turns.get(site);
-        let unserved = Some(wish.wanted_at_ms).filter(|at_ms| turn.and_then(|turn| turn.served_at_ms) != Some(*at_ms));
-        let unserved = unserved.map(|at_ms| at_ms.min(self.wishes_set_at_ms));
-        unserved.into_iter().chain(turn.and_then(|turn| turn.due_at_ms)).min()
+        let wanted = self.sites.get(site).filter(|wanted| wanted.is_active)?;
+        let schedule = self.schedules.get(site);
+        let unserved = Some(wanted.wanted_at_ms)
+            .filter(|at_ms| schedule.and_then(|schedule| schedule.served_at_ms) != Some(*at_ms));
+        let unserved = unserved.map(|at_ms| at_ms.min(self.sites_set_at_ms));
+        unserved.into_iter().chain(schedule.and_then(|schedule| schedule.due_at_ms)).min()
     }
 
     fn holder(&self, site: &str) -> Option<&str> {
-        self.turns.get(site)?.holder.as_deref()
+        self.schedules.get(site)?.holder.as_deref()
     }
 
     fn alive(&self, scraper: &str, now_ms: i64) -> Option<&Scraper> {

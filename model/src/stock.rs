@@ -30,12 +30,12 @@ pub enum Stock {
 
 impl Stock {
     /// Returns the stock of an item; none if no field tells it.
-    pub fn of(item: &Item) -> Option<Self> {
-        FIELDS.iter().find_map(|name| Self::of_value(item.fields.get(*name)?))
+    pub fn from_item(item: &Item) -> Option<Self> {
+        FIELDS.iter().find_map(|name| Self::from_value(item.fields.get(*name)?))
     }
 
     /// Reads a number of pieces, a truth value or a phrase.
-    pub fn of_value(value: &Value) -> Option<Self> {
+    pub fn from_value(value: &Value) -> Option<Self> {
         match value {
             Value::Bool(is_in) => Some(Self::from_truth(*is_in)),
             Value::Number(pieces) => Some(Self::from_truth(pieces.as_f64()? > 0.0)),
@@ -44,13 +44,13 @@ impl Stock {
         }
     }
 
-    /// Reads a text of a page, which may be about anything. The result is none, or that of [`Stock::of_value`].
-    pub fn of_statement(text: &str) -> Option<Self> {
+    /// Reads a text of a page, which may be about anything. The result is none, or that of [`Stock::from_value`].
+    pub fn from_statement(text: &str) -> Option<Self> {
         Self::from_phrase(&plain(text)).filter(|(_, place)| *place == Place::Anywhere).map(|(stock, _)| stock)
     }
 
     /// Reads one of the [`TERMS`].
-    pub fn of_term(term: &str) -> Option<Self> {
+    pub fn from_term(term: &str) -> Option<Self> {
         TERMS.iter().find(|(_, terms)| terms.contains(&term)).map(|(stock, _)| *stock)
     }
 
@@ -92,7 +92,7 @@ impl Stock {
             }
             _ => None,
         };
-        short_answer.or_else(|| Self::of_term(&words.concat())).or_else(|| Some(Self::from_phrase(&plain)?.0))
+        short_answer.or_else(|| Self::from_term(&words.concat())).or_else(|| Some(Self::from_phrase(&plain)?.0))
     }
 
     /// Reads the phrase in a [`plain`] text. Returns none if the words around it leave a doubt.
@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     fn the_stock_is_read_from_numbers_and_phrases_and_not_guessed() {
-        let read = |values: Value| values.as_array().unwrap().iter().map(Stock::of_value).collect::<Vec<_>>();
+        let read = |values: Value| values.as_array().unwrap().iter().map(Stock::from_value).collect::<Vec<_>>();
         let is_in =
             json!([3, true, "in_stock", "In stock (22 available)", "Only 2 left", "12", "Sofort verfügbar", "Ja"]);
         assert_eq!(read(is_in), [Some(Stock::InStock); 8]);

@@ -51,7 +51,7 @@ pub fn is_amount(text: &str) -> bool {
 /// Returns the text that is searched: title and fields in lower case, one line each. The title is not repeated. Lines with
 /// accents follow once more without them. Values that are [amounts](is_amount) come last, after [`AMOUNTS_MARK`], because
 /// they change often.
-pub fn of_item(item: &Item) -> String {
+pub fn searchable(item: &Item) -> String {
     let mut text = item.title.to_lowercase();
     let mut amounts = String::new();
     for (_, value) in item.values() {
@@ -63,6 +63,9 @@ pub fn of_item(item: &Item) -> String {
     let words = if words.contains(AMOUNTS_MARK) { words.replace('\x0b', " ") } else { words };
     words + "\n" + AMOUNTS_MARK + &amounts + "\n"
 }
+
+/// The name in release 0.2.1, whose tests use it.
+pub use searchable as of_item;
 
 /// Separates thousands by commas. A text that is no number stays as it is.
 pub fn with_separators(number: &str) -> String {

@@ -206,7 +206,7 @@ impl<'a> Update<'a> {
             let watches = self.watches.get(&change.item_id).into_iter().flatten();
             let reported = change.values.reading_changed.then(|| reading::without_recognised(&change));
             let examined = LazyCell::new(|| Examined::new(reported.as_ref().unwrap_or(&change)));
-            let text = LazyCell::new(|| text::of_item(item));
+            let text = LazyCell::new(|| text::searchable(item));
             for rule in self.rules.candidates(item, || &text).chain(watches) {
                 if rule.events(&examined).next().is_some() && rule.chooses(item, &text) {
                     self.alerts.push(Raised {

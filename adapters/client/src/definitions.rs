@@ -35,7 +35,8 @@ impl WebClient {
         &self,
         base_url: &str,
         kind: Kind,
-        (parameter, value): (&str, &str),
+        parameter: &str,
+        value: &str,
     ) -> Result<Page<DefinitionView>, ClientError> {
         let path = format!("{}?limit=200&{}", kind.path(), query(parameter, value));
         self.answer(self.client.get(join(base_url, &path))).await
@@ -48,7 +49,8 @@ impl WebClient {
     pub async fn definition(
         &self,
         base_url: &str,
-        (kind, name): (Kind, &str),
+        kind: Kind,
+        name: &str,
         action: DefinitionAction<'_>,
     ) -> Result<DefinitionView, ClientError> {
         let name = byte_serialize(name.as_bytes()).collect::<String>().replace('+', "%20");

@@ -11,6 +11,7 @@ pub(crate) mod database {
         alert::{Envelope, Notice, Rules},
         listing::{ItemSelection, ListedItem},
         run::RunMessage,
+        schedule::SiteSchedule,
     };
     #[doc(hidden)]
     pub use symphony_store::{Bundle, FetchedFile};
@@ -46,6 +47,7 @@ pub(crate) mod database {
             fn store_items_with_alerts = store_items(token: &Token, batch: &[Incoming], rules: &Rules) -> Vec<Outcome>;
             fn store_file_with_optional_mail = store_file(token: &Token, file: &NewFile, mail: Option<MailText>) -> Outcome;
             fn summarize_items = catch_up_items(token: &Token) -> usize;
+            fn save_turns = save_schedules(token: &Token, schedules: &[&SiteSchedule]) -> ();
             fn due_digests = due_summaries() -> Vec<RunSummary>;
             fn close_digest = close_summary(token: &Token, summary: &RunSummary, mail: Option<(MailText, Envelope)>) -> ();
             fn listed_item = item(id: &str) -> Option<ListedItem>;

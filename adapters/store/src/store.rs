@@ -58,13 +58,13 @@ impl Store {
     /// Sets the name of the cluster, which is empty by default, and the hash of its first members. A database belongs to
     /// the first cluster that promotes a leader on it. Only a recovery of a cluster with the same name takes it over.
     #[must_use]
-    pub fn of_cluster(self, name: &str, origin: u32) -> Self {
+    pub fn for_cluster(self, name: &str, origin: u32) -> Self {
         Self { cluster: value::text(name), origin, ..self }
     }
 
     /// Declares that only this handle and its clones write. Periodic tasks can then [rest](Store::rest).
     #[must_use]
-    pub fn of_sole_writer(self) -> Self {
+    pub fn for_sole_writer(self) -> Self {
         Self { written_at: Some(watch::Sender::new(Instant::now())), ..self }
     }
 

@@ -12,7 +12,7 @@ use crate::records::MailText;
 pub struct UsualChannel {
     /// Its name for people.
     pub name: String,
-    /// See [`Destination::of_url`].
+    /// See [`Destination::parse`].
     pub url: String,
     /// Whether it gets the alerts of rules and watches without recipients of their own.
     pub alerts: bool,
@@ -73,7 +73,7 @@ impl Channel {
             rival: self.rival.clone(),
             ..Self::default()
         };
-        let destinations = urls.flat_map(|url| Destination::of_url(url).unwrap_or_default()).map(of_destination);
+        let destinations = urls.flat_map(|url| Destination::parse(url).unwrap_or_default()).map(of_destination);
         let mut all: Vec<_> = destinations.collect();
         // A later release may have stored a URL that this one cannot read.
         if is_mailed || all.is_empty() {

@@ -86,7 +86,7 @@ impl Destination {
     ///
     /// # Errors
     /// What to write instead. It repeats no part of the URL.
-    pub fn of_url(url: &str) -> Result<Vec<Self>, String> {
+    pub fn parse(url: &str) -> Result<Vec<Self>, String> {
         apprise_url::read(url.trim())
     }
 }
@@ -99,7 +99,7 @@ impl fmt::Debug for Destination {
 
 /// Returns the service of a URL, if it is one of a channel.
 pub fn service_of(url: &str) -> Option<Service> {
-    Some(Destination::of_url(url).ok()?.first()?.service)
+    Some(Destination::parse(url).ok()?.first()?.service)
 }
 
 /// Returns whether a URL is meant for a channel, even if it has a mistake.

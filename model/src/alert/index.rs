@@ -26,7 +26,7 @@ pub struct Rules {
 
 impl Rules {
     /// Returns all rules that [choose](Rule::chooses) an item of their site, and possibly others, in their order. `text`
-    /// returns the item's [`crate::text::of_item`].
+    /// returns the item's [`crate::text::searchable`].
     pub fn candidates<'t>(&self, item: &Item, text: impl FnOnce() -> &'t str) -> impl Iterator<Item = &Rule> {
         let mut places = self.others.clone();
         places.extend(self.by_site.get(&item.site).into_iter().flatten());
@@ -120,7 +120,7 @@ mod tests {
             for kind in json!(["Möbel", ["x", "Möbel", "MOBEL"], 4, [4.0], "4", true, null, price]).as_array().unwrap()
             {
                 let item = item(title, kind);
-                let text = text::of_item(&item);
+                let text = text::searchable(&item);
                 let chooses = |rule: &&Rule| rule.site.as_deref() != Some("t") && rule.chooses(&item, &text);
                 let found: Vec<_> = rules.candidates(&item, || &text).filter(chooses).collect();
                 assert_eq!(found, all.iter().filter(chooses).collect::<Vec<_>>(), "{title} {kind}");
@@ -136,7 +136,7 @@ mod tests {
         };
         let rules: Rules = (0..100).flat_map(of).collect();
         let item = item("Table x7y", &json!("X8Y"));
-        let text = text::of_item(&item);
+        let text = text::searchable(&item);
         let found: Vec<_> = rules.candidates(&item, || &text).collect();
         assert_eq!(found, [&of(7)[0], &of(8)[0], &of(8)[1]]);
     }

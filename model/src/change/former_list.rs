@@ -41,9 +41,9 @@ impl FormerRow {
     pub fn new(item: &Item) -> Self {
         Self {
             id: fnv(item.id.as_bytes()),
-            fingerprint: Fingerprint::of(item),
+            fingerprint: Fingerprint::from_item(item),
             has_price: item.price().is_some(),
-            has_stock: Stock::of(item).is_some(),
+            has_stock: Stock::from_item(item).is_some(),
         }
     }
 

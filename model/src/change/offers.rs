@@ -59,7 +59,7 @@ impl Offers {
         if self.by_product.is_empty() {
             return;
         }
-        let marks = Numbers::of(item, self.joined.get(&item.id).cloned()).marks(&item.id);
+        let marks = Numbers::from_item(item, self.joined.get(&item.id).cloned()).marks(&item.id);
         let Some(offers) = self.by_product.get_mut(&self.matching.product(marks)) else { return };
         let values = &mut change.values;
         let before = offers.iter().position(|offer| offer.item_id == item.id).map(|place| offers.remove(place).price);

@@ -77,7 +77,7 @@ const MPN_SIZE_MAX: usize = 120;
 pub struct Numbers {
     /// The key that a user has given it.
     pub joined: Option<String>,
-    /// See [`gtin::of`].
+    /// See [`gtin::from_item`].
     pub gtin: Option<String>,
     /// Brand and manufacturer's number, with a space between them.
     pub mpn: Option<String>,
@@ -100,8 +100,8 @@ pub struct Matching {
 
 impl Numbers {
     /// Returns the numbers in an item's fields.
-    pub fn of(item: &Item, joined: Option<String>) -> Self {
-        Self { joined, gtin: gtin::of(item), mpn: mpn(item) }
+    pub fn from_item(item: &Item, joined: Option<String>) -> Self {
+        Self { joined, gtin: gtin::from_item(item), mpn: mpn(item) }
     }
 
     /// Returns the key that decides; none if the item matches nothing.
@@ -198,7 +198,7 @@ mod tests {
 
     fn numbers(fields: Value) -> Numbers {
         let item = json!({"id": "a", "site": "s", "url": "u", "title": "t", "fields": fields, "scraped_at_ms": 1});
-        Numbers::of(&serde_json::from_value(item).unwrap(), None)
+        Numbers::from_item(&serde_json::from_value(item).unwrap(), None)
     }
 
     /// Returns for each item the place of the first with its product.

@@ -12,16 +12,18 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0xb84a_aaea;
+pub const PAGE_READER: u32 = 0xacfb_4cc3;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x6a3e_4dba;
+pub const LIST_READER: u32 = 0xa786_c863;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ItemReading {
-    /// Set if another version has read the source before.
+    /// Set if another version has read the source before: `reader` if the source is the same. Any other text, such as
+    /// `unknown`, says that the source may have changed too.
+    #[schemars(with = "Option<String>")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
     /// Whether the scraper could not compare the item with the database.
@@ -33,9 +35,8 @@ pub struct ItemReading {
 }
 
 /// Why an item differs from the state that another version has read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "ReadingCause")]
 pub enum Cause {
     /// The source is the same, or the item is a newly recognised variant.
     Reader,
@@ -155,7 +156,7 @@ mod tests {
     /// Applies a state under a rule that reports everything, and prices below 9 EUR.
     fn verdict(old: Option<Item>, new: Item, reading: ItemReading) -> Verdict {
         let rule = Rule {
-            price_below: Limit::of(&"9 EUR".parse().unwrap()),
+            price_below: Limit::from_price(&"9 EUR".parse().unwrap()),
             price_fell: Some(0),
             changed: vec!["*".into()],
             events: vec![Event::New, Event::OutOfStock, Event::BackInStock],

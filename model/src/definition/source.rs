@@ -41,7 +41,7 @@ pub struct Source {
 
 impl Source {
     /// Returns the source of a web node.
-    pub fn of_node(node: u16, entries: Vec<Entry>) -> Self {
+    pub fn for_node(node: u16, entries: Vec<Entry>) -> Self {
         Self { id: format!("{NODE}{node}"), label: format!("node {node}"), entries }
     }
 

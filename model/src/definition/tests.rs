@@ -1,6 +1,7 @@
 use serde_json::json;
 
 use super::*;
+use crate::secret::PLACEHOLDER;
 
 /// Definitions that outlast one decision, as in the database.
 #[derive(Default)]

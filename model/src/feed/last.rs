@@ -34,7 +34,7 @@ pub struct LastList {
 
 impl LastList {
     /// Returns what a feed remembers when it has stored a list after the `last` one.
-    pub fn of(list: &PriceList, last: Option<&Self>) -> Self {
+    pub fn new(list: &PriceList, last: Option<&Self>) -> Self {
         let mut reading = list.report.reading.clone().unwrap_or_else(|| reading_of_columns(list));
         if let Some(Self { reading: before, .. }) = last {
             reading.decimal = reading.decimal.or_else(|| before.decimal.clone());
@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn another_column_of_prices_is_a_doubt_unless_a_setting_or_the_prices_settle_it() {
-        let last = LastList::of(&list(&["SKU", "Net 2025"], &json!({})), None);
+        let last = LastList::new(&list(&["SKU", "Net 2025"], &json!({})), None);
         for (headings, settings, price, expected) in [
             (&["Item no.", "NET-2025", "Weight"][..], json!({}), "11 EUR", 0),
             (&["SKU", "Net 2026"], json!({}), "11 EUR", 0),
@@ -244,7 +244,7 @@ mod tests {
         let doubts = |edit: fn(&mut ListReading)| {
             let mut next = first.clone();
             edit(next.report.reading.as_mut().unwrap());
-            LastList::of(&first, None).doubts(&next, &moves(&["11 EUR"])).len()
+            LastList::new(&first, None).doubts(&next, &moves(&["11 EUR"])).len()
         };
         assert_eq!(doubts(|reading| reading.decimal = None), 0);
         assert_eq!(doubts(|reading| reading.decimal = Some(".".into())), 1);
@@ -261,7 +261,7 @@ mod tests {
         let mut with_unit = plain.clone();
         with_unit.report.reading.as_mut().unwrap().headings.insert("price_unit".into(), "Per".into());
         for (first, next) in [(&plain, &with_unit), (&with_unit, &plain)] {
-            let doubts = |price| LastList::of(first, None).doubts(next, &moves(&["10 EUR", "10 EUR", price])).len();
+            let doubts = |price| LastList::new(first, None).doubts(next, &moves(&["10 EUR", "10 EUR", price])).len();
             assert_eq!((doubts("11 EUR"), doubts("1000 EUR")), (0, 1));
         }
     }
@@ -285,10 +285,10 @@ mod tests {
     fn the_columns_of_a_release_tell_its_key_and_its_price() {
         let mut stored = list(&["Art.", "Net", "Size"], &json!({}));
         let expected = ListReading { decimal: None, ..stored.report.reading.take().unwrap() };
-        let reading = LastList::of(&stored, None).reading;
+        let reading = LastList::new(&stored, None).reading;
         assert_eq!((&reading.key, price_heading(&reading)), (&expected.key, price_heading(&expected)));
         stored.settings.key = vec!["size".into(), "art".into()];
-        let key = LastList::of(&stored, None).reading.key;
+        let key = LastList::new(&stored, None).reading.key;
         assert!(key.is_set && key.columns.iter().map(|column| column.role).eq([None, Some(ColumnRole::Sku)]));
     }
 }

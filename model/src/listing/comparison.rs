@@ -78,7 +78,7 @@ pub struct ComparedOffer {
 
 impl ComparisonSelection {
     /// Reads the parameters of a query. An empty value is none. The error is the reason in words.
-    pub fn of_parameters<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> Result<Self, String> {
+    pub fn from_parameters<'a>(parameters: impl Iterator<Item = (&'a str, &'a str)>) -> Result<Self, String> {
         let mut selection = Self::default();
         for (name, value) in parameters {
             let truth = || value.parse::<bool>().map_err(|_| format!("{name} must be true or false"));
@@ -130,7 +130,7 @@ impl ComparisonSelection {
 impl<'de> Deserialize<'de> for ComparisonSelection {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let pairs = Vec::<(String, String)>::deserialize(deserializer)?;
-        Self::of_parameters(pairs.iter().map(|(name, value)| (&**name, &**value))).map_err(serde::de::Error::custom)
+        Self::from_parameters(pairs.iter().map(|(name, value)| (&**name, &**value))).map_err(serde::de::Error::custom)
     }
 }
 
@@ -167,7 +167,9 @@ impl ComparedProduct {
         };
         Some(Self {
             title: shown.first()?.1.stored.item.title.clone(),
-            gtin: shown.iter().find_map(|(_, listed)| gtin::of(&listed.stored.item).filter(|it| gtin::is_global(it))),
+            gtin: shown
+                .iter()
+                .find_map(|(_, listed)| gtin::from_item(&listed.stored.item).filter(|it| gtin::is_global(it))),
             offers: shown.iter().map(offer).collect(),
             difference_percent: compared.as_ref().map(|(_, hundredths)| *hundredths as f64 / 100.0),
             difference: compared.map(|(difference, _)| difference),

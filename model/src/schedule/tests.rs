@@ -5,33 +5,40 @@ const HOUR: u64 = 3_600_000;
 /// A schedule with scrapers that report what they were given.
 struct World {
     schedule: Schedule,
-    wishes: Vec<Wish>,
+    sites: Vec<ScheduledSite>,
     polls: BTreeMap<String, Poll>,
     now_ms: i64,
 }
 
-fn wish(id: &str, host: &str) -> Wish {
+fn wanted(id: &str, host: &str) -> ScheduledSite {
     let site = SiteRef { id: id.to_owned(), name: id.to_owned() };
-    Wish { site, hosts: vec![host.to_owned()], is_active: true, version: 1, wanted_at_ms: 1, declared_by: Vec::new() }
+    ScheduledSite {
+        site,
+        hosts: vec![host.to_owned()],
+        is_active: true,
+        version: 1,
+        wanted_at_ms: 1,
+        declared_by: Vec::new(),
+    }
 }
 
 impl World {
-    fn new(wishes: Vec<Wish>, scrapers: &[&str]) -> Self {
+    fn new(sites: Vec<ScheduledSite>, scrapers: &[&str]) -> Self {
         let poll = |id: &&str| Poll { scraper: (*id).to_owned(), slots: 32, large_slots: 1, ..Poll::default() };
         let polls = scrapers.iter().map(|id| ((*id).to_owned(), poll(id))).collect();
-        let mut world = Self { schedule: Schedule::default(), wishes, polls, now_ms: 1 };
+        let mut world = Self { schedule: Schedule::default(), sites, polls, now_ms: 1 };
         world.fail_over();
         world
     }
 
     fn fail_over(&mut self) {
-        self.schedule = Schedule::new(self.schedule.turns.values().cloned().collect(), self.now_ms);
+        self.schedule = Schedule::new(self.schedule.schedules.values().cloned().collect(), self.now_ms);
         self.edit(|_| ());
     }
 
-    fn edit(&mut self, edit: impl FnOnce(&mut Vec<Wish>)) {
-        edit(&mut self.wishes);
-        self.schedule.set_wishes(self.wishes.iter().cloned(), self.now_ms);
+    fn edit(&mut self, edit: impl FnOnce(&mut Vec<ScheduledSite>)) {
+        edit(&mut self.sites);
+        self.schedule.set_sites(self.sites.iter().cloned(), self.now_ms);
     }
 
     /// Returns the sites to start, and with a `-` those to stop.
@@ -44,7 +51,7 @@ impl World {
         poll.ended.clear();
         poll.running.retain(|run| orders.stop.iter().all(|site| site.id != run.site));
         for Grant { site, version, .. } in &orders.start {
-            let hosts = self.schedule.wishes[&site.id].hosts.clone();
+            let hosts = self.schedule.sites[&site.id].hosts.clone();
             poll.running.push(Running { site: site.id.clone(), hosts, version: Some(*version), ..Running::default() });
         }
         let stops = orders.stop.iter().map(|site| format!("-{}", site.id));
@@ -70,7 +77,7 @@ impl World {
 
 #[test]
 fn a_due_run_goes_to_one_scraper_and_the_next_to_the_same() {
-    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    let mut world = World::new(vec![wanted("a", "h")], &["1", "2"]);
     assert_eq!([world.poll("1"), world.poll("2")], ["a", ""]);
     world.finish("1", 0);
     assert_eq!(world.poll("1"), "");
@@ -80,7 +87,7 @@ fn a_due_run_goes_to_one_scraper_and_the_next_to_the_same() {
 
 #[test]
 fn a_host_has_one_run_at_a_time_and_rests_also_under_the_next_leader() {
-    let mut world = World::new(vec![wish("a", "h"), wish("b", "h"), wish("c", "other")], &["1", "2"]);
+    let mut world = World::new(vec![wanted("a", "h"), wanted("b", "h"), wanted("c", "other")], &["1", "2"]);
     assert_eq!([world.poll("1"), world.poll("2")], ["a c", ""]);
     world.finish("1", 600_000);
     assert_eq!(world.poll("1"), "");
@@ -91,7 +98,7 @@ fn a_host_has_one_run_at_a_time_and_rests_also_under_the_next_leader() {
 
 #[test]
 fn the_run_of_a_silent_scraper_is_taken_over_and_it_is_told_on_its_return() {
-    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    let mut world = World::new(vec![wanted("a", "h")], &["1", "2"]);
     assert_eq!(world.poll("1"), "a");
     world.wait(SILENT_AFTER_MS.cast_unsigned(), &["2"]);
     assert_eq!([world.poll("2"), world.poll("1"), world.poll("2")], ["a", "-a", ""]);
@@ -99,7 +106,7 @@ fn the_run_of_a_silent_scraper_is_taken_over_and_it_is_told_on_its_return() {
 
 #[test]
 fn a_run_does_not_go_on_after_another_scraper_has_finished_one() {
-    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    let mut world = World::new(vec![wanted("a", "h")], &["1", "2"]);
     assert_eq!(world.poll("1"), "a");
     world.wait(SILENT_AFTER_MS.cast_unsigned(), &["2"]);
     assert_eq!(world.poll("2"), "a");
@@ -109,7 +116,7 @@ fn a_run_does_not_go_on_after_another_scraper_has_finished_one() {
 
 #[test]
 fn a_new_leader_leaves_a_run_and_its_host_with_their_scraper() {
-    let mut world = World::new(vec![wish("a", "h"), wish("b", "h")], &["1", "2"]);
+    let mut world = World::new(vec![wanted("a", "h"), wanted("b", "h")], &["1", "2"]);
     assert_eq!(world.poll("1"), "a");
     world.fail_over();
     assert_eq!([world.poll("2"), world.poll("1"), world.poll("2")], ["", "", ""]);
@@ -117,7 +124,7 @@ fn a_new_leader_leaves_a_run_and_its_host_with_their_scraper() {
 
 #[test]
 fn a_delayed_poll_ends_no_lease() {
-    let mut world = World::new(vec![wish("a", "h")], &["1", "2"]);
+    let mut world = World::new(vec![wanted("a", "h")], &["1", "2"]);
     let delayed = Poll { number: 1, slots: 0, ..world.polls["1"].clone() };
     assert_eq!([world.poll("1"), world.poll("1")], ["a", ""]);
     world.schedule.poll(&delayed, world.now_ms);
@@ -126,19 +133,19 @@ fn a_delayed_poll_ends_no_lease() {
 
 #[test]
 fn an_edit_restarts_a_run_and_a_pause_stops_it() {
-    let mut world = World::new(vec![wish("a", "h")], &["1"]);
+    let mut world = World::new(vec![wanted("a", "h")], &["1"]);
     assert_eq!(world.poll("1"), "a");
-    world.edit(|wishes| wishes[0].version = 2);
+    world.edit(|sites| sites[0].version = 2);
     assert_eq!([world.poll("1"), world.poll("1")], ["-a", "a"]);
-    world.edit(|wishes| wishes[0].is_active = false);
+    world.edit(|sites| sites[0].is_active = false);
     assert_eq!([world.poll("1"), world.poll("1")], ["-a", ""]);
 }
 
 #[test]
 fn a_check_during_a_run_causes_another() {
-    let mut world = World::new(vec![wish("a", "h")], &["1"]);
+    let mut world = World::new(vec![wanted("a", "h")], &["1"]);
     assert_eq!(world.poll("1"), "a");
-    world.edit(|wishes| wishes[0].wanted_at_ms = 2);
+    world.edit(|sites| sites[0].wanted_at_ms = 2);
     assert_eq!(world.poll("1"), "");
     world.finish("1", 0);
     assert_eq!(world.poll("1"), "a");
@@ -147,7 +154,7 @@ fn a_check_during_a_run_causes_another() {
 #[test]
 fn a_site_from_files_goes_to_a_scraper_with_the_settings_that_count_while_there_is_one() {
     let declared_by = vec![("new".to_owned(), true), ("old".to_owned(), false)];
-    let mut world = World::new(vec![Wish { declared_by, ..wish("a", "h") }], &["new", "old", "other"]);
+    let mut world = World::new(vec![ScheduledSite { declared_by, ..wanted("a", "h") }], &["new", "old", "other"]);
     world.polls.get_mut("new").unwrap().slots = 0;
     assert_eq!([world.poll("new"), world.poll("old"), world.poll("other")], ["", "", ""]);
     world.wait(SILENT_AFTER_MS.cast_unsigned(), &["old"]);
@@ -157,7 +164,7 @@ fn a_site_from_files_goes_to_a_scraper_with_the_settings_that_count_while_there_
 #[test]
 fn a_restart_makes_a_site_due_and_a_further_scraper_does_not() {
     let declared_by = vec![("1".to_owned(), true), ("2".to_owned(), true)];
-    let mut world = World::new(vec![Wish { declared_by, ..wish("a", "h") }], &["1", "2"]);
+    let mut world = World::new(vec![ScheduledSite { declared_by, ..wanted("a", "h") }], &["1", "2"]);
     assert_eq!(world.poll("1"), "a");
     world.finish("1", 0);
     assert_eq!(world.poll("1"), "");
@@ -171,13 +178,13 @@ fn a_restart_makes_a_site_due_and_a_further_scraper_does_not() {
 fn a_busy_scraper_leaves_runs_to_an_idle_one() {
     let mut world = World::new(Vec::new(), &["1", "2"]);
     assert_eq!(world.poll("2"), "");
-    world.edit(|wishes| wishes.extend(["a", "b", "c", "d", "e", "f"].map(|id| wish(id, id))));
+    world.edit(|sites| sites.extend(["a", "b", "c", "d", "e", "f"].map(|id| wanted(id, id))));
     assert_eq!([world.poll("1"), world.poll("2")], ["a b c d", "e f"]);
 }
 
 #[test]
 fn a_large_site_waits_for_a_large_slot_and_holds_up_no_other() {
-    let mut world = World::new(["large1", "large2", "small"].map(|id| wish(id, id)).into(), &["1"]);
+    let mut world = World::new(["large1", "large2", "small"].map(|id| wanted(id, id)).into(), &["1"]);
     assert_eq!(world.poll("1"), "large1 large2 small");
     world.finish("1", 0);
     assert_eq!(world.poll("1"), "");
@@ -187,6 +194,7 @@ fn a_large_site_waits_for_a_large_slot_and_holds_up_no_other() {
 
 #[test]
 fn a_run_that_was_asked_for_by_a_clock_that_was_ahead_starts_at_once() {
-    let mut world = World::new(vec![Wish { wanted_at_ms: HOUR.cast_signed(), ..wish("a", "host") }], &["one"]);
+    let mut world =
+        World::new(vec![ScheduledSite { wanted_at_ms: HOUR.cast_signed(), ..wanted("a", "host") }], &["one"]);
     assert_eq!(world.poll("one"), "a");
 }

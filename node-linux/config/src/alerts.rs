@@ -67,7 +67,7 @@ impl AlertSettings {
             words: self.text.iter().flat_map(|text| text.split_whitespace()).map(fold).collect(),
             field: self.field.clone(),
             value: self.value.as_deref().map(fold),
-            price_below: self.price_below.as_ref().and_then(|limit| Limit::of(&limit.0)),
+            price_below: self.price_below.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
             price_fell: self.price_fell.map(|fall| fall.0),
             cheaper_than: self.cheaper_than.clone(),
             changed: self.changed.clone(),

@@ -311,7 +311,7 @@ impl CheckedList {
                 Some(_) => "a repetition".to_owned(),
                 None => {
                     let price = item.price().map_or_else(|| "no price".to_owned(), |(_, price)| price.to_string());
-                    let stock = Stock::of(&item).map(|stock| format!(", {}", stock.words())).unwrap_or_default();
+                    let stock = Stock::from_item(&item).map(|stock| format!(", {}", stock.words())).unwrap_or_default();
                     shown.item_id.get_or_insert(item.id);
                     price + &stock
                 }

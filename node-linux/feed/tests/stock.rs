@@ -39,7 +39,7 @@ fn in_fields(text: &str) -> [Option<Stock>; 2] {
         ControlFlow::Continue(())
     };
     list.unwrap().items(0, collect).unwrap();
-    [Stock::of_value(&text.into()), Stock::of(&items[0])]
+    [Stock::from_value(&text.into()), Stock::from_item(&items[0])]
 }
 
 #[track_caller]

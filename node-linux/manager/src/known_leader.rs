@@ -173,9 +173,6 @@ fn base_url(url: &str) -> Result<String, OfferError> {
     Ok(parsed.as_str().trim_end_matches('/').to_owned())
 }
 
-/// The name under which `webhooks` imports [`KnownLeader`].
-pub(crate) type Route = KnownLeader;
-
 #[cfg(test)]
 mod tests {
     use super::*;

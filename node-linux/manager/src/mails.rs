@@ -177,7 +177,7 @@ impl Mails {
     /// Returns whether the next mail can follow at once.
     async fn send_and_record(&self, mail: &ClaimedMail, claim: Lease) -> bool {
         let Some(attempt) = self.send(mail, false, claim).await else { return false };
-        settle(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
+        store_outcome(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
         !attempt.is_outage()
     }
 
@@ -192,7 +192,7 @@ impl Mails {
             }
             return PauseReason::Digest;
         }
-        settle(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
+        store_outcome(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
         if attempt.is_outage() { PauseReason::Outage } else { PauseReason::Digest }
     }
 
@@ -213,7 +213,7 @@ impl Mails {
         };
         if result.is_err() && !accepted.is_empty() {
             served.extend(accepted);
-            settle(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
+            store_outcome(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
         }
         let outcome = result.map_or_else(|error| after_failure(&error, *attempts, &served), |()| MailOutcome::Sent);
         match &outcome {
@@ -237,7 +237,7 @@ impl Mails {
 }
 
 /// Stores the outcome for a row of the outbox, with some attempts.
-pub(crate) async fn settle<S: Future<Output = Result<(), DatabaseError>>>(id: i64, settlement: impl Fn() -> S) {
+pub(crate) async fn store_outcome<S: Future<Output = Result<(), DatabaseError>>>(id: i64, settlement: impl Fn() -> S) {
     let mut backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(5));
     for _ in 0..SETTLE_ATTEMPTS_MAX {
         match timeout(DATABASE_TIMEOUT, settlement()).await {

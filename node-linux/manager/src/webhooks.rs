@@ -13,8 +13,8 @@ use symphony_store::{DatabaseError, Store};
 use tokio::{sync::OnceCell, task::JoinSet, time::sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::mails::{after_temporary_failure, drained, settle};
-use crate::known_leader::Route;
+use super::mails::{after_temporary_failure, drained, store_outcome};
+use crate::known_leader::KnownLeader;
 
 /// Time between checks of an empty outbox.
 const EVERY: Duration = Duration::from_secs(1);
@@ -26,15 +26,15 @@ const CLAIM_FOR: Duration = webhook::TIMEOUT.saturating_mul(3);
 /// Posts alerts to webhooks and services.
 pub(crate) struct Webhooks {
     database: Store,
-    route: Route,
+    known_leader: KnownLeader,
     tls: Tls,
     /// Made for the first request, because it reads the system's certificates.
     client: OnceCell<WebhookClient>,
 }
 
 impl Webhooks {
-    pub(crate) fn new(database: Store, route: Route, tls: Tls) -> Self {
-        Self { database, route, tls, client: OnceCell::new() }
+    pub(crate) fn new(database: Store, known_leader: KnownLeader, tls: Tls) -> Self {
+        Self { database, known_leader, tls, client: OnceCell::new() }
     }
 
     /// Posts until `shutdown`, and finishes the current requests.
@@ -52,7 +52,7 @@ impl Webhooks {
         loop {
             while requests.try_join_next().is_some() {}
             let limit = AT_ONCE.saturating_sub(u32::try_from(requests.len()).unwrap_or(AT_ONCE));
-            if let Some(leader) = self.route.current().filter(|_| limit > 0) {
+            if let Some(leader) = self.known_leader.current().filter(|_| limit > 0) {
                 match self.database.claim_webhooks(&leader.token, limit, CLAIM_FOR).await {
                     Ok(rows) => {
                         for row in rows {
@@ -60,7 +60,7 @@ impl Webhooks {
                             requests.spawn(async move { webhooks.post(&row).await });
                         }
                     }
-                    Err(DatabaseError::Fenced(fence)) => self.route.follow_fence(fence),
+                    Err(DatabaseError::Fenced(fence)) => self.known_leader.follow_fence(fence),
                     Err(error) => tracing::debug!(%error, "cannot read the outbox"),
                 }
             }
@@ -89,7 +89,7 @@ impl Webhooks {
         };
         // The pause holds for all rows of the receiver, and for all managers.
         if let Some(pause) = wait.max(target.destination().map(|it| services::pause(it.service))) {
-            settle(*id, || self.database.pause_receiver(*id, pause)).await;
+            store_outcome(*id, || self.database.pause_receiver(*id, pause)).await;
         }
         let key = &mail.key;
         let subject = &mail.subject;
@@ -108,7 +108,7 @@ impl Webhooks {
             }
         };
         counter!("symphony_manager_webhooks_total", "outcome" => label).increment(1);
-        settle(*id, || self.database.settle_mail(row, &outcome)).await;
+        store_outcome(*id, || self.database.settle_mail(row, &outcome)).await;
     }
 }
 
@@ -157,10 +157,10 @@ mod tests {
             json!({"id": "a", "site": "s", "url": "u", "title": "<!here> Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
         database.store_items(&token, &batch, &rules.into_iter().collect()).await.unwrap();
-        let word = |channel: &_, bundle| Notices::new("").of_alerts(channel, bundle);
+        let word = |channel: &_, bundle| Notices::new("").alerts(channel, bundle);
         database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
 
-        let webhooks = Webhooks::new(database.clone(), Route::new(), Tls::new(None).unwrap());
+        let webhooks = Webhooks::new(database.clone(), KnownLeader::new(), Tls::new(None).unwrap());
         while received.lock().unwrap().len() < 5 {
             for row in database.claim_webhooks(&token, AT_ONCE, CLAIM_FOR).await.unwrap() {
                 webhooks.post(&row).await;

@@ -22,7 +22,7 @@ pub fn needed_items(rule: &Rule, changes: &[Change]) -> Vec<String> {
 pub fn alerts(rule: &Rule, changes: &[Change], items: &HashMap<String, Item>) -> Vec<Alert> {
     let is_chosen = |change: &Change| {
         let item = items.get(&change.item_id).map(|item| after(change, item, changes));
-        item.is_some_and(|item| rule.chooses(&item, &text::of_item(&item)))
+        item.is_some_and(|item| rule.chooses(&item, &text::searchable(&item)))
     };
     let alert = |change: &Change| {
         let events: Vec<_> = rule.events(&Examined::new(change)).collect();

@@ -64,7 +64,7 @@ fn why_held(list: &PriceList) -> String {
 
 impl Notices {
     /// Returns the notice about a list, unless all of it is stored and it has no doubt that the `last` one lacked.
-    pub fn of_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<Notice> {
+    pub fn price_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<Notice> {
         let PriceList { report, settings, .. } = list;
         // A link may give a new file every hour, in which the supplier has not corrected the rows.
         let are_rows_known = list.is_from_link() && last.is_some_and(|last| last.had_bad_rows_of(report));

@@ -42,7 +42,7 @@ impl Notices {
     }
 
     /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
-    pub fn of_alerts(&self, channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
+    pub fn alerts(&self, channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
         let changes = match bundle {
             Bundle::Webhook(alerts) => return self.request(channel, &alerts),
             Bundle::Mail(changes) => changes,
@@ -62,7 +62,7 @@ impl Notices {
     }
 
     /// Returns the mail about the changes of a run.
-    pub fn of_run(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
+    pub fn run_summary(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
         let mut draft = self.list(changes, None, listed_max, &format!("/app/changes?site={}", encoded(site)));
         draft.subject = format!("{} ({site})", draft.subject);
@@ -85,7 +85,7 @@ impl Notices {
     }
 
     /// Returns the notice about a site that has broken or recovered with this result.
-    pub fn of_site(&self, site: &str, result: &RunResult) -> Notice {
+    pub fn site_condition(&self, site: &str, result: &RunResult) -> Notice {
         let findings = result.findings.iter().filter(|finding| finding.broken).take(FINDINGS_MAX);
         let findings: Vec<_> = findings.map(|finding| shorten(&finding.text, FINDING_LEN_MAX)).collect();
         let (subject, intro) = match findings.first() {
@@ -109,7 +109,7 @@ impl Notices {
     }
 
     /// Returns the notice about tracked products that a run could not read, although their site works.
-    pub fn of_unread(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
+    pub fn unread_products(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
         let entry = |item: &&Item| Entry {
             title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
             description: "its page fails, or no longer shows it".to_owned(),
@@ -204,7 +204,7 @@ mod tests {
 
     fn mail(changes: ChangeSummary) -> (MailText, String) {
         let channel = Channel { rule: "tables".into(), ..Channel::default() };
-        let (text, envelope) = Notices::new("http://pages/").of_alerts(&channel, Bundle::Mail(changes));
+        let (text, envelope) = Notices::new("http://pages/").alerts(&channel, Bundle::Mail(changes));
         (text, envelope.html.unwrap())
     }
 

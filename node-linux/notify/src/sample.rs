@@ -17,15 +17,14 @@ use symphony_store::Bundle;
 
 use crate::{Notices, webhook::WebhookClient};
 
-/// The mail server, or why there is none, and the certificates.
-pub type Ways<'a> = (Result<MailSettings, &'static str>, &'a Tls);
-
 /// Sends `alert`, or else an invented one, to each of the [split](Channel::split) channels. Returns where it went.
+/// `mail` is the mail server, or why there is none.
 ///
 /// # Errors
 /// The reasons of all that have failed, and where it did go.
 pub async fn send(
-    ways: Ways<'_>,
+    mail: Result<MailSettings, &'static str>,
+    tls: &Tls,
     notices: &Notices,
     channels: &[Channel],
     alert: Option<&Alert>,
@@ -36,7 +35,7 @@ pub async fn send(
     let mut sent = Vec::new();
     let mut failures = Vec::new();
     for outcome in
-        join_all(channels.iter().map(|channel| send_one(ways.clone(), notices, channel, alert.clone()))).await
+        join_all(channels.iter().map(|channel| send_one(mail.clone(), tls, notices, channel, alert.clone()))).await
     {
         match outcome {
             Ok(outcome) => sent.push(outcome),
@@ -52,20 +51,21 @@ pub async fn send(
 }
 
 async fn send_one(
-    (mail, tls): Ways<'_>,
+    mail: Result<MailSettings, &'static str>,
+    tls: &Tls,
     notices: &Notices,
     channel: &Channel,
     mut alert: Alert,
 ) -> Result<String, Box<dyn Error + Send + Sync>> {
     let id = format!("sample-{}", now_ms());
     if let Some(url) = &channel.webhook {
-        let (request, _) = notices.of_alerts(channel, Bundle::Webhook(vec![alert]));
+        let (request, _) = notices.alerts(channel, Bundle::Webhook(vec![alert]));
         WebhookClient::new(tls)?.post(url, &id, request.body).await?;
         return Ok("posted to the webhook".to_owned());
     }
     alert.change.values.title.insert_str(0, if channel.destination.is_some() { "Sample: " } else { "" });
     let changes = ChangeSummary { counts: [(alert.change.kind, 1)].into(), first: vec![alert.change] };
-    let (text, envelope) = notices.of_alerts(channel, Bundle::Mail(changes));
+    let (text, envelope) = notices.alerts(channel, Bundle::Mail(changes));
     if let Some(destination) = &channel.destination {
         WebhookClient::new(tls)?.post(&destination.into(), &id, text.body).await?;
         return Ok(format!("sent to {}", destination.service.name()));

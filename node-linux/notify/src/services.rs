@@ -143,7 +143,7 @@ mod tests {
         let line =
             |number| MessageLine { text: format!("{number}. {title}"), url: Some("https://shop.example/oak".into()) };
         let message = Message { title: title.into(), lines: (1..=lines).map(line).collect(), unlisted: 0, page: None };
-        body(&Destination::of_url(url).unwrap()[0], &message)
+        body(&Destination::parse(url).unwrap()[0], &message)
     }
 
     #[test]

@@ -59,7 +59,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     if loss::is_damaged_state(&config.node.state) {
         loss::set_states_aside(folder, &[&config.node.state])?;
     }
-    let database = database.of_sole_writer();
+    let database = database.for_sole_writer();
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
     let watch = data_folder::Watch::start(folder, [&config.database.url, &config.broker.url])?;
 

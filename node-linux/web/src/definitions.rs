@@ -30,7 +30,7 @@ struct Shared {
 
 impl Definitions {
     pub(crate) fn new(config: &Config, database: Store, leadership: LeadershipHandle) -> Self {
-        let source = Source::of_node(leadership.current().me, config.node_entries());
+        let source = Source::for_node(leadership.current().me, config.node_entries());
         let digest = source.digest();
         Self(Arc::new(Shared { database, leadership, source, digest, replica: Mutex::default() }))
     }

@@ -94,7 +94,7 @@ impl WebNode {
         shared_database::warn_of_separate_files(&database, &config.node);
         let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
         let Some((node, listener)) = started.await? else { return Ok(None) };
-        let database = database.of_cluster(&config.node.cluster, node.origin());
+        let database = database.for_cluster(&config.node.cluster, node.origin());
         let (raise, raises) = mpsc::channel(1);
         let promotion = PromotionConfig {
             url,

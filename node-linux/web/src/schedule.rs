@@ -6,7 +6,7 @@ use symphony_config::Config;
 use symphony_model::{
     definition::{DefinitionView, Source},
     records::Token,
-    schedule::{Schedule, Wish},
+    schedule::{Schedule, ScheduledSite},
     work::{Orders, Poll, SiteRef},
 };
 use symphony_protocols::http::Bearer;
@@ -39,7 +39,7 @@ pub(crate) struct Scheduler {
 struct Loaded {
     schedule: Schedule,
     token: Token,
-    /// The definitions that its wishes come from.
+    /// The definitions that its sites come from.
     defined: Option<Arc<Defined>>,
     /// The scrapers that declare a site in them.
     sources: BTreeSet<String>,
@@ -92,7 +92,7 @@ impl Scheduler {
         let mut loaded = self.load(token, true).await?;
         let now_ms = loaded.now_ms();
         let Some(mut orders) = loaded.schedule.poll(poll, now_ms) else { return Ok(None) };
-        self.database.save_turns(token, &loaded.schedule.unsaved()).await?;
+        self.database.save_schedules(token, &loaded.schedule.unsaved()).await?;
         loaded.schedule.saved();
         for grant in &mut orders.start {
             let site = loaded.defined.as_ref().and_then(|defined| defined.site(&grant.site.id));
@@ -118,14 +118,14 @@ impl Scheduler {
         self.loaded.lock().await.take();
     }
 
-    /// Drops the schedule, and lets nobody load it until `change` has changed the stored turns.
+    /// Drops the schedule, and lets nobody load it until `change` has changed the stored schedules.
     pub(crate) async fn reload_after<T>(&self, change: impl Future<Output = T>) -> T {
         let mut loaded = self.loaded.lock().await;
         loaded.take();
         change.await
     }
 
-    /// Returns the schedule with the current wishes. `is_asked` says that a scraper asks.
+    /// Returns the schedule with the current sites. `is_asked` says that a scraper asks.
     async fn load(&self, token: &Token, is_asked: bool) -> Result<MappedMutexGuard<'_, Loaded>, DatabaseError> {
         let mut guard = self.loaded.lock().await;
         let defined = self.definitions.current().await?;
@@ -133,9 +133,9 @@ impl Scheduler {
         let mut loaded = match guard.take() {
             Some(loaded) if loaded.token == *token && !ends_outage(&loaded) => loaded,
             _ => {
-                let turns = self.database.turns().await?;
+                let schedules = self.database.schedules().await?;
                 let now_ms = self.database.now_ms().await?;
-                let schedule = Schedule::new(turns, now_ms);
+                let schedule = Schedule::new(schedules, now_ms);
                 let now = Instant::now();
 
                 Loaded {
@@ -164,7 +164,7 @@ impl Loaded {
 
     fn follow(&mut self, defined: Arc<Defined>) {
         if !self.defined.as_ref().is_some_and(|known| Arc::ptr_eq(known, &defined)) {
-            self.schedule.set_wishes(defined.sites().map(wish), self.now_ms());
+            self.schedule.set_sites(defined.sites().map(scheduled_site), self.now_ms());
             self.sources = defined.sites().flat_map(|site| &site.declared_by).map(|(id, _)| id.clone()).collect();
             self.defined = Some(defined);
         }
@@ -175,8 +175,8 @@ impl Loaded {
     }
 }
 
-fn wish(site: &DefinedSite) -> Wish {
-    Wish {
+fn scheduled_site(site: &DefinedSite) -> ScheduledSite {
+    ScheduledSite {
         site: SiteRef { id: site.id.clone(), name: site.name.clone() },
         hosts: site.hosts.clone(),
         is_active: !site.is_paused && !site.is_busy,

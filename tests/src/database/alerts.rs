@@ -77,7 +77,8 @@ async fn close_summaries(database: &Database, token: &Token) {
 
 async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
     let (database, old) = open_as_leader(&url).await;
-    let rules = Rules::from_iter([Rule { price_below: Limit::of(&"€200".parse().unwrap()), ..rule("cheap", &[]) }]);
+    let rules =
+        Rules::from_iter([Rule { price_below: Limit::from_price(&"€200".parse().unwrap()), ..rule("cheap", &[]) }]);
     let batch = [priced(1, "€249"), priced(2, "€199"), priced(3, "€190"), priced(4, "€249"), priced(5, "€150")];
     database.store_items_with_alerts(&old, &batch, &rules).await.unwrap();
     let next = leader(2, 2);

@@ -6,7 +6,7 @@ use symphony_model::{
     clock::ClockStep,
     feed::{FeedSettings, link::ListLink},
     records::{MailOutcome, Retention},
-    schedule::Turn,
+    schedule::SiteSchedule,
 };
 use symphony_store::Store;
 
@@ -25,13 +25,16 @@ async fn deadlines_follow_a_step_back(url: String) {
     store.define_links(&token, &[(&FeedSettings::default(), ListLink::default())]).await.unwrap();
     store.note_link(&store.due_link().await.unwrap().unwrap(), DAY, None).await.unwrap();
     let now_ms = store.now_ms().await.unwrap();
-    store.save_turns(&token, &[&Turn { due_at_ms: Some(now_ms + 3 * DAY_MS), ..Turn::default() }]).await.unwrap();
+    store
+        .save_schedules(&token, &[&SiteSchedule { due_at_ms: Some(now_ms + 3 * DAY_MS), ..SiteSchedule::default() }])
+        .await
+        .unwrap();
     assert!(!store.has_due_mails().await.unwrap() && store.due_link().await.unwrap().is_none());
 
     let step = ClockStep { from_ms: now_ms + DAY_MS, to_ms: now_ms };
     store.save_clock_reading(&token, now_ms, Some(step)).await.unwrap();
     assert!(store.has_due_mails().await.unwrap() && store.due_link().await.unwrap().is_some());
-    assert_eq!(store.turns().await.unwrap()[0].due_at_ms, Some(now_ms + 2 * DAY_MS));
+    assert_eq!(store.schedules().await.unwrap()[0].due_at_ms, Some(now_ms + 2 * DAY_MS));
 }
 
 async fn a_step_forward_makes_no_row_old(url: String) {

@@ -197,7 +197,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.define_links(&leader.token, &[(&FeedSettings::default(), ListLink::default())]).await.unwrap();
     database.keep_last_list(&leader.token, "other", &LastList::default()).await.unwrap();
     database.declare(&leader.token, &scraper(1, &[site("other", "a")]), &[]).await.unwrap();
-    database.save_turns(&leader.token, &[&symphony_model::schedule::Turn::default()]).await.unwrap();
+    database.save_schedules(&leader.token, &[&symphony_model::schedule::SiteSchedule::default()]).await.unwrap();
     database.keep_site_notes(&leader.token, "other", "hash", "{}").await.unwrap();
     database.store_file(&leader.token, &file("/a", b"content")).await.unwrap();
     database.give_up_file(&leader.token, &state("/b", 1), "too large").await.unwrap();

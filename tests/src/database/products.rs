@@ -47,7 +47,7 @@ async fn filled(url: &str) -> (Store, Token) {
 
 /// Returns all pages, with each product as its difference and its sources. The cheapest has a star.
 async fn rows(store: &Store, query: &[(&str, &str)]) -> Vec<String> {
-    let selection = ComparisonSelection::of_parameters(query.iter().copied()).unwrap();
+    let selection = ComparisonSelection::from_parameters(query.iter().copied()).unwrap();
     let words = |ComparedProduct { title, difference_percent, offers, .. }| {
         let sources = offers.iter().map(|it| format!(" {}{}", it.source, if it.cheapest { "*" } else { "" }));
         format!("{title} {}{}", json!(difference_percent), sources.collect::<String>())

@@ -74,7 +74,7 @@ pub(super) async fn into_the_table(stage: &Stage, items: usize) {
     for first in (0..items).step_by(BATCH) {
         let mut columns: [Vec<String>; 6] = Default::default();
         for item in (first..items.min(first + BATCH)).map(item) {
-            let search_text = text::of_item(&item);
+            let search_text = text::searchable(&item);
             let fields = serde_json::to_string(&item.fields).expect("JSON");
             for (column, value) in
                 columns.iter_mut().zip([item.id, item.site, item.url, item.title, fields, search_text])

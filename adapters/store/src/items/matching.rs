@@ -83,7 +83,7 @@ pub(crate) async fn offers(
     let Some(first) = coming.first() else { return Ok(Offers::default()) };
     let joined = joined(session, coming.iter().map(|item| &item.id)).await?;
     let candidate = |item: &Item| {
-        let numbers = Numbers::of(item, joined.get(&item.id).cloned());
+        let numbers = Numbers::from_item(item, joined.get(&item.id).cloned());
         let price = item.price().and_then(|(_, price)| Some(Money::of_micros(price.micros()?, price.currency)));
         numbers.key().is_some().then(|| Candidate { item_id: item.id.clone(), site: item.site.clone(), price, numbers })
     };

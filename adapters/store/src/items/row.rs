@@ -208,8 +208,8 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         scraped_at_ms: item.scraped_at_ms,
         stored_at_ms: *stored_at_ms,
         revision: *revision,
-        gtin: gtin::of(item),
-        search_text: text::of_item(item),
+        gtin: gtin::from_item(item),
+        search_text: text::searchable(item),
         sort_title: text::fold(item.title.trim_start()).chars().take(SORT_TITLE_LEN).collect(),
         price_currency,
         price_micros,
@@ -221,7 +221,7 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         last_known: &notes.last_known,
         retired_at_ms: notes.retired_at_ms,
         mpn: product::mpn(item),
-        stock: Stock::of(item),
-        fingerprint: Fingerprint::of(item),
+        stock: Stock::from_item(item),
+        fingerprint: Fingerprint::from_item(item),
     }
 }

@@ -57,7 +57,8 @@ impl Store {
         token: &Token,
         list: &mut PriceList,
         ListStep { rows, gone, end, former, reader_since_ms }: ListStep<'_>,
-        (rules, fields): (&Rules, Option<&ListFields>),
+        rules: &Rules,
+        fields: Option<&ListFields>,
         mail: impl FnOnce(&PriceList) -> Option<Notice>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;

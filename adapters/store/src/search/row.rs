@@ -50,7 +50,7 @@ pub(crate) fn read(row: ListedRow) -> Result<(ListedItem, Position), DatabaseErr
     let item = Item { id, site, url, title, fields, scraped_at_ms };
     let listed = ListedItem {
         gone_at_ms: row.gone_at_ms,
-        stock: Stock::of(&item),
+        stock: Stock::from_item(&item),
         price_changed_at_ms: row.price_changed_at_ms.filter(|_| row.old_price.is_some()),
         old_price: row.old_price,
         stored: StoredItem { item, first_stored_at_ms, stored_at_ms, term, revision },

@@ -1,6 +1,6 @@
-//! When each site is due.
+//! When each site is due. The table has the name `turns`.
 
-use symphony_model::{records::Token, schedule::Turn};
+use symphony_model::{records::Token, schedule::SiteSchedule};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, batch_row};
@@ -17,7 +17,7 @@ const SAVE: &str = "
     = (excluded.due_at_ms, excluded.served_at_ms, excluded.holder, excluded.is_large, excluded.rest_until_ms)";
 
 batch_row! {
-    struct NewTurn<'a> for SAVE {
+    struct NewSchedule<'a> for SAVE {
         site: &'a str,
         due_at_ms: Option<i64>,
         served_at_ms: Option<i64>,
@@ -28,22 +28,22 @@ batch_row! {
 }
 
 impl Store {
-    /// Returns the turns of all sites.
-    pub async fn turns(&self) -> Result<Vec<Turn>, DatabaseError> {
+    /// Returns the schedules of all sites.
+    pub async fn schedules(&self) -> Result<Vec<SiteSchedule>, DatabaseError> {
         self.read(SELECT, &[]).await?.all()
     }
 
-    /// Replaces the turns of some sites. Without any, it writes nothing.
-    pub async fn save_turns(&self, token: &Token, turns: &[&Turn]) -> Result<(), DatabaseError> {
-        if turns.is_empty() {
+    /// Replaces the schedules of some sites. Without any, it writes nothing.
+    pub async fn save_schedules(&self, token: &Token, schedules: &[&SiteSchedule]) -> Result<(), DatabaseError> {
+        if schedules.is_empty() {
             return Ok(());
         }
-        let rows = value::rows(&turns.iter().map(|turn| new_turn(turn)).collect::<Vec<_>>())?;
+        let rows = value::rows(&schedules.iter().map(|schedule| new_schedule(schedule)).collect::<Vec<_>>())?;
         self.write(token).await?.finish(SAVE, &[&rows]).await.map(drop)
     }
 }
 
-fn new_turn(turn: &Turn) -> NewTurn<'_> {
-    let &Turn { ref site, due_at_ms, served_at_ms, ref holder, is_large, rest_until_ms } = turn;
-    NewTurn { site, due_at_ms, served_at_ms, holder: holder.as_deref(), is_large: is_large.into(), rest_until_ms }
+fn new_schedule(schedule: &SiteSchedule) -> NewSchedule<'_> {
+    let &SiteSchedule { ref site, due_at_ms, served_at_ms, ref holder, is_large, rest_until_ms } = schedule;
+    NewSchedule { site, due_at_ms, served_at_ms, holder: holder.as_deref(), is_large: is_large.into(), rest_until_ms }
 }

@@ -100,6 +100,7 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_web::shared_database", "symphony_web::background::shared_database"),
     ("symphony_web::ui::response", "symphony_web::ui::frame::response"),
     ("symphony_web::watchdog", "symphony_web::background::watchdog"),
+    ("symphony_scraper::fetch::client", "symphony_protocols::tls::system"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -170,7 +171,9 @@ mod tests {
             ("symphony_adapters::broker", "symphony_protocols::broker::amqp", "symphony_store"),
             ("symphony::logging", "symphony_program::logging::queue", "symphony_program::dev"),
             ("symphony::roles", "symphony_cluster::exec", "symphony_cluster::keys"),
-            ("symphony::web::leadership", "symphony_pipeline::web::leadership", "symphony_pipeline::web::files"),
+            ("symphony::web::leadership", "symphony_web::leadership", "symphony_web::api::files"),
+            ("symphony_pipeline", "symphony_manager::consumer", "symphony_scraper"),
+            ("symphony_pipeline::web::feeds", "symphony_web::leader::price_lists", "symphony_web::leader::retention"),
             ("symphony::scraper", "symphony_scraper::fetch::client", "symphony_shop"),
             ("symphony::scraper::fetch", "symphony_scraper::fetch::client", "symphony_scraper::fetch::crawl"),
             (

@@ -47,7 +47,7 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
             check.accept(text::mail_address(address), &path.key("to").index(index));
         }
         let urls = (1..).zip(&rule.channel.notify).filter(|(_, url)| !url.contains(PLACEHOLDER));
-        for (place, reason) in urls.filter_map(|(place, url)| Some((place, Destination::of_url(url).err()?))) {
+        for (place, reason) in urls.filter_map(|(place, url)| Some((place, Destination::parse(url).err()?))) {
             let place = if settings.notify.len() > 1 { format!("number {place}: ") } else { String::new() };
             check.secret_problem(&path.key("notify"), place + &reason);
         }

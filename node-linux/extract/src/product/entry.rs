@@ -254,7 +254,7 @@ pub fn gtin(text: &str) -> Option<String> {
 pub(super) fn availability(text: &str) -> Option<&'static str> {
     let name = text.trim_end_matches('/').rsplit(['/', ':']).next()?;
     let letters: String = prefix(name, 40).chars().filter(char::is_ascii_alphabetic).collect();
-    Stock::of_term(&letters.to_ascii_lowercase()).map(Stock::name)
+    Stock::from_term(&letters.to_ascii_lowercase()).map(Stock::name)
 }
 
 /// Resolves a link to an HTTP or HTTPS URL.

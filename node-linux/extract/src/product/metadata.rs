@@ -88,7 +88,7 @@ impl<'a> Metadata<'a> {
     /// Returns the stock that a meta element of the shop's own states.
     pub(super) fn stock(&self) -> Option<Stock> {
         let names = ["availability", "productstatus", "product-status", "product_status", "stock", "stockstatus"];
-        names.into_iter().find_map(|name| Stock::of_value(&self.get(name)?.into()))
+        names.into_iter().find_map(|name| Stock::from_value(&self.get(name)?.into()))
     }
 
     /// Returns the title and `og:title` in lower case.

@@ -260,7 +260,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let is_unknown = starts_section
         && !row.cells.iter().any(has_digit)
         && row.filled().count() >= headings.row.filled().count().clamp(3, 4)
-        && price.is_some_and(|cell| Stock::of_value(&cell.text.as_str().into()).is_none() && cell.text.len() < 25);
+        && price.is_some_and(|cell| Stock::from_value(&cell.text.as_str().into()).is_none() && cell.text.len() < 25);
     let is_known = has_price_heading
         || has_own_headings
         || (has_price && other.labels().next().is_some())

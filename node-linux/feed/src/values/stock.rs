@@ -62,9 +62,9 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
 
     // "In stock, ships in 5 days" is in stock.
     let is_there =
-        || Stock::of_statement(text).is_some() && (text.contains([',', ';', '(']) || SHIPPING.occur_in(&folded));
+        || Stock::from_statement(text).is_some() && (text.contains([',', ';', '(']) || SHIPPING.occur_in(&folded));
     let is_later = || is_delayed(&folded) && !is_there();
-    match Stock::of_value(&text.into()) {
+    match Stock::from_value(&text.into()) {
         Some(Stock::InStock) | None if is_later() || ON_ORDER.occur_in(&folded) => {
             (Some(Stock::Preorder), Some(text.into()))
         }

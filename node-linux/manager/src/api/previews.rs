@@ -163,7 +163,7 @@ async fn send(
     let mail = mail.map(|mail| MailSettings { timeout: SAMPLE_TIMEOUT, ..mail });
     let mail = mail.ok_or("there is no mail server; name one on the page Settings");
     let pages = config.web.public_url.clone().or(general.and_then(|general| general.public_url));
-    match sample::send((mail, tls), &Notices::new(&pages.unwrap_or_default()), &channels, None).await {
+    match sample::send(mail, tls, &Notices::new(&pages.unwrap_or_default()), &channels, None).await {
         Ok(outcome) => Ok(Json(SentSample { outcome })),
         Err(reason) => Err(Problem::new(StatusCode::FAILED_DEPENDENCY).with_detail(reason)),
     }

@@ -52,7 +52,7 @@ impl Domain {
 }
 
 fn destination(url: &str) -> Destination {
-    Destination::of_url(url).unwrap().remove(0)
+    Destination::parse(url).unwrap().remove(0)
 }
 
 async fn is_sent(to: &Destination) -> bool {

@@ -147,7 +147,7 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
     let mail = mail_client(&config.mail).ok_or("set mail.url and mail.to in this configuration");
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
     let channel = Channel { rival: rule.cheaper_than.clone(), ..rule.channel.clone() };
-    sample::send((mail, &tls), &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
+    sample::send(mail, &tls, &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
 }
 
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {

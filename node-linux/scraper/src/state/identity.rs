@@ -163,5 +163,5 @@ fn offer(item: &Item) -> u64 {
 /// Returns the GTIN, or else a SKU that the page states.
 fn code(item: &Item) -> Option<String> {
     let sku = item.fields.get("sku").and_then(Value::as_str).filter(|_| item.source("sku") != Some(Source::Url));
-    gtin::of(item).map(|gtin| format!("gtin {gtin}")).or_else(|| Some(format!("sku {}", sku?)))
+    gtin::from_item(item).map(|gtin| format!("gtin {gtin}")).or_else(|| Some(format!("sku {}", sku?)))
 }

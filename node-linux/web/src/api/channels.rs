@@ -101,7 +101,7 @@ async fn set(
     let ChannelRequest { url, uses } = ChannelRequest::deserialize(keys).map_err(unreadable)?;
     let fence = authority::leading(&web.leadership.current())?;
     settings::check_name(&name)?;
-    if let Some(Err(reason)) = url.as_deref().map(Destination::of_url) {
+    if let Some(Err(reason)) = url.as_deref().map(Destination::parse) {
         return Err(Problem::unprocessable(format!("url: {reason}")));
     }
     let edit = |channels: &mut Vec<UsualChannel>| {

@@ -44,7 +44,7 @@ impl ComparisonQuery {
     pub(crate) fn new(parameters: &[(String, String)]) -> Result<Self, String> {
         let one = |name: &str| parameters.iter().find(|(own, _)| own == name).map(|(_, value)| value);
         let others = parameters.iter().filter(|(name, _)| name != "cursor" && name != "limit");
-        let selection = ComparisonSelection::of_parameters(others.map(|(name, value)| (&**name, &**value)))?;
+        let selection = ComparisonSelection::from_parameters(others.map(|(name, value)| (&**name, &**value)))?;
         let limit = one("limit").map(|limit| limit.parse()).transpose().map_err(|_| "limit must be a number")?;
         Ok(Self { selection, cursor: one("cursor").filter(|cursor| !cursor.is_empty()).cloned(), limit })
     }

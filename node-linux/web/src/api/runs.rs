@@ -48,7 +48,7 @@ async fn store(
         let reported = Box::pin(report_unread(&web, &fence, site, message.started_at_ms, result)).await;
         reported.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     }
-    let notice = message.result.as_ref().map(|result| web.alerting.notices().of_site(site, result));
+    let notice = message.result.as_ref().map(|result| web.alerting.notices().site_condition(site, result));
     let gone = web.database.store_run(&fence, &message, &defined.rules, notice).await;
     let gone = gone.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     if message.result.is_some() {
@@ -82,7 +82,7 @@ async fn report_unread(
         let items: Vec<_> = items.iter().collect();
         if !items.is_empty() {
             let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
-            database.report(fence, &key, &alerting.notices().of_unread(site, &items, result), channel).await?;
+            database.report(fence, &key, &alerting.notices().unread_products(site, &items, result), channel).await?;
         }
     }
     Ok(())

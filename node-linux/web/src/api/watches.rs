@@ -145,7 +145,7 @@ impl WatchRequest {
 
         let recipient = recipient.trim().to_owned();
         if recipient.contains("://") {
-            Destination::of_url(&recipient).map_err(|reason| format!("this is no channel: {reason}"))?;
+            Destination::parse(&recipient).map_err(|reason| format!("this is no channel: {reason}"))?;
         } else if !recipient.is_empty() && !smtp::is_address(&recipient) {
             return Err(format!("{recipient:?} is no mail address. Enter one, such as name@example.org"));
         }

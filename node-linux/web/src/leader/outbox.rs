@@ -43,7 +43,7 @@ async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, Database
     let summaries = database.due_summaries().await?;
     for summary in &summaries {
         let is_wanted = summary.changes.total() > 0 && config.mails_runs(web.definitions.current().await?.has_rules());
-        let mail = is_wanted.then(|| alerting.notices().of_run(summary));
+        let mail = is_wanted.then(|| alerting.notices().run_summary(summary));
         database.close_summary(token, summary, mail).await?;
     }
     Ok(!summaries.is_empty())
@@ -60,7 +60,7 @@ async fn bundle_alerts(
     let mut due = database.due_channels().await?;
     pace.hold_back(&mut due, Instant::now());
     while !due.is_empty() {
-        let word = |channel: &_, bundle| alerting.notices().of_alerts(channel, bundle);
+        let word = |channel: &_, bundle| alerting.notices().alerts(channel, bundle);
         let bundled = database.bundle_alerts(token, &due, word).await?;
         for (hash, bundled) in due.drain(..bundled.len()).zip(bundled) {
             let Some((channel, count)) = bundled else { continue };

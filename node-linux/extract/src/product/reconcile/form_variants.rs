@@ -176,7 +176,7 @@ fn priced_option(
     entry.add("sku", option.attr("data-sku").and_then(clean), Source::Page);
     entry.name_variant(product.get("name"), clean(written.map_or(&text, |(label, _)| label)), Source::Page);
 
-    let stock = Stock::of_statement(&text).or(option.attr("disabled").map(|_| Stock::OutOfStock)).map(Stock::name);
+    let stock = Stock::from_statement(&text).or(option.attr("disabled").map(|_| Stock::OutOfStock)).map(Stock::name);
     entry.add("availability", stock.or(product.get("availability")), Source::Page);
     let mut url = base.clone();
     url.query_pairs_mut().clear().append_pair(select.attr("name").filter(|it| *it != "id").unwrap_or("variant"), &id);

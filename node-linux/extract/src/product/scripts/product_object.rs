@@ -293,7 +293,7 @@ fn only_currency(root: &Value) -> Option<&str> {
 
 fn stock(node: &Value) -> Option<Stock> {
     let is_sold_out = members(node, SOLD_OUT).find_map(Value::as_bool);
-    let stock = members(node, IN_STOCK).find_map(Stock::of_value);
+    let stock = members(node, IN_STOCK).find_map(Stock::from_value);
     match is_sold_out {
         Some(true) => Some(Stock::OutOfStock),
         Some(false) => stock.or(Some(Stock::InStock)),

@@ -162,5 +162,5 @@ fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
         None if is_button => is_named() || ["value", "aria-label", "alt"].into_iter().any(is_labelled),
         None => part.tag() == "a" && text.is_empty() && is_named(),
     };
-    buys && part.element.attr("type") != Some("hidden") && Stock::of_statement(text) != Some(Stock::OutOfStock)
+    buys && part.element.attr("type") != Some("hidden") && Stock::from_statement(text) != Some(Stock::OutOfStock)
 }

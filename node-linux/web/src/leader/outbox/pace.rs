@@ -46,7 +46,7 @@ mod tests {
 
     #[test]
     fn a_sale_that_is_found_item_by_item_is_a_few_messages_and_a_later_alert_leaves_at_once() {
-        let channel = Channel { destination: Destination::of_url("ntfy://topic").unwrap().pop(), ..Channel::default() };
+        let channel = Channel { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Channel::default() };
         let start = Instant::now();
         let mut pace = Pace::default();
         let mut waiting = 0;

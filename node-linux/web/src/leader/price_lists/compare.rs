@@ -17,7 +17,7 @@ pub(super) async fn last_list(
     if last.is_none()
         && let Some(list) = database.last_stored_list(feed).await?
     {
-        let found = LastList::of(&list, None);
+        let found = LastList::new(&list, None);
         if list.state == ListState::Storing {
             return Ok((None, FeedMemory::Reading(found.reading)));
         }

@@ -134,7 +134,7 @@ impl Import<'_> {
 
     async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
         list.state = state;
-        let mail = self.alerting.notices().of_list(&list, self.last.as_ref());
+        let mail = self.alerting.notices().price_list(&list, self.last.as_ref());
         self.database.set_list_aside(self.token, &mut list, mail).await?;
         log(&list);
         Ok(())
@@ -156,14 +156,13 @@ impl Import<'_> {
             while !matches!(list.state, ListState::Stored | ListState::Outdated) {
                 let rows = steps.next().await.ok_or_else(unreadable)?;
                 let gone = if steps.has_more() { Vec::new() } else { missing.take(BATCH_ITEMS) };
-                let end = (!steps.has_more() && missing.is_empty()).then(|| LastList::of(&list, last.as_ref()));
+                let end = (!steps.has_more() && missing.is_empty()).then(|| LastList::new(&list, last.as_ref()));
                 let reader_since_ms = last.as_ref().and_then(|last| last.reader_since_ms);
                 let step = ListStep { rows, gone, end, former, reader_since_ms };
                 let begun = Instant::now();
                 let defined = definitions.current().await?;
-                let how = (&*defined.rules, fields.as_ref());
-                let mail = |list: &PriceList| alerting.notices().of_list(list, last.as_ref());
-                database.store_list_step(token, &mut list, step, how, mail).await?;
+                let mail = |list: &PriceList| alerting.notices().price_list(list, last.as_ref());
+                database.store_list_step(token, &mut list, step, &defined.rules, fields.as_ref(), mail).await?;
                 steps
                     .pace(begun.elapsed(), has_scraped_items.swap(false, Ordering::Relaxed), database.is_sqlite())
                     .await;

@@ -59,7 +59,7 @@ pub(crate) async fn execute(operator: &Operator, data: &FormData) -> Result<Mark
         return Ok(form::success("The channel is removed."));
     }
     let destinations =
-        Destination::of_url(data.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
+        Destination::parse(data.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
     let service = destinations.first().map_or("", |it| it.service.name());
     let known = read(operator).await?;
     let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));

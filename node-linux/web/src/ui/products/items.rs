@@ -282,7 +282,7 @@ fn facts(item: &Item) -> Markup {
         Some(name) == price_name
             || name == fields::CROSSED_OUT_PRICE
             || field.as_str() == Some(&item.title)
-            || (stock::FIELDS.contains(&name) && Stock::of_value(field).is_some())
+            || (stock::FIELDS.contains(&name) && Stock::from_value(field).is_some())
     };
     let (long, mut facts): (Vec<_>, Vec<_>) = fields::in_order(item)
         .into_iter()

@@ -165,7 +165,7 @@ fn summary(item: &Item, picture: Option<&str>) -> Markup {
                 b { (items::title(&item.title, &item.url)) }
                 p {
                     @if item.price().is_some() { span.price { (items::marked_price(item)) } } @else { span.alarm { "No price" } }
-                    @if let Some(stock) = Stock::of(item) { " " (offer::stock(stock)) }
+                    @if let Some(stock) = Stock::from_item(item) { " " (offer::stock(stock)) }
                 }
             }
         }

@@ -75,8 +75,8 @@ impl Page<'_> {
         let is_field = is_labelled || has_label || close().any(|it| STOCK_NAME.occur_in(&it.names));
         let is_button = close().any(|it| it.tag() == "button");
         // A lone number in an element for the stock may count stores or days.
-        let as_field = || Stock::of_value(&text.into()).filter(|_| is_labelled || text.contains(char::is_alphabetic));
-        let stock = match Stock::of_statement(text) {
+        let as_field = || Stock::from_value(&text.into()).filter(|_| is_labelled || text.contains(char::is_alphabetic));
+        let stock = match Stock::from_statement(text) {
             Some(stock) => stock,
             None if is_label(lower) => return None,
             None if is_field => as_field()?,
@@ -104,7 +104,7 @@ impl Page<'_> {
         let Some(line) = line.filter(|it| (2..=3).contains(&it.len()) && !has_amount(it)) else {
             return Some(Stock::InStock);
         };
-        let read = |pieces| Stock::of_value(&outline.text(&pieces).into());
+        let read = |pieces| Stock::from_value(&outline.text(&pieces).into());
         read(line.clone()).filter(|it| *it == Stock::OutOfStock).or_else(|| read(line.start..piece + 1))
     }
 
