@@ -28,7 +28,7 @@ COPY node-linux/service/Cargo.toml node-linux/service/
 COPY node-linux/shop/Cargo.toml node-linux/shop/
 COPY tests/Cargo.toml tests/
 COPY tests/sim/Cargo.toml tests/sim/
-RUN for member in core core/compat model adapters adapters/protocols client store node-linux/*/ node-linux tests tests/sim; do \
+RUN for member in core core/compat model adapters/*/ adapters node-linux/*/ node-linux tests tests/sim; do \
         mkdir $member/src && touch $member/src/lib.rs; done \
     && echo 'fn main() {}' | tee node-linux/src/main.rs tests/sim/src/main.rs \
     && sed -i '/^\[\[/,$d' adapters/Cargo.toml tests/Cargo.toml tests/sim/Cargo.toml
@@ -45,7 +45,7 @@ COPY node-linux node-linux
 ARG SYMPHONY_COMMIT
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
-    find core model adapters client store node-linux -name '*.rs' -exec touch {} + \
+    find core model adapters node-linux -name '*.rs' -exec touch {} + \
     && if [ "$(uname -m)" = x86_64 ]; then fold=,--icf=all; fi \
     && cargo rustc --locked --profile image -p symphony --bin symphony -- -C link-arg=-Wl,-z,pack-relative-relocs$fold \
     && cp target/image/symphony /symphony
