@@ -30,10 +30,10 @@ mod deserialize;
 pub mod duration;
 mod environment;
 mod error;
+mod feed_download;
 mod ftp;
 mod known_keys;
 pub mod limit;
-mod link;
 mod load;
 mod mail;
 mod origin;
@@ -57,8 +57,8 @@ pub use self::{
     account::without_accounts,
     alerts::AlertSettings,
     error::ConfigError,
+    feed_download::list_link,
     ftp::{ftp_client, ftp_server},
-    link::list_link,
     load::{Loaded, Setting, Sources},
     mail::{is_sender, mail_client},
     pattern::PathPattern,

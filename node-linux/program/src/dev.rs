@@ -3,7 +3,7 @@
 mod buttons;
 mod control;
 mod feeds;
-mod lists;
+mod list_progress;
 mod nodes;
 mod once;
 pub(crate) mod options;
@@ -33,7 +33,7 @@ use symphony_store::Store;
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::sync::CancellationToken;
 
-use self::{lists::ListSources, nodes::Nodes, options::DevOptions, plan::Plan};
+use self::{list_progress::ListSources, nodes::Nodes, options::DevOptions, plan::Plan};
 use crate::{
     data_folder::{self, DATABASE_FILE, loss},
     launcher::{CurrentLeader, LaunchError, Launcher, LeaderClient},
@@ -117,7 +117,7 @@ async fn start(plan: Plan) -> Result<(Launcher, Pipeline), LaunchError> {
     if has_own_database {
         loss::mark_used(&data)?;
     }
-    let earlier_failures = lists::final_failures(&database).await?;
+    let earlier_failures = list_progress::final_failures(&database).await?;
 
     let mut launcher = Launcher::new(config, tls.clone(), broker.clone(), database.clone());
     start_shop(&mut launcher, shop);

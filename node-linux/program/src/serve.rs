@@ -3,8 +3,8 @@
 //! Users reach the node at `web.listen`. The parts reach each other over loopback, without encryption.
 
 pub(crate) mod database;
-mod leader;
 pub(crate) mod settings;
+mod single_node;
 
 use std::{fmt::Write as _, path::Path, sync::Arc, time::Duration};
 
@@ -26,7 +26,7 @@ use symphony_web::{Setup, WebNode};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use self::leader::OnlyNode;
+use self::single_node::OnlyNode;
 use crate::{
     data_folder::{self, MANAGER_FILE, URLS_FILE, loss},
     launcher::{CurrentLeader, LaunchError, Launcher, LeaderClient, has_ftp, task_result},

@@ -25,7 +25,7 @@ use self::{
 };
 use crate::{
     LatestFindings, ScrapeError,
-    fetch::{client::Fetcher, crawl::CrawlLimits, pace::Pace},
+    fetch::{client::Fetcher, crawl::CrawlLimits, rate_limit::Pace},
     memory::MemoryBudget,
     plan::SitePlan,
     preview::api::PreviewPolicy,

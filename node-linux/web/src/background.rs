@@ -1,7 +1,7 @@
 //! The tasks that every web node runs, whether it leads or not.
 
+pub(crate) mod config_sync;
 pub(crate) mod database_health;
-pub(crate) mod declaration;
 pub(crate) mod general_settings;
 pub(crate) mod row_counts;
 pub(crate) mod shared_database;

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::WebState;
 use crate::{
     api,
-    background::{database_health, declaration, general_settings, row_counts},
+    background::{config_sync, database_health, general_settings, row_counts},
     leader::{clock, definitions, outbox, price_lists, retention},
     ui::{self, Frames},
 };
@@ -39,7 +39,7 @@ pub async fn serve(
         task::spawn(clock::run(web.clone())),
         task::spawn(retention::run(web.clone())),
         task::spawn(retention::summarize(web.clone())),
-        task::spawn(declaration::run(web.clone())),
+        task::spawn(config_sync::run(web.clone())),
         task::spawn(definitions::run(web.clone())),
         task::spawn(price_lists::run(web.clone())),
         task::spawn(outbox::run(web.clone())),

@@ -101,6 +101,8 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_web::ui::response", "symphony_web::ui::frame::response"),
     ("symphony_web::watchdog", "symphony_web::background::watchdog"),
     ("symphony_scraper::fetch::client", "symphony_protocols::tls::system"),
+    ("symphony_program::serve::leader", "symphony_program::serve::single_node"),
+    ("symphony_web::background::declaration", "symphony_web::background::config_sync"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

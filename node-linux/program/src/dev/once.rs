@@ -12,7 +12,7 @@ use symphony_scraper::Severity;
 
 use super::{
     Pipeline,
-    lists::{self, ListProgress},
+    list_progress::{self, ListProgress},
     report,
 };
 use crate::{
@@ -83,7 +83,7 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     };
-    faults.extend(lists::faults(pipeline).await?);
+    faults.extend(list_progress::faults(pipeline).await?);
     print(&figures(pipeline, &leader, &counts, &faults, started), options.json);
     if faults.is_empty() { Ok(()) } else { Err(LaunchError::Partial(faults.join("; "))) }
 }

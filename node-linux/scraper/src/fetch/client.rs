@@ -31,7 +31,7 @@ use self::{cookies::Cookies, proxy::Proxies};
 use super::{
     compression,
     destinations::{Destinations, NotPublic},
-    pace::{Pace, Paused},
+    rate_limit::{Pace, Paused},
     sitemap,
 };
 use crate::{

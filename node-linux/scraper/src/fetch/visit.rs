@@ -16,8 +16,8 @@ use super::{
     browser::{Browser, RenderError, Rendered, TabPermit},
     client::{FetchOutcome, Fetcher, Redirect, Resource},
     frontier::{Target, Via},
-    pace::Paused,
     price_drops::PriceDrops,
+    rate_limit::Paused,
 };
 use crate::{
     extract::{

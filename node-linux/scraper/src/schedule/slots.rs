@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     ScrapeError, SiteProgress,
-    fetch::pace::Pace,
+    fetch::rate_limit::Pace,
     memory::MemoryBudget,
     run::{self, Comparison, Job, Shared},
     state::folder,

@@ -10,7 +10,7 @@ use reqwest::{
 use url::Url;
 
 use super::{Failure, Fetcher, GaveUp, location};
-use crate::{fetch::pace::Pace, memory::PAGE_SIZE_MAX, page::FetchedPage, urls::is_same_site};
+use crate::{fetch::rate_limit::Pace, memory::PAGE_SIZE_MAX, page::FetchedPage, urls::is_same_site};
 
 /// Beginnings of the names of headers that are not passed on: the client sets them, or they concern its connection.
 const OWN_HEADERS: &[&str] = &[
