@@ -19,7 +19,7 @@ pub fn from_item(item: &Item) -> Option<String> {
     })
 }
 
-/// Returns whether a result of [`of`] names one product in all the world.
+/// Returns whether a result of [`from_item`] names one product in all the world.
 pub fn is_global(gtin: &str) -> bool {
     let weighted = gtin.chars().zip([3, 1].into_iter().cycle());
     let sum: Option<u32> = weighted.map(|(digit, weight)| Some(digit.to_digit(10)? * weight)).sum();

@@ -1,4 +1,4 @@
-//! What a scraper reads at an address, before anything is stored.
+//! The preview of a site: the items that a scraper finds at a URL, before anything is stored.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -40,7 +40,7 @@ impl Cell {
     pub fn into_csv(self) -> String {
         match self {
             Self::Empty => String::new(),
-            Self::Text(text) => inert(&text),
+            Self::Text(text) => escape_formula(&text),
             Self::Number(number) => number,
             Self::Time(at_ms) => {
                 let at = OffsetDateTime::from_unix_timestamp(at_ms.div_euclid(1000)).ok();
@@ -123,7 +123,7 @@ pub fn as_text(value: &Value) -> String {
 ///
 /// A spreadsheet that expects another separator than the comma does not see the quotes around a cell. It starts a new
 /// cell after each such separator and each line break.
-fn inert(text: &str) -> String {
+fn escape_formula(text: &str) -> String {
     let mut marked = String::with_capacity(text.len());
     for part in text.split_inclusive([';', '\t', '\r', '\n']) {
         let start = part.trim_start_matches(|char: char| char == '"' || char.is_whitespace());
@@ -148,7 +148,7 @@ mod tests {
             ("＝1", "'＝1"),
             ("red; green, 2+2=4;", "red; green, 2+2=4;"),
         ] {
-            assert_eq!(inert(text), expected);
+            assert_eq!(escape_formula(text), expected);
         }
     }
 }

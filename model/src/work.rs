@@ -1,4 +1,4 @@
-//! What a scraper asks the leader: the bodies of `POST /v1/work`. Managers pass them on from the queue.
+//! A scraper's requests to the leader: the bodies of `POST /v1/work`. Managers pass them on from the queue.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! What release 0.0 had on types that `symphony-adapters` re-exports. Only the crate of a type can give it methods.
+//! Methods of release 0.0 on types that `symphony-adapters` re-exports. Only the crate of a type can give it methods.
 
 /// The name of the metric `symphony_state_unsaved` in release 0.0.
 #[cfg(feature = "udp")]

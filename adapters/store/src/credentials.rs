@@ -1,4 +1,4 @@
-//! Who may use the pages and the API. Only hashes are stored.
+//! Stores the hashes of the password, of logins and of API tokens.
 //!
 //! Any node may write them for the present leader, because a user logs in wherever the browser happens to be.
 

@@ -1,4 +1,4 @@
-//! What users have set on the Settings page.
+//! Stores the values of the Settings page.
 
 use serde::{Serialize, de::DeserializeOwned};
 use symphony_model::records::Token;

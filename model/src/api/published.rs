@@ -1,4 +1,4 @@
-//! What a scraper has published, so that a manager can ask again for what the database lacks.
+//! The list of a scraper's published messages, by which a manager finds those that the database lacks.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! What the configuration of one process declares.
+//! The sites, feeds and rules that the configuration file of one process declares.
 
 use std::collections::{HashMap, HashSet};
 

@@ -1,4 +1,4 @@
-//! What a feed remembers of its last stored list, and in which ways the next one must not differ without a word.
+//! Compares a price list with the last stored one, to find changed columns and suspicious jumps of prices.
 
 use serde::{Deserialize, Serialize};
 
@@ -62,7 +62,8 @@ impl LastList {
     /// Returns a sentence for each way in which the next list means something else. A setting settles what it names by
     /// its heading. Behind a letter, there may be another column now.
     pub fn doubts(&self, PriceList { settings, report, .. }: &PriceList, moves: &PriceMoves) -> Vec<String> {
-        let (before, Some(now)) = (&self.reading, &report.reading) else { return Vec::new() };
+        let before = &self.reading;
+        let Some(now) = &report.reading else { return Vec::new() };
         let mut doubts = Vec::new();
         for (role, heading) in &now.headings {
             let is_set = settings.columns.iter().any(|(set, named)| set.name() == role && is_same(named, heading));

@@ -1,3 +1,3 @@
-//! What exists only for earlier releases.
+//! Responses with the field names of earlier releases.
 
 pub mod dead_api;

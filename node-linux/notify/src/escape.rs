@@ -58,13 +58,13 @@ mod tests {
 
     #[test]
     fn markup_loses_its_signs() {
-        for (markup, inert) in [
+        for (markup, escaped) in [
             ("<!channel> <https://a.example|Oak>", "‹!channel› ‹https://a.example|Oak›"),
             ("@everyone @\u{200f}here", "＠everyone ＠here"),
             ("[Oak](https://a.example)", "[Oak]（https://a.example)"),
             ("# *a* _b_ __c__ `d` ~e~ ||f||", "＃ ∗a∗ ＿b＿ ＿＿c＿＿ ˋdˋ ∼e∼ |∣f|∣"),
         ] {
-            assert_eq!(text(markup), inert);
+            assert_eq!(text(markup), escaped);
         }
         let plain = "Salt & pepper #2 [set] (red) 2 @ €5 | in_stock: €249 → €199, −20 %";
         assert_eq!(text(plain), plain);

@@ -26,7 +26,7 @@ use symphony_model::alert::Rule;
 
 pub use self::{
     line::Line,
-    list_notices::{list_page, standing},
+    list_notices::{describe_list_state, list_page},
     notices::Notices,
     text::{encoded, many},
 };

@@ -21,7 +21,7 @@ pub fn list_page(sha256: &str) -> String {
 }
 
 /// Returns where a list stands, in sentences.
-pub fn standing(list: &PriceList) -> String {
+pub fn describe_list_state(list: &PriceList) -> String {
     let ListEffect { new, changed, gone, .. } = list.effect;
     match list.state {
         ListState::Waiting | ListState::Accepted => "The list waits to be read.".to_owned(),
@@ -80,7 +80,7 @@ impl Notices {
             ListState::Stored if has_new_doubt => "is stored, but needs a look".to_owned(),
             _ => return None,
         };
-        let mut paragraphs = vec![standing(list)];
+        let mut paragraphs = vec![describe_list_state(list)];
         if list.state == ListState::Stored && report.bad_rows > 0 {
             paragraphs.push("These rows were left out. Their items stay as they were.".to_owned());
             paragraphs.extend(report.problems.iter().take(ROWS_MAX).map(ToString::to_string));

@@ -1,4 +1,4 @@
-//! What users set on the Settings page. The database stores each as JSON.
+//! The values of the Settings page: the mail server and the general settings. The database stores each as JSON.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Gets pages: `crawl` chooses them, `robots` and `pace` decide whether and when, and `client` sends the requests.
+//! Gets pages: `crawl` chooses them, `robots` and `rate_limit` decide whether and when, and `client` sends the requests.
 //! `browser` runs the scripts of a page.
 
 pub(crate) mod browser;

@@ -25,7 +25,7 @@ use self::{
 };
 use crate::{
     LatestFindings, ScrapeError,
-    fetch::{client::Fetcher, crawl::CrawlLimits, rate_limit::Pace},
+    fetch::{client::Fetcher, crawl::CrawlLimits, rate_limit::RateLimiter},
     memory::MemoryBudget,
     plan::SitePlan,
     preview::api::PreviewPolicy,
@@ -90,7 +90,7 @@ pub(crate) struct Job {
     pub(crate) label: String,
     /// None if the run compares with its folder.
     pub(crate) comparison: Option<Comparison>,
-    pub(crate) pace: Arc<Pace>,
+    pub(crate) pace: Arc<RateLimiter>,
     pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) stop: CancellationToken,
 }

@@ -1,4 +1,4 @@
-//! What every role needs: its HTTP server, shutdown, systemd, OpenAPI, and the versions of formats.
+//! The parts that every role needs: its HTTP server, shutdown, systemd, OpenAPI, and the versions of formats.
 //!
 //! - `listen`: opens the HTTP server of a role, and answers health checks while the role starts.
 //! - `shutdown`, `systemd`: signals; readiness and watchdog.

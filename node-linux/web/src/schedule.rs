@@ -18,8 +18,8 @@ use tokio::{
 
 use crate::definitions::{Defined, DefinedSite, Definitions};
 
-/// Time without any poll after which the managers must have been away. That says nothing about a single scraper, so the
-/// schedule begins again, as under a new leader.
+/// If no scraper polls for this long, the managers were unreachable. No scraper counts as dead for that, so the schedule
+/// starts again, as under a new leader.
 const OUTAGE_AFTER: Duration = Duration::from_secs(10);
 
 /// Longest wait of a page for the progress of runs.

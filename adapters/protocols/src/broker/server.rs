@@ -1,4 +1,4 @@
-//! What a queue on a server needs beyond [`Broker`](super::Broker): other people set its policies, and can delete it.
+//! The operations that only a queue on a server has. Other people set its policies, and can delete it.
 
 use std::{convert::Infallible, time::Duration};
 

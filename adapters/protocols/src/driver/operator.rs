@@ -1,4 +1,4 @@
-//! What operators need from a running node: details, its recording, and a pause that survives restarts.
+//! Operators' requests to a running node: details, its recording, and a pause that survives restarts.
 
 use std::{
     fs::{self, File},

@@ -1,4 +1,4 @@
-//! Where the datagrams for each node go.
+//! Chooses the socket address for the datagrams to each node.
 
 use std::{collections::BTreeMap, io, net::SocketAddr};
 

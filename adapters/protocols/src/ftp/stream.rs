@@ -1,4 +1,4 @@
-//! What the stream of suppaftp needs from us: TLS, the encoding of names, timeouts, and our errors.
+//! Wraps the stream of suppaftp with TLS, the encoding of names, timeouts, and our errors.
 
 use std::{io, sync::Arc, time::Duration};
 

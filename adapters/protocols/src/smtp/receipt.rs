@@ -1,4 +1,4 @@
-//! What a server has answered for each recipient of a mail.
+//! The mail server's reply for each recipient of a mail.
 
 use super::MailError;
 

@@ -1,4 +1,4 @@
-//! Moves waiting alerts into rows of `mails`.
+//! Combines the waiting alerts of each channel into one mail or request in the outbox.
 
 use std::collections::HashMap;
 
@@ -20,7 +20,7 @@ use crate::write::Write;
 /// Most alerts that one mail stands for. They are deleted in one transaction.
 const MAIL_ALERTS_MAX: u32 = 250_000;
 
-/// Channels, and alerts, after which a transaction bundles no more. It keeps a promotion waiting.
+/// Most channels and alerts in one transaction. A long one would delay a new leader.
 const STEP_CHANNELS_MAX: usize = 50;
 const STEP_ALERTS_MAX: u64 = 1_000;
 

@@ -1,4 +1,4 @@
-//! What a new list is compared with: the last stored list of its feed, and the stored prices.
+//! Reads the last stored list of a feed and its prices, with which a new list is compared.
 
 use std::collections::HashMap;
 

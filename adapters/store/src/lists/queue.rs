@@ -1,4 +1,4 @@
-//! The versions of suppliers' files, and where each stands.
+//! The queue of fetched price lists, with the processing state of each.
 
 use serde::Deserialize;
 use symphony_model::{
@@ -40,7 +40,7 @@ const OF_FILE: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE sha256 = $1 ORDER BY id DESC LIMIT 10";
 
-const TROUBLED: &str = "
+const HELD_OR_REFUSED: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE state IN ('held', 'refused') ORDER BY id DESC LIMIT 50";
 
@@ -131,8 +131,8 @@ impl Store {
     }
 
     /// Returns the latest lists that need an operator.
-    pub async fn troubled_price_lists(&self) -> Result<Vec<PriceList>, DatabaseError> {
-        self.read(TROUBLED, &[]).await?.all()
+    pub async fn held_or_refused_lists(&self) -> Result<Vec<PriceList>, DatabaseError> {
+        self.read(HELD_OR_REFUSED, &[]).await?.all()
     }
 
     /// Carries out an operator's decision about a list. Returns whether its state allows that.

@@ -80,7 +80,8 @@ macro_rules! batch_row {
 
         #[test]
         fn statements_name_the_elements_of_a_batch_after_its_fields() {
-            let (fields, statements) = ([$(stringify!($field)),+], [$($statement),+]);
+            let fields = [$(stringify!($field)),+];
+            let statements = [$($statement),+];
             for element in statements.iter().flat_map(|statement| statement.split("value ->").skip(1)) {
                 let mut words = element.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
                 let place: usize = words.find_map(|word| word.parse().ok()).unwrap();

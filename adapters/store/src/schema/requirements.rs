@@ -1,4 +1,4 @@
-//! What Symphony needs of a database in PostgreSQL: an encoding, rights, and the extension `pg_trgm`.
+//! Checks that a PostgreSQL database has the needed encoding, rights, and the extension `pg_trgm`.
 
 use sqlx::migrate::MigrateError;
 use symphony_protocols::sql::{Connection, Obstacle, sqlstate};

@@ -1,4 +1,4 @@
-//! What a run compares with: the items that its site offers, and the notes of the last scraper.
+//! Reads the baseline of a scraper's run: the stored items of its site, and the notes of the last scraper.
 
 use serde::Deserialize;
 use symphony_model::{

@@ -43,7 +43,7 @@ const OF_PUSHOVER: Priorities = &[("low", -2), ("moderate", -1), ("normal", 0), 
 type Reader = fn(&mut Parts) -> Option<Vec<Destination>>;
 
 /// How the URLs of a scheme are read.
-struct Spelling {
+struct UrlSyntax {
     service: Service,
     reader: Reader,
     /// What an error advises.
@@ -72,10 +72,10 @@ pub(super) fn read(url: &str) -> Result<Vec<Destination>, String> {
 }
 
 pub(super) fn is_scheme(scheme: &str) -> bool {
-    spelling(&scheme.to_ascii_lowercase()).is_ok()
+    syntax(&scheme.to_ascii_lowercase()).is_ok()
 }
 
-fn spelling(scheme: &str) -> Result<Spelling, String> {
+fn syntax(scheme: &str) -> Result<UrlSyntax, String> {
     let (service, reader, form): (_, Reader, _) = match scheme {
         "ntfy" | "ntfys" => (Service::Ntfy, ntfy, "ntfy://TOPIC or ntfys://HOST/TOPIC"),
         "tgram" | "telegram" => (Service::Telegram, telegram, "tgram://BOT_TOKEN/CHAT_ID"),
@@ -97,14 +97,14 @@ fn spelling(scheme: &str) -> Result<Spelling, String> {
             );
         }
     };
-    Ok(Spelling { service, reader, form })
+    Ok(UrlSyntax { service, reader, form })
 }
 
 fn read_parts(url: &str) -> Result<Vec<Destination>, String> {
     let to_apprise_url = service_url::to_apprise_url(url);
     let (scheme, rest) = to_apprise_url.as_deref().unwrap_or(url).split_once("://").unwrap_or_default();
     let scheme = scheme.to_ascii_lowercase();
-    let Spelling { service, reader, form } = spelling(&scheme)?;
+    let UrlSyntax { service, reader, form } = syntax(&scheme)?;
     let mut parts = Parts::new(service, scheme.ends_with('s'), rest);
     if parts.options.remove("verify").is_some_and(|value| !is_yes(&value)) {
         return Err("remove `verify`: certificates are always checked, so add the server's authority to tls.ca".into());
@@ -268,7 +268,8 @@ fn discord(parts: &mut Parts) -> Option<Vec<Destination>> {
     let ping = parts.option(&["ping"]);
     // The words of a shop are in an embed, which mentions nobody.
     let mentions = ping.as_ref().map(|_| json!({"parse": ["everyone", "roles", "users"]}));
-    let (id, [token]) = (&parts.host, parts.path.as_slice()) else { return None };
+    let id = &parts.host;
+    let [token] = parts.path.as_slice() else { return None };
     [id, token].into_iter().chain(&thread).all(|it| is_token(it)).then_some(())?;
     let thread = thread.map(|thread| format!("&thread_id={thread}")).unwrap_or_default();
     // Without `wait`, Discord does not report a message that it drops.

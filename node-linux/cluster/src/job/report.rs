@@ -1,4 +1,4 @@
-//! What a node reports on its program and its check.
+//! A node's report on its job: the state of the program and of its health check.
 
 use std::fmt;
 

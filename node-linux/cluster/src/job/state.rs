@@ -1,4 +1,4 @@
-//! The state machine of a node's job: how runs of the program and results of the check make the node reluctant.
+//! The state machine of a node's job. A failed run or check makes the node reluctant: it leads only if no other can.
 //!
 //! The caller passes the time in.
 

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::{Cluster, MemberReport, VERSION, conflict, relayed, report::obstacles, unavailable, url_of};
 use crate::{duration::micros, job::ProgramState};
 
-/// The member of a refusal that names a path, if the action is not over. A `POST` to it goes on waiting.
+/// The field of an error response with the path of an unfinished action. A `POST` to it goes on waiting.
 pub const RESUME: &str = "resume";
 
 /// Longest wait of an operator for a node, of that node for another one, and of a leader for its successor. The last

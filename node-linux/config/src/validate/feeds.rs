@@ -72,7 +72,7 @@ fn check_link(check: &mut Check<'_>, feed: &FeedSettings, path: &Path) {
     if let Err(message) = address(url.expose()) {
         check.secret_problem(&path.key("url"), message);
     }
-    check.accept(feed_download::every(feed).map(drop), &path.key("every"));
+    check.accept(feed_download::poll_interval(feed).map(drop), &path.key("every"));
     check.require(!feed.user.as_ref().is_some_and(|user| user.contains(':')), &path.key("user"), "must have no colon");
     if feed.password.is_some() && feed.user.is_none() {
         check.secret_problem(&path.key("password"), "needs `user`");

@@ -1,4 +1,4 @@
-//! `symphony record`: collects the latest inputs of all nodes in a file.
+//! `symphony record`: downloads each node's recording of the election into one file, for `symphony replay`.
 
 use std::{collections::BTreeMap, fmt::Write as _, fs::File, io::Write as _, path::Path, process::ExitCode};
 

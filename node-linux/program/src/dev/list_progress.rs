@@ -1,4 +1,4 @@
-//! Follows the price lists of `dev --once` from the FTP folder and from links into the database.
+//! Follows the price lists of `dev --once` from the FTP folder and from URLs into the database.
 
 use std::time::Instant;
 
@@ -60,7 +60,7 @@ pub(super) async fn faults(Pipeline { database, lists, .. }: &Pipeline) -> Resul
             Failure::GivenUp(file) => format!("{} cannot be fetched; the page Problems says why", file.path),
         });
     }
-    for list in database.troubled_price_lists().await?.iter().filter(|list| list.state == ListState::Held) {
+    for list in database.held_or_refused_lists().await?.iter().filter(|list| list.state == ListState::Held) {
         faults.push(format!("the list {} waits for a decision on the page Problems", list.path));
     }
     for link in database.failing_links().await? {
@@ -72,7 +72,7 @@ pub(super) async fn faults(Pipeline { database, lists, .. }: &Pipeline) -> Resul
 /// Returns the refused lists, and the files that were given up.
 pub(super) async fn final_failures(database: &Store) -> Result<Vec<Failure>, DatabaseError> {
     let mut failures: Vec<_> = database.files_given_up().await?.into_iter().map(Failure::GivenUp).collect();
-    for list in database.troubled_price_lists().await?.into_iter().filter(|list| list.state == ListState::Refused) {
+    for list in database.held_or_refused_lists().await?.into_iter().filter(|list| list.state == ListState::Refused) {
         failures.push(Failure::Refused {
             id: list.id,
             path: list.path,

@@ -31,7 +31,7 @@ use self::{cookies::Cookies, proxy::Proxies};
 use super::{
     compression,
     destinations::{Destinations, NotPublic},
-    rate_limit::{Pace, Paused},
+    rate_limit::{Paused, RateLimiter},
     sitemap,
 };
 use crate::{
@@ -139,7 +139,7 @@ pub(crate) struct Fetcher {
     proxied: Option<Client>,
     proxies: Arc<Proxies>,
     destinations: Arc<Destinations>,
-    pub(crate) pace: Arc<Pace>,
+    pub(crate) pace: Arc<RateLimiter>,
     /// The configured time between requests.
     delay: Duration,
     pub(crate) cookies: Arc<Cookies>,
@@ -155,7 +155,7 @@ impl Fetcher {
     ///
     /// # Errors
     /// [`ScrapeError::Configuration`].
-    pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls, pace: Arc<Pace>) -> Result<Self, ScrapeError> {
+    pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls, pace: Arc<RateLimiter>) -> Result<Self, ScrapeError> {
         let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
         let headers = site.headers.iter().map(|(name, value)| {
             config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))

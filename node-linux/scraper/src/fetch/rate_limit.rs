@@ -18,7 +18,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(24 * 3600);
 const LEASE_CHECK_EVERY: Duration = Duration::from_millis(200);
 
 /// Keeps a minimum time between the starts of requests, and the pauses that the site asks for.
-pub(crate) struct Pace {
+pub(crate) struct RateLimiter {
     state: Mutex<PaceState>,
 }
 
@@ -41,7 +41,7 @@ impl fmt::Display for Paused {
     }
 }
 
-impl Default for Pace {
+impl Default for RateLimiter {
     fn default() -> Self {
         let state = PaceState { delay: Duration::ZERO, last: None, paused_until: Instant::now(), lease_end: None };
         Self { state: Mutex::new(state) }
@@ -55,7 +55,7 @@ impl PaceState {
     }
 }
 
-impl Pace {
+impl RateLimiter {
     /// Waits until the next request may start. No time is reserved, so a pause also holds requests that already wait.
     pub(crate) async fn wait(&self) -> Result<(), Paused> {
         loop {
@@ -114,8 +114,8 @@ mod tests {
 
     use super::*;
 
-    fn pace(delay: Duration) -> Pace {
-        let pace = Pace::default();
+    fn pace(delay: Duration) -> RateLimiter {
+        let pace = RateLimiter::default();
         pace.raise_delay(delay);
         pace
     }

@@ -1,4 +1,4 @@
-//! What a run has to tell its user: values that may be wrong, and everything that it left out.
+//! The warnings and errors of a run: values that may be wrong, and pages or items that were left out.
 
 use std::{collections::BTreeMap, fmt};
 

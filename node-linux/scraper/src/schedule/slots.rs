@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     ScrapeError, SiteProgress,
-    fetch::rate_limit::Pace,
+    fetch::rate_limit::RateLimiter,
     memory::MemoryBudget,
     run::{self, Comparison, Job, Shared},
     state::folder,
@@ -119,7 +119,7 @@ impl Slots {
             return;
         }
 
-        let pace = Arc::new(Pace::default());
+        let pace = Arc::new(RateLimiter::default());
         pace.lease(lease_end);
         for until in hosts.iter().filter_map(|host| self.paused_until.get(host)) {
             pace.pause(until.saturating_duration_since(Instant::now()));

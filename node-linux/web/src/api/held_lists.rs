@@ -12,7 +12,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::Serialize;
 use symphony_model::feed::{ListState, PriceList};
-use symphony_notify::standing;
+use symphony_notify::describe_list_state;
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
 use symphony_service::{
@@ -85,13 +85,13 @@ fn decision_route(action: &str, decision: Decision, summary: &str) -> Routes<Web
 }
 
 async fn list(State(web): State<WebState>) -> Result<Json<Vec<HeldList>>, Problem> {
-    let lists = web.database.troubled_price_lists().await.map_err(|error| read_failed(&error))?;
+    let lists = web.database.held_or_refused_lists().await.map_err(|error| read_failed(&error))?;
     Ok(Json(lists.into_iter().map(HeldList::from).collect()))
 }
 
 impl From<PriceList> for HeldList {
     fn from(list: PriceList) -> Self {
-        let reason = standing(&list);
+        let reason = describe_list_state(&list);
         let PriceList { id, settings, path, sha256, state, .. } = list;
         Self { id, feed: settings.name, path, sha256, state: state.name(), reason }
     }

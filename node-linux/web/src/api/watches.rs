@@ -147,7 +147,9 @@ impl WatchRequest {
         if recipient.contains("://") {
             Destination::parse(&recipient).map_err(|reason| format!("this is no channel: {reason}"))?;
         } else if !recipient.is_empty() && !smtp::is_address(&recipient) {
-            return Err(format!("{recipient:?} is no mail address. Enter one, such as name@example.org"));
+            // A mistyped URL of a channel is a secret.
+            let shown = if recipient.contains('/') { "This".to_owned() } else { format!("{recipient:?}") };
+            return Err(format!("{shown} is no mail address. Enter one, such as name@example.org"));
         }
         Ok(Watch { item_id: item.id.clone(), recipient, price_below, back_in_stock })
     }

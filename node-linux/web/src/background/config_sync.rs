@@ -1,4 +1,4 @@
-//! Keeps the feeds and rules of this node's configuration file declared in the database.
+//! Copies the feeds and rules of this node's configuration file into the database, and keeps them there.
 
 use std::time::Duration;
 

@@ -10,7 +10,7 @@ use reqwest::{
 use url::Url;
 
 use super::{Failure, Fetcher, GaveUp, location};
-use crate::{fetch::rate_limit::Pace, memory::PAGE_SIZE_MAX, page::FetchedPage, urls::is_same_site};
+use crate::{fetch::rate_limit::RateLimiter, memory::PAGE_SIZE_MAX, page::FetchedPage, urls::is_same_site};
 
 /// Beginnings of the names of headers that are not passed on: the client sets them, or they concern its connection.
 const OWN_HEADERS: &[&str] = &[
@@ -77,7 +77,7 @@ impl Fetcher {
 
     /// Returns a fetcher for another site, with the same rules and the same time between requests.
     pub(crate) fn with_own_pace(&self) -> Self {
-        let pace = Arc::new(Pace::default());
+        let pace = Arc::new(RateLimiter::default());
         pace.raise_delay(self.delay);
         Self { pace, retries: self.retries.min(OTHER_RETRIES_MAX), ..self.clone() }
     }

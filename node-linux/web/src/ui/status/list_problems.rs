@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use symphony_model::feed::ListState;
-use symphony_notify::{list_page, standing};
+use symphony_notify::{describe_list_state, list_page};
 use symphony_pipeline::access::session::Session;
 
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
 
 /// Returns sections with the links and lists that need an operator. The buttons need a session.
 pub(crate) async fn sections(web: &WebState, session: Option<&Session<'_>>) -> Markup {
-    let (lists, links) = match tokio::try_join!(web.database.troubled_price_lists(), web.database.failing_links()) {
+    let (lists, links) = match tokio::try_join!(web.database.held_or_refused_lists(), web.database.failing_links()) {
         Ok(found) => found,
         Err(error) => return html! { p.banner.bad { "The price lists cannot be shown: " (error) } },
     };
@@ -45,7 +45,7 @@ pub(crate) async fn sections(web: &WebState, session: Option<&Session<'_>>) -> M
                             li {
                                 div {
                                     b { a href=(list_page(&list.sha256)) { (list.file_name()) } " (" (list.settings.name) ")" }
-                                    p.alarm { (value::prose(&standing(list))) }
+                                    p.alarm { (value::prose(&describe_list_state(list))) }
                                 }
                                 @if session.is_some() {
                                     @let (name, label) = if list.state == ListState::Held { ("accept", "Accept") } else { ("retry", "Retry") };

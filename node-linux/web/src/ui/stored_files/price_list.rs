@@ -11,7 +11,7 @@ use symphony_model::{
     feed::{FeedSettings, ListReport, ListState, PriceList},
     records::StoredFile,
 };
-use symphony_notify::{many, standing};
+use symphony_notify::{describe_list_state, many};
 use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
@@ -77,7 +77,7 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<FilePage>, Datab
             @let is_troubled = matches!(list.state, ListState::Held | ListState::Refused) || list.report.bad_rows > 0;
             p.banner.bad[is_troubled].good[!is_troubled && list.state == ListState::Stored] {
                 a href=(list::url("/app/", [("site", list.settings.name.as_str())])) { (list.settings.name) }
-                ", " (time::full(list.modified_at_ms)) ": " (value::prose(&standing(list)))
+                ", " (time::full(list.modified_at_ms)) ": " (value::prose(&describe_list_state(list)))
                 @if list.state == ListState::Stored && list.report.bad_rows > 0 {
                     " " a href="#problems" { (many(list.report.bad_rows, "row")) " cannot be read." }
                 }

@@ -8,6 +8,7 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 use symphony_model::{
     definition::SettingsRequest, item::Item, preview::SitePreview, price::typed_amount, stock::Stock,
@@ -106,19 +107,29 @@ async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SiteP
     operator.send(Method::POST, "/v1/previews/site", &SettingsRequest(site.clone())).await
 }
 
-/// Adds what the user has chosen to a site. A limit is in `currency`.
+/// The settings of a rule that the form offers for a product.
+#[derive(Serialize)]
+struct ProductRule {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    price_below: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    price_fell: Option<u8>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    back_in_stock: bool,
+}
+
+/// Adds the user's choices to a site. A limit is in `currency`.
 fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<WantedSite, Problem> {
-    let mut rule = Map::new();
-    if let Some(limit) = data.filled(BELOW.key) {
-        let amount = typed_amount(limit).map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
-        rule.insert("price_below".into(), json!(format!("{amount} {currency}")));
-    } else if data.has(FALLS.key) {
-        rule.insert("price_fell".into(), json!(0));
-    }
-    rule.extend(data.has(BACK.key).then(|| ("back_in_stock".into(), json!(true))));
+    let amount = data.filled(BELOW.key).map(typed_amount).transpose();
+    let amount = amount.map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
+    let rule = ProductRule {
+        price_fell: (amount.is_none() && data.has(FALLS.key)).then_some(0),
+        price_below: amount.map(|amount| format!("{amount} {currency}")),
+        back_in_stock: data.has(BACK.key),
+    };
     Ok(WantedSite {
         site: data.apply_to(&wanted.site.into(), &SITE),
-        rule: (!rule.is_empty()).then_some(rule),
+        rule: json!(rule).as_object().filter(|settings| !settings.is_empty()).cloned(),
         paused: false,
     })
 }

@@ -13,7 +13,7 @@ use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest, State},
     feed::ListState,
 };
-use symphony_notify::{encoded, list_page, standing};
+use symphony_notify::{describe_list_state, encoded, list_page};
 use symphony_pipeline::{previews::Upload, problem::read_failed};
 use symphony_protocols::http::Problem;
 
@@ -162,7 +162,7 @@ async fn card(operator: &Operator, feed: &DefinitionView) -> Result<Markup, Prob
                 @match &latest {
                     Some(list) => {
                         a href=(list_page(&list.sha256)) { (list.file_name()) } ", " (time::ago(list.modified_at_ms, time::now_ms()))
-                        ": " (value::prose(&standing(list)))
+                        ": " (value::prose(&describe_list_state(list)))
                     }
                     None => "No list has been read yet.",
                 }
