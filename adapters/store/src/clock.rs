@@ -80,6 +80,9 @@ impl Store {
             }
             if let Some(step) = step {
                 write.session.run(MOVE_INVITATIONS, &[&now_ms, &step.size_ms()]).await?;
+            } else if let Some(skip_sync) = self.dialect.skip_sync {
+                // A reading alone may be lost. It must not hold the fence while a standby is away.
+                write.session.run(skip_sync, &[]).await?;
             }
 
             let mut log: ClockLog = write.session.run(SELECT, &[]).await?.first()?.unwrap_or_default();

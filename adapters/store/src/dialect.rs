@@ -18,6 +18,8 @@ pub(crate) struct Dialect {
     pub(crate) stop_writes: Option<&'static str>,
     /// Returns the number by which the server knows this connection, if other connections can be ended.
     pub(crate) own_number: Option<&'static str>,
+    /// Lets the commit wait for neither the disk nor a standby. None if a single transaction cannot choose that.
+    pub(crate) skip_sync: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(crate) commit: &'static str,
     /// Gives a long transaction more memory: for changed pages, or for the merges of the text index.
@@ -90,6 +92,7 @@ static POSTGRES: Dialect = Dialect {
     // granted in order.
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
+    skip_sync: Some("SET LOCAL synchronous_commit = off"),
     commit: "COMMIT",
     raise_memory: "SET LOCAL work_mem = '32MB'",
     commit_long: "COMMIT",
@@ -148,6 +151,7 @@ static SQLITE: Dialect = Dialect {
         RETURNING CAST(unixepoch('subsec') * 1000 AS INTEGER)",
     stop_writes: None,
     own_number: None,
+    skip_sync: None,
     commit: "DELETE FROM token; COMMIT",
     // With a checkpoint after 1,000 pages, each long transaction would write its pages twice. The others keep that
     // default, because the log never shrinks.

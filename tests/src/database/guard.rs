@@ -242,7 +242,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
     for table in written
         .into_iter()
         .chain(others)
-        .chain(["list_links", "last_lists", "preferences", "credentials", "matches"])
+        .chain(["list_links", "last_lists", "preferences", "credentials", "matches", "clock"])
         .chain(definitions)
     {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));

@@ -6,7 +6,7 @@ use url::Url;
 
 use super::{Destination, Service};
 
-/// Returns such a URL in Apprise's spelling.
+/// Returns such a URL in Apprise's syntax.
 pub(super) fn to_apprise_url(url: &str) -> Option<String> {
     let (scheme, rest) = url.split_once("://")?;
     let secure = match scheme.to_ascii_lowercase().as_str() {
@@ -35,7 +35,7 @@ pub(super) fn to_apprise_url(url: &str) -> Option<String> {
     }
 }
 
-/// Takes the URL of a workflow as it is. Apprise's spelling has no place for another trigger, or for `tenantId`.
+/// Takes the URL of a workflow as it is. Apprise's syntax has no place for another trigger, or for `tenantId`.
 pub(super) fn workflow(url: &str) -> Option<Destination> {
     let url = Url::parse(url).ok().filter(|url| url.scheme() == "https")?;
     let (way, _) = url.path().trim_end_matches('/').strip_suffix("/paths/invoke")?.split_once("/triggers/")?;

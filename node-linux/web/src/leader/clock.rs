@@ -61,7 +61,11 @@ async fn check(web: &WebState, token: &Token, saved: &mut Option<Reading>) -> Re
         web.scheduler.reload_after(save).await?;
         web.clock_steps.fetch_add(1, Ordering::Relaxed);
     } else {
-        save.await?;
+        match save.await {
+            // The next leader saves its own readings.
+            Ok(()) | Err(DatabaseError::Fenced(_)) => {}
+            Err(error) => return Err(error),
+        }
     }
     *saved = Some(Reading { term: token.term, at_ms, requested_at, received_at });
     Ok(())
