@@ -61,7 +61,7 @@ impl Database {
         Store::open(url, Some(tls)).await.map(Self)
     }
 
-    /// See [`Store::of_cluster`].
+    /// See [`Store::for_cluster`].
     #[must_use]
     pub fn of_cluster(self, name: &str, origin: u32) -> Self {
         Self(self.0.for_cluster(name, origin))

@@ -238,7 +238,10 @@ impl Stage {
         for (round, clocks) in (0..).zip([&[&database, &scrapers, &others][..], &[&database], &[&scrapers]]) {
             for seconds in [(4 - round) * HOUR, -(1 + round) * YEAR, (3 - round) * YEAR, 0] {
                 clocks.iter().for_each(|clock| clock.set_error(seconds));
-                self.moves_on(2).await;
+                // A state that is on its way at a step forward may need the next run, so the shops keep it that long.
+                self.drain().await;
+                self.truth.lock().unwrap().is_moving = true;
+                self.moves_on(1).await;
             }
             // A scraper without a folder knows nothing of the times that are stored.
             let name = self.busy_scraper();
