@@ -1,11 +1,7 @@
 //! Former names of hidden items, which the tests of release 0.2.1 use. Nothing else may use them.
 
 pub use crate::update::Update;
-use crate::{
-    alert::Limit,
-    item::{Fingerprint, Item, Money},
-    listing::comparison::ComparisonSelection,
-};
+use crate::{alert::Limit, item::Money, listing::comparison::ComparisonSelection};
 
 /// The former parent of these modules.
 pub mod steering {
@@ -21,13 +17,6 @@ pub mod steering {
 impl Limit {
     pub fn of(price: &Money) -> Option<Self> {
         Self::from_price(price)
-    }
-}
-
-#[doc(hidden)]
-impl Fingerprint {
-    pub fn of(item: &Item) -> i64 {
-        Self::from_item(item)
     }
 }
 

@@ -35,8 +35,7 @@ impl WebClient {
         &self,
         base_url: &str,
         kind: Kind,
-        parameter: &str,
-        value: &str,
+        (parameter, value): (&str, &str),
     ) -> Result<Page<DefinitionView>, ClientError> {
         let path = format!("{}?limit=200&{}", kind.path(), query(parameter, value));
         self.answer(self.client.get(join(base_url, &path))).await
@@ -49,8 +48,7 @@ impl WebClient {
     pub async fn definition(
         &self,
         base_url: &str,
-        kind: Kind,
-        name: &str,
+        (kind, name): (Kind, &str),
         action: DefinitionAction<'_>,
     ) -> Result<DefinitionView, ClientError> {
         let name = byte_serialize(name.as_bytes()).collect::<String>().replace('+', "%20");

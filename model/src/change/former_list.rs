@@ -41,7 +41,7 @@ impl FormerRow {
     pub fn new(item: &Item) -> Self {
         Self {
             id: fnv(item.id.as_bytes()),
-            fingerprint: Fingerprint::from_item(item),
+            fingerprint: Fingerprint::of(item),
             has_price: item.price().is_some(),
             has_stock: Stock::from_item(item).is_some(),
         }

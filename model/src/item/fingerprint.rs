@@ -15,7 +15,7 @@ pub struct Fingerprint(SipHasher13);
 
 impl Fingerprint {
     /// Returns the fingerprint of an item.
-    pub fn from_item(item: &Item) -> i64 {
+    pub fn of(item: &Item) -> i64 {
         item.fields.iter().fold(Self::new(&item.url), |hash, (name, value)| hash.value(name, value)).finish(&item.title)
     }
 
@@ -82,7 +82,7 @@ mod tests {
         for (url, title, name) in [("", "", "ab"), ("a", "", "b"), ("", "a", "b"), ("", "", "b")] {
             for value in &values {
                 let item = json!({"id": "a", "site": "s", "url": url, "title": title, "fields": {name: value}, "scraped_at_ms": 1});
-                assert!(seen.insert(Fingerprint::from_item(&serde_json::from_value(item.clone()).unwrap())), "{item}");
+                assert!(seen.insert(Fingerprint::of(&serde_json::from_value(item.clone()).unwrap())), "{item}");
             }
         }
     }

@@ -30,7 +30,7 @@ fn only_changed_rows_become_items_whether_they_are_held_or_read_again() {
     let before = items(&mut check(list(&|_| "1,50", "").into(), &settings, Scope::Whole).1.unwrap(), 0);
     let stored = |also: &[&str]| {
         let mut stored = StoredItems::default();
-        before.iter().for_each(|item| stored.add(&item.id, Some(Fingerprint::from_item(item))));
+        before.iter().for_each(|item| stored.add(&item.id, Some(Fingerprint::of(item))));
         also.iter().for_each(|id| stored.add(id, None));
         stored
     };

@@ -102,7 +102,7 @@ async fn an_earlier_release_reads_and_writes_the_same_rows(url: String) {
         store.visit_fingerprints("shop", |_, it| found = it).await.unwrap();
         found
     };
-    assert_eq!(fingerprint().await, Some(Fingerprint::from_item(&item(1))));
+    assert_eq!(fingerprint().await, Some(Fingerprint::of(&item(1))));
     if is_sqlite(&url) {
         let search = "SELECT id FROM items WHERE number IN (SELECT rowid FROM items_text WHERE items_text MATCH $1)";
         let search = sqlx::query_scalar(search).bind(r#"search_text : "lamps" AND search_text : "12.30""#);
@@ -121,7 +121,7 @@ async fn an_earlier_release_reads_and_writes_the_same_rows(url: String) {
     let titles: Vec<_> = database.latest_changes(&Default::default()).await.unwrap().rows;
     assert_eq!(titles.iter().map(|change| &change.values.title).collect::<Vec<_>>(), ["Elm"]);
     let now = Item { title: "Elm".into(), fields: [("stock".into(), json!(4321))].into(), ..item(1) };
-    for expected in [None, Some(Fingerprint::from_item(&now))] {
+    for expected in [None, Some(Fingerprint::of(&now))] {
         assert_eq!(fingerprint().await, expected);
         assert_eq!(found(&database, "elm 4321", ["stock", ""]).await, [item(1).id]);
         assert_eq!(found(&database, "12.30", ["", ""]).await, [""; 0]);

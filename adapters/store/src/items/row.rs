@@ -222,6 +222,6 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         retired_at_ms: notes.retired_at_ms,
         mpn: product::mpn(item),
         stock: Stock::from_item(item),
-        fingerprint: Fingerprint::from_item(item),
+        fingerprint: Fingerprint::of(item),
     }
 }

@@ -60,7 +60,8 @@ impl DefinitionClient {
         let mut all = Vec::new();
         let mut next = Some(String::new());
         while let Some(cursor) = next {
-            let page = self.with_retries(async |url| self.client.definitions(url, self.kind, "cursor", &cursor).await);
+            let page =
+                self.with_retries(async |url| self.client.definitions(url, self.kind, ("cursor", &cursor)).await);
             let page = page.await.map_err(|error| self.explain(error))?;
             all.extend(page.rows);
             next = page.next;
@@ -70,7 +71,7 @@ impl DefinitionClient {
 
     /// Returns the sites that start on a host.
     pub(super) async fn sites_on_host(&self, host: &str) -> Result<Vec<DefinitionView>, RequestError> {
-        let page = self.with_retries(async |url| self.client.definitions(url, self.kind, "host", host).await).await;
+        let page = self.with_retries(async |url| self.client.definitions(url, self.kind, ("host", host)).await).await;
         page.map(|page| page.rows).map_err(|error| self.explain(error))
     }
 
@@ -91,7 +92,7 @@ impl DefinitionClient {
     }
 
     async fn try_send(&self, name: &str, action: DefinitionAction<'_>) -> Result<DefinitionView, ClientError> {
-        self.with_retries(async |url| self.client.definition(url, self.kind, name, action).await).await
+        self.with_retries(async |url| self.client.definition(url, (self.kind, name), action).await).await
     }
 
     /// Repeats a request after a temporary error, at the leader if a node names it.
@@ -134,7 +135,7 @@ pub(in crate::commands) fn stored(kind: Kind, url: Option<&ServerUrl>, config: &
     let read = async {
         let (client, url) = manager::client(url, config).ok()?;
         let remote = DefinitionClient::new(kind, client, url);
-        remote.client.definitions(&remote.url, kind, "cursor", "").await.ok()?;
+        remote.client.definitions(&remote.url, kind, ("cursor", "")).await.ok()?;
         remote.all().await.ok()
     };
     let runtime = runtime::Builder::new_current_thread().enable_all().build().ok();
