@@ -1,7 +1,7 @@
 //! Sends one request to the leader, until there is a response about its content.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     sync::{
         Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
@@ -12,7 +12,7 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use symphony_client::WebClient;
 use symphony_model::{
-    api::ItemResult,
+    api::{ItemResult, ItemsResponse},
     change::reading::ItemBatch,
     records::{Incoming, Leader, Outcome},
     run::RunMessage,
@@ -252,8 +252,22 @@ impl Uploader {
         let url = &leader.url;
         let term = leader.token.term;
         match request {
-            Request::Items(items) => results_of(items, self.client.store_batch(url, term, items).await?.results),
+            Request::Items(items) => results_of(items, self.send_items(url, term, items).await?.results),
             Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
+        }
+    }
+
+    /// Sends a batch. A leader of release 0.1 refuses unknown members, so it gets the items without their readings.
+    async fn send_items(&self, url: &str, term: u64, batch: &ItemBatch) -> Result<ItemsResponse, ClientError> {
+        match self.client.store_batch(url, term, batch).await {
+            // That release tells the reason only in words.
+            Err(ClientError::Refused { status: 422, problem })
+                if problem.detail.as_ref().is_some_and(|detail| detail.contains("unknown field `readings`")) =>
+            {
+                let plain = ItemBatch { items: batch.items.clone(), readings: BTreeMap::new() };
+                self.client.store_batch(url, term, &plain).await
+            }
+            result => result,
         }
     }
 
