@@ -4,6 +4,7 @@ mod delivery;
 pub mod destination;
 mod http_target;
 mod index;
+pub mod new_low;
 
 use std::{cmp::Ordering, time::Duration};
 
@@ -42,6 +43,14 @@ pub struct Rule {
     pub price_below: Option<Limit>,
     /// Least fall for [`Event::PriceFell`], in hundredths of a percent.
     pub price_fell: Option<i64>,
+    /// Limit of [`Event::Target`].
+    pub target: Option<Limit>,
+    /// Least rise for [`Event::PriceRose`], in hundredths of a percent.
+    pub price_rose: Option<i64>,
+    /// Whether it is the alert of the [tracked product](crate::watchlist) that `site` names.
+    pub is_product_alert: bool,
+    /// Whether that product's offer decides the [`Event::PER_PRODUCT`], and not each of its variants.
+    pub per_product: bool,
     /// Fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
     pub changed: Vec<String>,
     /// The site for [`Event::Cheaper`].
@@ -61,7 +70,7 @@ pub struct Limit {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Channel {
-    /// Name of the rule; empty for a [`Watch`].
+    /// Name of the rule; empty for a [`Watch`] and for the alert of a tracked product.
     pub rule: String,
     /// Mail addresses; none for those of `mail.to`.
     pub to: Vec<String>,
@@ -73,7 +82,7 @@ pub struct Channel {
     /// One of those, which gets the alerts instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<Destination>,
-    /// With a destination: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
+    /// Without a name of a rule: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest_s: Option<u64>,
     /// [`Rule::cheaper_than`], which the alerts name.
@@ -101,6 +110,17 @@ pub enum Event {
     Changed,
     /// Another site has become cheaper than the chosen one, for the same [product](crate::change::product).
     Cheaper,
+    /// The price has come below the target, or is at a new low below it.
+    Target,
+    /// The price has fallen, and is not flapping.
+    AnyFall,
+    /// The price has risen by at least the percentage.
+    PriceRose,
+}
+
+impl Event {
+    /// See [`Rule::per_product`].
+    pub const PER_PRODUCT: [Self; 4] = [Self::Target, Self::AnyFall, Self::PriceRose, Self::BackInStock];
 }
 
 /// A change that a rule reports.
@@ -159,6 +179,11 @@ impl Limit {
         Some(Self { currency: price.currency.clone(), micros: price.micros()? })
     }
 
+    /// Returns the limit as a price.
+    pub fn price(&self) -> Money {
+        Money::of_micros(self.micros, self.currency.clone())
+    }
+
     fn is_above(&self, price: Option<&Self>) -> bool {
         price.is_some_and(|price| price.micros < self.micros && price.currency == self.currency)
     }
@@ -184,6 +209,15 @@ impl<'a> Examined<'a> {
             Event::PriceBelow => (rule.price_below.as_ref())
                 .is_some_and(|limit| limit.is_above(self.price.as_ref()) && !limit.is_above(self.old_price.as_ref())),
             Event::PriceFell => self.fall.zip(rule.price_fell).is_some_and(|(fall, least)| fall >= least),
+            // The history decides whether these two repeat an alert: see `new_low`.
+            Event::Target => rule.target.as_ref().is_some_and(|target| {
+                target.is_above(self.price.as_ref())
+                    && (self.fall.is_some() || !target.is_above(self.old_price.as_ref()))
+            }),
+            Event::AnyFall => self.fall.is_some(),
+            Event::PriceRose => {
+                rule.price_rose.is_some() && values.prices().is_some_and(|(old, new)| rule.reports_rise(old, new))
+            }
             Event::BackInStock => match (values.old_stock, values.stock) {
                 (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
                 (_, Some(Stock::InStock) | None) => *kind == ChangeKind::Back && !values.retired,
@@ -215,8 +249,43 @@ impl Rule {
     /// Returns the events of a change that this rule reports, if it [chooses](Rule::chooses) the item.
     pub fn events<'a>(&'a self, examined: &'a Examined<'_>) -> impl Iterator<Item = Event> + 'a {
         let is_of_site = self.site.as_ref().is_none_or(|site| *site == examined.change.site);
-        let events = [Event::PriceBelow, Event::PriceFell, Event::Changed, Event::Cheaper].iter().chain(&self.events);
+        let events =
+            [Event::PriceBelow, Event::PriceFell, Event::Changed, Event::Cheaper, Event::Target, Event::PriceRose]
+                .iter()
+                .chain(&self.events);
         events.copied().filter(move |event| is_of_site && examined.is(*event, self))
+    }
+
+    /// Returns whether it has any event.
+    pub fn has_event(&self) -> bool {
+        self.price_below.is_some()
+            || self.price_fell.is_some()
+            || self.target.is_some()
+            || self.price_rose.is_some()
+            || self.cheaper_than.is_some()
+            || !self.changed.is_empty()
+            || !self.events.is_empty()
+    }
+
+    /// Returns whether an event is decided after each check of a tracked product, and not for each change.
+    pub(crate) fn decides_per_product(&self, event: Event) -> bool {
+        self.is_product_alert && self.per_product && Event::PER_PRODUCT.contains(&event)
+    }
+
+    pub(crate) fn reports_rise(&self, old: &Money, new: &Money) -> bool {
+        let rise = new.whole_change_from(old).filter(|_| new.compare(old) == Some(Ordering::Greater));
+        rise.zip(self.price_rose).is_some_and(|(rise, least)| rise >= least)
+    }
+
+    /// Returns the channel of its alerts. That of a product has no name, like that of a watch, so all products with the
+    /// same recipients share their mails. A webhook keeps its request for each rule.
+    pub fn alert_channel(&self) -> Channel {
+        let mut channel = Channel { rival: self.cheaper_than.clone(), ..self.channel.clone() };
+        if self.is_product_alert && channel.webhook.is_none() {
+            channel.rule.clear();
+            channel.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
+        }
+        channel
     }
 
     /// Returns whether an item has the words and the field of this rule. `text` is its [`crate::text::searchable`].

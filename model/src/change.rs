@@ -202,6 +202,11 @@ impl ChangedValues {
 }
 
 impl Change {
+    /// Returns whether the price before this change was misread.
+    pub fn corrects_price(&self) -> bool {
+        self.values.correction && self.values.prices().is_some()
+    }
+
     /// Returns a number by which the most important changes come first: falls of prices by their size, then returns to stock.
     pub fn rank(&self) -> i64 {
         let ChangedValues { stock, old_stock, .. } = self.values;

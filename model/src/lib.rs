@@ -8,6 +8,7 @@
 //! - `feed`: whether a price list is stored, held or outdated.
 //! - `definition`: how requests and files change sites, feeds and rules.
 //! - `schedule`, `run`: which scraper reads a site next, and the condition of a site after a run.
+//! - `watchlist`: what a check means for a tracked product: its offer, its health and its alert.
 //! - `clock`: whether the wall clock has stepped.
 
 #[doc(hidden)]
@@ -29,6 +30,8 @@ pub mod item;
 pub mod lease;
 #[doc(hidden)]
 pub mod listing;
+#[doc(hidden)]
+pub mod page_url;
 pub mod pipeline;
 #[doc(hidden)]
 pub mod preview;
@@ -45,6 +48,8 @@ pub mod schema;
 #[doc(hidden)]
 pub mod secret;
 #[doc(hidden)]
+pub mod shop;
+#[doc(hidden)]
 pub mod stock;
 #[doc(hidden)]
 pub mod table;
@@ -52,6 +57,8 @@ pub mod table;
 pub mod text;
 #[doc(hidden)]
 pub mod update;
+#[doc(hidden)]
+pub mod watchlist;
 #[doc(hidden)]
 pub mod work;
 

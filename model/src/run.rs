@@ -2,10 +2,12 @@
 //!
 //! They travel in the queue of the items. Times are by the scraper's clock, in milliseconds since the Unix epoch.
 
+pub mod product;
 mod site;
 
 use serde::{Deserialize, Serialize};
 
+use self::product::ProductResult;
 pub use self::site::{Condition, SiteRuns};
 
 /// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
@@ -61,6 +63,9 @@ pub struct RunResult {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = RunMessage::GONE_MAX))]
     pub unread: Vec<UnreadItem>,
+    /// What was at the address of a tracked product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub product: Option<ProductResult>,
 }
 
 /// An item whose page has failed, or no longer shows it.

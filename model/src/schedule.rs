@@ -243,7 +243,7 @@ impl Schedule {
                 large_slots -= usize::from(is_large);
                 let ScheduledSite { site, version, wanted_at_ms, hosts, .. } = wanted.clone();
                 started.push(Running { site: id.clone(), hosts, version: Some(version), ..Running::default() });
-                orders.start.push(Grant { site, version, wanted_at_ms, is_large, settings: None });
+                orders.start.push(Grant { site, version, wanted_at_ms, is_large, settings: None, product: None });
             }
         }
         orders.next_in_ms = (now_ms + 1..i64::MAX).contains(&next_at_ms).then(|| next_at_ms.abs_diff(now_ms));

@@ -7,7 +7,7 @@ use std::{
 };
 
 use crate::{
-    alert::{Channel, Event, Examined, Rule, Rules, Watch},
+    alert::{Channel, Event, Examined, Limit, Rule, Rules, Watch},
     change::{
         Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
@@ -59,16 +59,39 @@ pub struct Raised {
     pub events: Vec<Event>,
     /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
     pub new_on: Option<String>,
+    /// The tracked product. Its alert waits for the other checks of its shop, so that a sale is one message.
+    pub product: Option<String>,
+    /// See [`Rule::target`].
+    pub target: Option<Limit>,
+}
+
+impl Raised {
+    /// Returns the alert of a rule about a change.
+    pub(crate) fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
+        Self {
+            change_id: change.id,
+            channel: rule.alert_channel(),
+            rank: change.rank(),
+            digest: rule.digest,
+            events,
+            new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
+            product: (rule.is_product_alert && rule.channel.webhook.is_none()).then(|| change.site.clone()),
+            target: rule.target.clone(),
+        }
+    }
 }
 
 impl<'a> Update<'a> {
     /// Begins with stored items. Their changes get the ids after `last_id`, and are checked against rules and watches.
     pub fn new(states: Vec<ItemState>, watches: &[Watch], rules: &'a Rules, last_id: i64, now_ms: i64) -> Self {
         let mut by_item: HashMap<_, Vec<_>> = HashMap::new();
+        let states: BTreeMap<_, _> = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
         for watch in watches {
-            by_item.entry(watch.item_id.clone()).or_default().push(Rule::from(watch));
+            // A watch that waits with the alert of its product becomes one alert with it.
+            let site = states.get(&watch.item_id).map(|state| &state.item.site);
+            let is_product_alert = site.is_some_and(|site| rules.product_alert(site).is_some());
+            by_item.entry(watch.item_id.clone()).or_default().push(Rule { is_product_alert, ..Rule::from(watch) });
         }
-        let states = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
         Self {
             states,
             offers: Offers::default(),
@@ -117,7 +140,7 @@ impl<'a> Update<'a> {
             }
         };
         let Some(change) = change.and_then(|change| reading.judge(change)) else { return };
-        if change.values.correction && change.values.prices().is_some() {
+        if change.corrects_price() {
             self.states.get_mut(&change.item_id).into_iter().for_each(ItemState::forget_old_price);
         }
         self.record(change);
@@ -208,15 +231,9 @@ impl<'a> Update<'a> {
             let examined = LazyCell::new(|| Examined::new(reported.as_ref().unwrap_or(&change)));
             let text = LazyCell::new(|| text::searchable(item));
             for rule in self.rules.candidates(item, || &text).chain(watches) {
-                if rule.events(&examined).next().is_some() && rule.chooses(item, &text) {
-                    self.alerts.push(Raised {
-                        change_id: change.id,
-                        channel: Channel { rival: rule.cheaper_than.clone(), ..rule.channel.clone() },
-                        rank: change.rank(),
-                        digest: rule.digest,
-                        events: rule.events(&examined).collect(),
-                        new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
-                    });
+                let events: Vec<_> = rule.events(&examined).filter(|event| !rule.decides_per_product(*event)).collect();
+                if !events.is_empty() && rule.chooses(item, &text) {
+                    self.alerts.push(Raised::new(rule, &change, events));
                 }
             }
         }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::definition::Source;
-use crate::{item::Item, lease::RunProgress, reach::Reach};
+use crate::{item::Item, lease::RunProgress, reach::Reach, watchlist::ExpectedProduct};
 
 /// Largest request or answer, in bytes.
 pub const BODY_SIZE_MAX: usize = 8 * 1024 * 1024;
@@ -34,6 +34,8 @@ pub enum WorkRequest {
     Notes { site: SiteRef },
     /// Replaces those notes. The answer is `done`.
     KeepNotes { site: SiteRef, hash: String, notes: String },
+    /// Stores the picture of a tracked product as a `data:` URL, or notes that its `source` has none. The answer is `done`.
+    KeepPicture { site: SiteRef, source: String, picture: Option<String> },
     /// Retires items that the site's settings no longer lead to. The answer is `done`.
     Retire { site: SiteRef, ids: Vec<String>, at_ms: i64 },
 }
@@ -163,6 +165,9 @@ pub struct Grant {
     pub is_large: bool,
     /// The settings of a site from the API. A site from a file runs with the scraper's own.
     pub settings: Option<Value>,
+    /// What the run should find, if the site is a tracked product.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub product: Option<ExpectedProduct>,
 }
 
 /// The time at which an item was stored, and its id.

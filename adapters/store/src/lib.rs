@@ -86,7 +86,7 @@ mod items {
     mod inbox;
     mod lost_messages;
     pub(crate) mod matching;
-    mod messages;
+    pub(crate) mod messages;
     pub(crate) mod present;
     mod retirement;
     mod row;
@@ -110,6 +110,15 @@ mod search {
 mod products {
     mod comparison;
     pub(crate) mod matches;
+}
+
+/// Tracked products.
+mod watchlist {
+    pub(crate) mod check;
+    pub(crate) mod edit;
+    pub(crate) mod list;
+    mod pictures;
+    mod row;
 }
 
 /// Files from the FTP server.
@@ -177,5 +186,10 @@ pub use self::{
     transfer::{
         backup::{BackupInfo, backup, backup_has_items, prepare_restore},
         copy::copy,
+    },
+    watchlist::{
+        check::ProductRun,
+        edit::ProductEdit,
+        list::{ProductLabel, ProductSet},
     },
 };

@@ -25,6 +25,11 @@ pub struct Rules {
 }
 
 impl Rules {
+    /// Returns the alert of the tracked product with this name, unless it is paused.
+    pub fn product_alert(&self, site: &str) -> Option<&Rule> {
+        self.by_site.get(site)?.iter().filter_map(|place| self.all.get(*place)).find(|rule| rule.is_product_alert)
+    }
+
     /// Returns all rules that [choose](Rule::chooses) an item of their site, and possibly others, in their order. `text`
     /// returns the item's [`crate::text::searchable`].
     pub fn candidates<'t>(&self, item: &Item, text: impl FnOnce() -> &'t str) -> impl Iterator<Item = &Rule> {

@@ -25,7 +25,13 @@ pub struct AlertSettings {
     pub(crate) value: Option<String>,
     price_below: Option<PriceLimit>,
     price_fell: Option<Percentage>,
+    target: Option<PriceLimit>,
+    price_rose: Option<Percentage>,
     cheaper_than: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    any_fall: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    per_product: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     back_in_stock: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -53,6 +59,7 @@ impl AlertSettings {
             (self.out_of_stock, Event::OutOfStock),
             (self.new, Event::New),
             (self.gone, Event::Gone),
+            (self.any_fall, Event::AnyFall),
         ];
         Rule {
             channel: Channel {
@@ -69,6 +76,10 @@ impl AlertSettings {
             value: self.value.as_deref().map(fold),
             price_below: self.price_below.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
             price_fell: self.price_fell.map(|fall| fall.0),
+            target: self.target.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
+            price_rose: self.price_rose.map(|rise| rise.0),
+            is_product_alert: false,
+            per_product: self.per_product,
             cheaper_than: self.cheaper_than.clone(),
             changed: self.changed.clone(),
             events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use symphony_model::{
-    alert::{Alert, Examined, Rule},
+    alert::{Alert, Examined, Rule, new_low},
     change::Change,
     item::Item,
     text,
@@ -25,7 +25,11 @@ pub fn alerts(rule: &Rule, changes: &[Change], items: &HashMap<String, Item>) ->
         item.is_some_and(|item| rule.chooses(&item, &text::searchable(&item)))
     };
     let alert = |change: &Change| {
-        let events: Vec<_> = rule.events(&Examined::new(change)).collect();
+        let mut events: Vec<_> = rule.events(&Examined::new(change)).collect();
+        if new_low::may_repeat(&events) {
+            let history = changes.iter().rev().filter(|other| other.id < change.id && other.item_id == change.item_id);
+            new_low::drop_repeats(&mut events, rule.target.as_ref(), change, history);
+        }
         let is_reported = !events.is_empty() && (!filters_items(rule) || is_chosen(change));
         is_reported.then(|| Alert { events, change: change.clone() })
     };

@@ -1,7 +1,7 @@
 //! Words notifications, and sends those that go over HTTP.
 //!
-//! - `notices`, `list_notices`: the wording of alerts, summaries and problems. `line` describes one change, and `draft` lays
-//!   a notice out.
+//! - `notices`, `list_notices`, `product_notices`: the wording of alerts, summaries and problems. `line` describes one
+//!   change, and `draft` lays a notice out.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
 //! - `sample`, `dry_run`: try a channel or a rule.
@@ -14,6 +14,7 @@ mod escape;
 mod line;
 mod list_notices;
 mod notices;
+mod product_notices;
 mod receiver;
 mod refusal;
 pub mod sample;
@@ -28,6 +29,7 @@ pub use self::{
     line::Line,
     list_notices::{describe_list_state, list_page},
     notices::Notices,
+    product_notices::product_page,
     text::{encoded, many},
 };
 

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Most changes that a mail lists. Some mail programs cut a mail after 100 KB.
-const LISTED_MAX: usize = 100;
+pub(crate) const LISTED_MAX: usize = 100;
 
 /// Most changes that a summary lists if all of them are new items, as in a first run.
 const LISTED_NEW_MAX: usize = 10;
@@ -55,16 +55,24 @@ impl Notices {
             return Draft { subject, ..draft }.message(changes.total()).to(destination);
         }
         let reason = match channel.rule.as_str() {
-            "" => "Symphony sent this because of a watch on the item's page, where you can also remove it.".to_owned(),
+            "" => "Symphony sent this because of an alert on the product's page, where you can change or remove it."
+                .to_owned(),
             rule => format!("Symphony sent this because of the rule \"{rule}\"."),
         };
         Draft { reason, ..draft }.to(&channel.to)
     }
 
-    /// Returns the mail about the changes of a run.
-    pub fn run_summary(&self, RunSummary { site, result, changes, .. }: &RunSummary) -> (MailText, Envelope) {
+    /// Returns the mail about the changes of a run. That of a tracked product names its `shop`.
+    pub fn run_summary(
+        &self,
+        RunSummary { site, result, changes, .. }: &RunSummary,
+        shop: Option<&str>,
+    ) -> (MailText, Envelope) {
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
-        let mut draft = self.list(changes, None, listed_max, &format!("/app/changes?site={}", encoded(site)));
+        let page =
+            if shop.is_some() { "/app/changes".to_owned() } else { format!("/app/changes?site={}", encoded(site)) };
+        let site = shop.unwrap_or(site);
+        let mut draft = self.list(changes, None, listed_max, &page);
         draft.subject = format!("{} ({site})", draft.subject);
         draft.paragraphs = vec![format!("{site}: {}.", counts(changes))];
         if let Some(result) = result {
@@ -178,7 +186,7 @@ impl Notices {
         )
     }
 
-    fn item_page(&self, id: &str) -> Option<String> {
+    pub(crate) fn item_page(&self, id: &str) -> Option<String> {
         self.link(&format!("/app/items/{}", encoded(id)))
     }
 

@@ -1,8 +1,9 @@
 //! One run over one site, in three steps: `baseline` loads what the database has, `scrape` crawls the site and
-//! publishes what differs, and `finish` writes the state and the report.
+//! publishes what differs, and `finish` writes the state and the report. `product` checks a tracked product.
 
 mod baseline;
 mod finish;
+mod product;
 mod scrape;
 
 use std::{
@@ -14,6 +15,7 @@ use std::{
 };
 
 use symphony_config::{Scraper, Site};
+use symphony_model::watchlist::ExpectedProduct;
 use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
@@ -90,6 +92,8 @@ pub(crate) struct Job {
     pub(crate) label: String,
     /// None if the run compares with its folder.
     pub(crate) comparison: Option<Comparison>,
+    /// None unless the site is a tracked product.
+    pub(crate) product: Option<ExpectedProduct>,
     pub(crate) pace: Arc<RateLimiter>,
     pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) stop: CancellationToken,

@@ -63,6 +63,8 @@ pub enum HttpMethod {
     Post,
     /// `PUT`.
     Put,
+    /// `PATCH`.
+    Patch,
     /// `DELETE`.
     Delete,
     /// `OPTIONS`.
@@ -75,6 +77,7 @@ impl HttpMethod {
             Self::Get => "get",
             Self::Post => "post",
             Self::Put => "put",
+            Self::Patch => "patch",
             Self::Delete => "delete",
             Self::Options => "options",
         }

@@ -36,6 +36,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
             HttpMethod::Get => MethodFilter::GET,
             HttpMethod::Post => MethodFilter::POST,
             HttpMethod::Put => MethodFilter::PUT,
+            HttpMethod::Patch => MethodFilter::PATCH,
             HttpMethod::Delete => MethodFilter::DELETE,
             HttpMethod::Options => MethodFilter::OPTIONS,
         };

@@ -18,6 +18,7 @@ pub(crate) mod settings;
 mod status;
 mod uploads;
 pub(crate) mod watches;
+pub(crate) mod watchlist;
 mod work;
 
 use std::sync::LazyLock;
@@ -80,6 +81,7 @@ fn groups() -> Vec<Group> {
     vec![
         Group::new("Items", items::routes().merge(symphony_pipeline::items::routes())),
         Group::new("Changes", symphony_pipeline::changes::routes().merge(runs::routes())),
+        Group::new("Watchlist", watchlist::routes()).forwarded(),
         Group::new("Comparison", comparison::routes()).forwarded(),
         Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
         Group::new("Imports, previews and settings", configuration).private().forwarded(),

@@ -6,3 +6,4 @@ pub(crate) mod outbox;
 pub(crate) mod price_lists;
 pub(crate) mod retention;
 pub(crate) mod task;
+pub(crate) mod watchlist;

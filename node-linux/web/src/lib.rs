@@ -6,7 +6,7 @@
 //! - `ui`: the pages under `/app`. Their forms call the API.
 //! - `api`: the routes under `/v1`.
 //! - `leader`: the tasks of the leader, such as reading price lists. `background`: the tasks of every node.
-//! - `managers`: requests from this node to the managers.
+//! - `managers`: requests from this node to the managers. `watchlist`: puts the tracked products together.
 //! - `state`: the handles that all handlers and tasks share.
 //! - `schedule`: which scraper runs which site. `alerting`: the links in alerts.
 //! - `definitions`: this node's copy of the sites, feeds and rules.
@@ -31,6 +31,7 @@ mod state;
 mod stored_file;
 mod ticks;
 mod ui;
+mod watchlist;
 
 pub use self::{
     api::leader_api,

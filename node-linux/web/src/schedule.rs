@@ -97,6 +97,9 @@ impl Scheduler {
         for grant in &mut orders.start {
             let site = loaded.defined.as_ref().and_then(|defined| defined.site(&grant.site.id));
             grant.settings = site.filter(|site| site.declared_by.is_empty()).map(|site| site.settings.clone());
+            if let Some(product) = loaded.defined.as_ref().and_then(|defined| defined.product(&grant.site.name)) {
+                grant.product = Some(Box::pin(self.database.expected_product(token, product)).await?);
+            }
         }
         let preview_token = Some(symphony_pipeline::access::preview_token(&self.bearer));
         Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))

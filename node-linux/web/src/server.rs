@@ -20,7 +20,7 @@ use super::WebState;
 use crate::{
     api,
     background::{config_sync, database_health, general_settings, row_counts},
-    leader::{clock, definitions, outbox, price_lists, retention},
+    leader::{clock, definitions, outbox, price_lists, retention, watchlist},
     ui::{self, Frames},
 };
 
@@ -43,6 +43,7 @@ pub async fn serve(
         task::spawn(definitions::run(web.clone())),
         task::spawn(price_lists::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
+        task::spawn(watchlist::run(web.clone())),
         task::spawn(general_settings::run(web.clone())),
     ];
     let routes = router(web.clone(), own_queue)

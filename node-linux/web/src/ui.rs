@@ -1,6 +1,6 @@
 //! HTML pages under `/app`. They work without scripts and load nothing from other sites.
 //!
-//! - `products`, `tracking`, `stored_files`, `status`, `account`: the pages, by subject.
+//! - `watchlist`, `products`, `tracking`, `stored_files`, `status`, `account`: the pages, by subject.
 //! - `api_reference`, `logout`: the API page, and the end of a session.
 //! - `forms`, `widgets`, `frame`: the parts that pages are built from.
 //!
@@ -15,6 +15,7 @@ mod products;
 mod status;
 mod stored_files;
 mod tracking;
+mod watchlist;
 mod widgets;
 
 use axum::{
@@ -33,7 +34,7 @@ use self::{
     account::{login, settings},
     forms::actions,
     frame::{assets, layout::Section, response::Page},
-    products::{changes, compare, item, items, same_product, watch_submit},
+    products::{changes, compare, items, same_product, watch_submit},
     status::{live::LivePage, problems},
     stored_files::{files, price_list},
     tracking::{add, feeds, import, rules, site, sites},
@@ -50,11 +51,15 @@ pub(crate) fn routes(frames: Frames) -> Router<WebState> {
     Router::new()
         .route("/", get(|| async { Redirect::temporary("/app/") }))
         .route("/app", get(|| async { Redirect::temporary("/app/") }))
-        .route("/app/", get(items::page).layer(overviews.clone()))
+        .route("/app/", get(watchlist::start_page).layer(overviews.clone()))
+        .route("/app/watchlist", get(watchlist::list::page))
+        .route("/app/products/{name}", get(watchlist::product::page))
+        .route("/app/products/{name}/picture", get(watchlist::picture::content))
+        .route("/app/items", get(items::page).layer(overviews.clone()))
         .route("/app/changes", get(changes::page).layer(overviews.clone()))
         .route("/app/compare", get(compare::page).layer(overviews.clone()))
         .route("/app/sites", get(sites::page).layer(overviews))
-        .route("/app/items/{id}", get(item::page))
+        .route("/app/items/{id}", get(watchlist::item_page))
         .route("/app/items/{id}/watch", post(watch_submit::set))
         .route("/app/items/{id}/unwatch", post(watch_submit::remove))
         .merge(data)
@@ -81,6 +86,8 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/password", get(login::invitation).post(login::set_password))
         .route("/app/actions", post(actions::run))
         .route("/app/items/{id}/match", get(same_product::choices).post(same_product::submit))
+        .route("/app/watchlist", post(watchlist::actions::submit))
+        .route("/app/products/{name}", post(watchlist::product::submit))
         .route("/app/add", get(add::page).post(add::submit))
         .route("/app/import", get(import::page).post(import::submit).layer(with_file))
         .route("/app/sites/{name}", get(site::page))

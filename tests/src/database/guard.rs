@@ -90,7 +90,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 17], &[2]].concat());
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 19], &[2]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -205,7 +205,8 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     database.keep_letters(&[letter("m", None)]).await.unwrap();
     let mut session = AnyConnection::connect(url).await.unwrap();
     let rows = "INSERT INTO preferences VALUES ('n', '1'); INSERT INTO credentials VALUES ('h', 'token', 'n', 0, NULL); \
-                INSERT INTO matches VALUES ('i', 'p')";
+                INSERT INTO matches VALUES ('i', 'p'); INSERT INTO product_pictures VALUES ('n', 1, 'p'); \
+                INSERT INTO tracked_products VALUES ('n', 'u', 's', NULL, 0, '{}', '{}', '{}')";
     let end = if is_sqlite(url) { "DELETE FROM token; COMMIT" } else { "COMMIT" };
     execute(&mut session, &format!("BEGIN; {}; {rows}; {end}", carry(url, 5, 1))).await.unwrap();
     (database, session)
@@ -243,6 +244,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
         .into_iter()
         .chain(others)
         .chain(["list_links", "last_lists", "preferences", "credentials", "matches", "clock"])
+        .chain(["tracked_products", "product_pictures"])
         .chain(definitions)
     {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));

@@ -6,13 +6,26 @@
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
-use symphony_model::update::Raised;
+use symphony_model::{
+    alert::new_low,
+    change::{Change, ChangeQuery},
+    update::Raised,
+};
 use symphony_protocols::sql::DatabaseError;
 
+use crate::changes::history::{self, First};
 use crate::mails::channels;
 use crate::query::value::{self, batch_row};
 use crate::sites::runs;
 use crate::write::Write;
+
+/// Earlier changes of an item that are read to tell a new low.
+const HISTORY_MAX: u32 = 200;
+
+/// The summary of a product's run releases its alerts. If the run's result is lost, the summary is due after this time.
+const RESULT_WAIT_MS: i64 = 30_000;
+
+const AWAIT_RESULT: &str = "UPDATE sites SET digest_due_at_ms = COALESCE(digest_due_at_ms, $2) WHERE name = $1";
 
 const INSERT: &str = "
     INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank)
@@ -33,7 +46,30 @@ batch_row! {
     }
 }
 
-/// Stores alerts, once for each of their receivers. Those about new items are held while their site has its first run.
+/// Removes the alerts that only repeat an earlier one. Their `changes` must be stored.
+pub(crate) async fn drop_repeats(
+    write: &mut Write,
+    alerts: &mut Vec<Raised>,
+    changes: &[Change],
+) -> Result<(), DatabaseError> {
+    for alert in &mut *alerts {
+        if !new_low::may_repeat(&alert.events) {
+            continue;
+        }
+        let place = changes.partition_point(|change| change.id < alert.change_id);
+        let Some(change) = changes.get(place).filter(|change| change.values.old_price.is_some()) else { continue };
+
+        let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
+        let earlier =
+            history::between(&mut write.session, &query, 0, change.id - 1, First::Latest, HISTORY_MAX).await?;
+        new_low::drop_repeats(&mut alert.events, alert.target.as_ref(), change, earlier.iter());
+    }
+    alerts.retain(|alert| !alert.events.is_empty());
+    Ok(())
+}
+
+/// Stores alerts, once for each of their receivers. Some are held until the summary of their site's run: those of tracked
+/// products, and those about new items in a first run.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
     if alerts.is_empty() {
         return Ok(());
@@ -45,6 +81,14 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
             in_first_run.insert(site);
         }
     }
+    let products: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.product.as_deref()).collect();
+    let mut in_check = BTreeSet::new();
+    for product in products {
+        if write.session.run(AWAIT_RESULT, &[&product, &(write.now_ms + RESULT_WAIT_MS)]).await?.changed() > 0 {
+            in_check.insert(product);
+        }
+    }
+
     let usual = channels::read(&mut write.session).await?;
     let mut rows = Vec::new();
     let mut receivers = HashMap::new();
@@ -56,13 +100,15 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
                 place.insert(split.iter().map(value::json).collect::<Result<Vec<_>, _>>()?)
             }
         };
+        let first_run = alert.new_on.as_deref().filter(|site| in_first_run.contains(site));
+        let check = alert.product.as_deref().filter(|product| in_check.contains(product));
         for channel in receivers {
             rows.push(NewAlert {
                 channel_hash: hex::encode(Sha256::digest(&channel).get(..12).unwrap_or_default()),
                 channel: channel.clone(),
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,
-                held_for: alert.new_on.as_deref().filter(|site| in_first_run.contains(site)).unwrap_or_default(),
+                held_for: first_run.or(check).unwrap_or_default(),
                 due_at_ms: value::after(write.now_ms, alert.digest),
                 rank: alert.rank,
             });

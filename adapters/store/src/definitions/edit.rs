@@ -23,15 +23,21 @@ const FORGET_SCRAPERS: &str = "
     DELETE FROM definition_sources WHERE digest = '' AND id LIKE 'scraper-%'
     AND NOT EXISTS (SELECT 1 FROM definition_keys WHERE key = 'source:' || definition_sources.id)";
 
-/// These give the runs and the held alerts of the site `$1` the name `$2`. Items and changes follow in steps.
-const RENAME: [&str; 3] = [
+/// These give the runs, the held alerts and the product of the site `$1` the name `$2`. Items and changes follow in steps.
+const RENAME: [&str; 7] = [
     "DELETE FROM sites WHERE name = $2 AND name <> $1",
     "UPDATE sites SET name = $2 WHERE name = $1",
     "UPDATE alerts SET held_for = $2 WHERE held_for = $1",
+    "DELETE FROM tracked_products WHERE name = $2 AND name <> $1",
+    "UPDATE tracked_products SET name = $2 WHERE name = $1",
+    "DELETE FROM product_pictures WHERE name = $2 AND name <> $1",
+    "UPDATE product_pictures SET name = $2 WHERE name = $1",
 ];
 
 /// No run of a removed site ends, so its summary and its held alerts wait no longer.
 const HURRY_SUMMARY: &str = "UPDATE sites SET digest_due_at_ms = 0 WHERE name = $1 AND digest_due_at_ms IS NOT NULL";
+
+const DELETE_PICTURE: &str = "DELETE FROM product_pictures WHERE name = $1";
 
 /// These let a removed feed begin anew if it is added again: it finds the files that were not stored, and reads the
 /// latest stored one again, because its settings differ.
@@ -132,7 +138,7 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
         }
         if new.state == State::Removed && row.is_none_or(|row| row.body.state != State::Removed) {
             let of_lists = RESET_LISTS.into_iter().filter(|_| new.kind == Kind::Feed);
-            for statement in of_lists.chain([HURRY_SUMMARY]).collect::<Vec<_>>() {
+            for statement in of_lists.chain([HURRY_SUMMARY, DELETE_PICTURE]).collect::<Vec<_>>() {
                 write.session.run(statement, &[&new.name]).await?;
             }
         }

@@ -60,7 +60,7 @@ pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -
 
 /// Writes the items, their changes and their alerts.
 pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
-    let Update { states, changes, alerts, .. } = update;
+    let Update { states, changes, mut alerts, .. } = update;
     let (sender, batches) = oneshot::channel();
     // While the database works, another thread prepares the items, and frees their memory.
     let preparing = task::blocking(move || drop(sender.send(row::Batches::new(&states))));
@@ -68,6 +68,7 @@ pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), Da
         history::insert(write, &changes).await?;
         let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
+        raised::drop_repeats(write, &mut alerts, &changes).await?;
         raised::insert(write, &alerts).await
     };
     join(preparing, writing).await.1

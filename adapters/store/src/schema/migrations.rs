@@ -68,6 +68,7 @@ const FILES: &[Files] = &[
     files!("0029_prices"),
     files!("0030_replica_identity"),
     files!("0031_clock"),
+    files!("0032_watchlist"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

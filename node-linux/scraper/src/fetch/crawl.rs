@@ -6,6 +6,7 @@ mod outcomes;
 use std::{collections::BTreeSet, sync::Arc};
 
 use symphony_config::Site;
+use symphony_model::run::product::{Failure, ProblemCause};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use url::Url;
@@ -17,6 +18,7 @@ use super::{
     visit::{Visit, VisitContext, VisitRequest, visit},
 };
 use crate::{
+    extract::content::Obstacle,
     memory::SMALL_ITEMS_MAX,
     plan::{Mode, SitePlan, UrlPattern},
     progress::{
@@ -68,6 +70,8 @@ pub(crate) struct Crawl<'a> {
     is_cut: bool,
     uses_cache: bool,
     start_failure: Option<String>,
+    /// Why the first page that has failed could not be fetched.
+    first_error: Option<Failure>,
     /// Whether a start page has answered with something else than HTML.
     pub(crate) starts_at_file: bool,
     /// The settings that have found something.
@@ -102,6 +106,7 @@ impl<'a> Crawl<'a> {
             is_cut: false,
             uses_cache: true,
             start_failure: None,
+            first_error: None,
             starts_at_file: false,
             matched: BTreeSet::new(),
             statistics: Statistics { complete: true, ..Statistics::default() },
@@ -158,6 +163,24 @@ impl<'a> Crawl<'a> {
     pub(crate) fn failure(&self) -> Option<String> {
         let nothing = self.statistics.pages_fetched + self.statistics.pages_unchanged == 0;
         nothing.then(|| self.start_failure.clone().unwrap_or_else(|| "no start page leads to a page".to_owned()))
+    }
+
+    /// Returns why the crawl has found no item at the address of a tracked product.
+    pub(crate) fn product_failure(&self) -> Failure {
+        let statistics = &self.statistics;
+        if let Some(error) = &self.first_error {
+            error.clone()
+        } else if statistics.limits_reached.contains("retry_after") {
+            Failure::new(ProblemCause::Blocked, "it asks for a pause")
+        } else if self.exploration.obstacle == Some(Obstacle::Block) {
+            Failure::new(ProblemCause::Blocked, "it shows a test for robots")
+        } else if statistics.pages_missing > 0 {
+            ProblemCause::Missing.into()
+        } else if statistics.links_off_site > 0 {
+            Failure::new(ProblemCause::NoProduct, "it leads to another website")
+        } else {
+            ProblemCause::NoProduct.into()
+        }
     }
 
     /// Returns a sentence for each selector and pattern that has found nothing on any page.
@@ -223,6 +246,7 @@ impl<'a> Crawl<'a> {
                 self.frontier.pop();
                 self.statistics.pages_disallowed += 1;
                 tracing::debug!(url = %target.url, "robots.txt keeps us out");
+                self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, &reason));
                 self.miss(&target, &reason);
             } else if target.hops == 0 && self.pages_started >= self.limits.pages_max {
                 self.cut("pages_max", self.pages_limit());
@@ -286,6 +310,7 @@ impl<'a> Crawl<'a> {
     }
 
     fn give_up(&mut self, target: &Target, reason: &str) {
+        self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, reason));
         self.statistics.errors += 1;
         self.statistics.complete = false;
         if target.via == Via::Start {

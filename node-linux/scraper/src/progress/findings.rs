@@ -63,6 +63,10 @@ impl Findings {
         self.warn(sentence, format_args!("{:?} on {}", item.title, item.url));
     }
 
+    pub(crate) fn is_broken(&self) -> bool {
+        self.0.keys().any(|(severity, _)| *severity == Severity::Broken)
+    }
+
     pub(crate) fn append(&mut self, mut other: Self) {
         self.0.append(&mut other.0);
     }

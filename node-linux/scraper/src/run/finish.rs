@@ -53,7 +53,7 @@ impl SiteRunner {
         started: StartTime,
         removals: Option<PendingRemovals>,
     ) -> io::Result<(Finished, Notes)> {
-        let Crawled { mut diff, context, history, routes, mut statistics, absent, failure } = crawled;
+        let Crawled { mut diff, context, history, routes, mut statistics, absent, failure, product, .. } = crawled;
         let plan = &*self.plan;
         let folder = &self.folder;
         let complete = statistics.complete && failure.is_none();
@@ -102,7 +102,7 @@ impl SiteRunner {
         if !reports.is_empty() {
             self.shared.waiting.add(folder.clone());
         }
-        let end = RunEnd { result: RunResult { reports, unread, ..statistics.result() }, gone };
+        let end = RunEnd { result: RunResult { reports, unread, product, ..statistics.result() }, gone };
         Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, stored_routes, reader)))
     }
 

@@ -7,10 +7,11 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
+use symphony_model::run::product::ProductResult;
 use symphony_protocols::task;
 use tokio::sync::mpsc;
 
-use super::{Opened, SiteRunner};
+use super::{Opened, SiteRunner, product::ProductCheck};
 use crate::{
     ScrapeError,
     fetch::{browser::Browser, crawl::Crawl, price_drops::PriceDrops, visit::VisitContext},
@@ -45,6 +46,7 @@ pub(super) struct Crawled {
     pub(super) absent: Absent,
     /// Why the run says nothing about the site: no page could be read, or no known item was found.
     pub(super) failure: Option<ScrapeError>,
+    pub(super) product: Option<ProductResult>,
 }
 
 impl Crawled {
@@ -78,9 +80,13 @@ impl SiteRunner {
         let may_retire = self.job.comparison.is_some();
 
         let mut crawl = Crawl::new(Arc::clone(&context), &history, self.limits, &self.meter, &self.job.stop);
-        let Some(mut differ) = self.crawl_and_publish(&mut crawl, differ, publisher, &mut journal).await? else {
+        let mut check = self.job.product.as_ref().map(ProductCheck::new);
+        let Some(mut differ) =
+            self.crawl_and_publish(&mut crawl, check.as_mut(), differ, publisher, &mut journal).await?
+        else {
             return Ok(None);
         };
+        let product = check.as_ref().map(|check| check.result(&crawl, &differ.diff));
         let failure = self.check_crawl(&mut crawl, &mut differ.diff);
         let mut absent = Absent::default();
         if crawl.statistics.complete && failure.is_none() {
@@ -92,7 +98,11 @@ impl SiteRunner {
             let mut second_pass =
                 crawl.second_pass(gone::skippable_pages(&differ.diff, &history, &crawl.frontier.routes, &absent.gone));
             differ.only = Some(absent.gone.clone());
-            let Some(updated) = self.crawl_and_publish(&mut second_pass, differ, publisher, &mut journal).await? else {
+            let mut second_check = self.job.product.as_ref().map(ProductCheck::new);
+            let Some(updated) = self
+                .crawl_and_publish(&mut second_pass, second_check.as_mut(), differ, publisher, &mut journal)
+                .await?
+            else {
                 return Ok(None);
             };
             differ = updated;
@@ -106,7 +116,7 @@ impl SiteRunner {
         let Crawl { frontier, statistics, findings, .. } = crawl;
         let mut diff = differ.diff;
         diff.findings.append(findings);
-        let crawled = Crawled { diff, context, routes: frontier.routes, history, statistics, absent, failure };
+        let crawled = Crawled { diff, context, routes: frontier.routes, history, statistics, absent, failure, product };
         if may_retire && !crawled.absent.gone.is_empty() {
             return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
         }
@@ -137,6 +147,7 @@ impl SiteRunner {
         };
         let (mut differ, history) = task::blocking(prepare).await??;
         differ.is_uncompared = !is_compared && self.shared.settings.run_messages;
+        differ.is_correction = self.job.product.as_ref().is_some_and(|product| product.is_correction);
 
         let context = Arc::new(VisitContext {
             plan: Arc::clone(&self.plan),
@@ -164,6 +175,7 @@ impl SiteRunner {
     async fn crawl_and_publish(
         &self,
         crawl: &mut Crawl<'_>,
+        mut check: Option<&mut ProductCheck<'_>>,
         mut differ: Differ,
         publisher: &Publisher<'_>,
         journal: &mut Journal,
@@ -173,9 +185,12 @@ impl SiteRunner {
         let (queue, queued) = mpsc::channel(QUEUE_MAX);
         let crawling = async {
             let sender = sender;
-            while let Some(page_items) = crawl.next().await
-                && sender.send(Continue(page_items)).await.is_ok()
-            {}
+            while let Some(page_items) = crawl.next().await {
+                let is_admitted = check.as_mut().is_none_or(|check| check.admits(&page_items));
+                if is_admitted && sender.send(Continue(page_items)).await.is_err() {
+                    break;
+                }
+            }
             // Held items are released only at the end of a crawl that was not interrupted.
             if !self.job.stop.is_cancelled() {
                 let pages = self

@@ -132,7 +132,8 @@ impl Slots {
         let budget = Arc::new(MemoryBudget::new(Arc::clone(&self.large_runs)));
         let stop = self.shutdown.child_token();
         let name = site.name.clone();
-        let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, pace, budget, stop });
+        let product = grant.as_ref().and_then(|grant| grant.product.clone());
+        let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, product, pace, budget, stop });
         let settings = settings.map(|mut settings| {
             settings.id = Some(site.id.clone());
             settings

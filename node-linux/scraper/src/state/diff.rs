@@ -11,7 +11,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_model::item::Item;
+use symphony_model::{change::reading::Cause, item::Item};
 use tokio::sync::mpsc;
 use url::Url;
 
@@ -49,6 +49,8 @@ pub(crate) struct Differ {
     pub(crate) only: Option<HashSet<Hash128>>,
     /// Whether messages tell the leader that the ledger may differ from the database.
     pub(crate) is_uncompared: bool,
+    /// Whether the user has changed how the price is read.
+    pub(crate) is_correction: bool,
     pub(crate) diff: RunDiff,
 }
 
@@ -59,6 +61,8 @@ pub(crate) struct RunDiff {
     pub(crate) upgrade: ReaderUpgrade,
     /// Known items that their page shows, but not so that they can be read.
     pub(crate) unreadable: HashSet<Hash128>,
+    /// The variant that the address of the first page names.
+    pub(crate) named_variant: Option<Hash128>,
     /// Only the figures about items are set.
     pub(crate) statistics: Statistics,
     pub(crate) findings: Findings,
@@ -125,11 +129,13 @@ impl Differ {
             item_pages: HashSet::new(),
             only: None,
             is_uncompared: false,
+            is_correction: false,
             diff: RunDiff {
                 ledger,
                 seen: SeenItems::create(folder)?,
                 upgrade,
                 unreadable: HashSet::new(),
+                named_variant: None,
                 statistics: Statistics::default(),
                 findings: Findings::default(),
             },
@@ -261,7 +267,7 @@ impl Differ {
         let RunDiff { ledger, seen, upgrade, statistics, findings, .. } = &mut self.diff;
         let own_id = found.id;
         let id = id.or_else(|| Some(ledger.find(&found)?.0)).unwrap_or(own_id);
-        let cause = upgrade.cause(id, &found, page_id, ledger);
+        let cause = self.is_correction.then_some(Cause::Reader).or(upgrade.cause(id, &found, page_id, ledger));
         found.rename(id);
         self.identities.note(&found, page_id);
         let FoundItem { item, placement, canonical, .. } = found;

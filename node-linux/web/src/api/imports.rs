@@ -4,9 +4,8 @@
 //! a new URL. Sites of one host still take turns.
 
 mod changedetection;
+mod names;
 pub(crate) mod urls;
-
-use std::collections::{HashMap, HashSet};
 
 use axum::{
     Json,
@@ -16,10 +15,12 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use symphony_config::{Config, Site, definition::checked};
+use symphony_config::{Config, definition::checked};
 use symphony_model::{
-    definition::{Catalog, Expected, Kind, file_name},
-    text::fold,
+    definition::{Catalog, Expected, Kind},
+    page_url::without_tracking,
+    records::Token,
+    watchlist::TrackedSite,
 };
 use symphony_protocols::{http::Problem, task};
 use symphony_service::{
@@ -27,16 +28,20 @@ use symphony_service::{
     format::request::JsonBody,
     openapi::{HttpMethod, Operation},
 };
+use symphony_store::{DatabaseError, ProductEdit};
 use url::Url;
 
-use super::{authority, failure, files::UPLOADS, uploads};
-use crate::{WebState, definitions::Defined};
+use self::names::SiteNames;
+use super::{
+    authority, failure,
+    files::UPLOADS,
+    uploads,
+    watchlist::{alert, edit::own_title},
+};
+use crate::WebState;
 
 /// Most sites in one import.
 pub(crate) const IMPORTED_MAX: usize = 2000;
-
-/// Longest name that is made from a URL, in bytes. A number may follow.
-const NAME_SIZE_MAX: usize = 56;
 
 /// Sites to add.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -55,6 +60,9 @@ pub(crate) struct WantedSite {
     /// Whether it is added paused.
     #[serde(default)]
     pub(crate) paused: bool,
+    /// Your own title for a tracked product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) title: Option<String>,
 }
 
 /// What has become of an import.
@@ -73,6 +81,9 @@ pub(crate) struct Omission {
     pub(crate) what: String,
     /// Why, in words.
     pub(crate) reason: String,
+    /// The site that has this address already.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) tracked_by: Option<String>,
 }
 
 /// What all addresses of a file have in common.
@@ -83,6 +94,8 @@ struct FileQuery {
     every: Option<String>,
     /// Whether each address of a list gets a rule for falls of its price, and for its return to stock.
     alerts: bool,
+    /// Whether the rules have `per_product`, `target` and `any_fall`, as on the watchlist, and not `price_below` and `price_fell`.
+    per_product: bool,
 }
 
 /// The checked settings of a site and of its rule.
@@ -91,12 +104,15 @@ struct NewSite {
     site: Value,
     rule: Option<Value>,
     paused: bool,
+    product: Option<TrackedSite>,
+    title: Option<String>,
 }
 
 impl WantedSite {
     /// Returns the site of one product.
     pub(crate) fn for_product(url: &Url) -> Self {
-        let site = [("start".into(), vec![url.as_str()].into()), ("products_only".into(), true.into())];
+        let site =
+            [("start".into(), vec![without_tracking(url).as_str()].into()), ("products_only".into(), true.into())];
         Self { site: Map::from_iter(site), ..Self::default() }
     }
 
@@ -107,7 +123,7 @@ impl WantedSite {
 
 impl Omission {
     fn new(what: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self { what: what.into(), reason: reason.into() }
+        Self { what: what.into(), reason: reason.into(), tracked_by: None }
     }
 }
 
@@ -137,7 +153,7 @@ async fn import_json(
 
 async fn import_file(
     State(web): State<WebState>,
-    Query(FileQuery { every, alerts }): Query<FileQuery>,
+    Query(FileQuery { every, alerts, per_product }): Query<FileQuery>,
     body: Body,
 ) -> Result<Json<ImportReport>, Problem> {
     let permit = UPLOADS.acquire().await;
@@ -150,6 +166,9 @@ async fn import_file(
     let urls::Found { mut sites, left_out } = read.map_err(Problem::unprocessable)?;
     for wanted in &mut sites {
         wanted.site.entry("every").or_insert_with(|| every.clone().into());
+        if per_product {
+            alert::make_per_product(wanted.rule.get_or_insert_default());
+        }
     }
     add(&web, sites, left_out).await.map(Json)
 }
@@ -162,17 +181,34 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
     }
     let failed = |error| failure::write_failed(web, &fence, &error);
     let defined = web.definitions.current().await.map_err(failed)?;
+    let mut names = SiteNames::new(&defined, web.database.product_labels().await.map_err(failed)?);
     let config = web.config.clone();
-    let prepared = task::blocking(move || prepare(wanted, &defined, &config)).await;
-    let (mut sites, mut refused) = prepared.map_err(|_| Problem::unprocessable("the settings cannot be read"))?;
-    left_out.append(&mut refused);
-    // The rules come first, so that no site runs without its rule.
+    let prepare_all = move || wanted.into_iter().map(|wanted| prepare(wanted, &mut names, &config)).collect::<Vec<_>>();
+    let mut sites = Vec::new();
+    for prepared in
+        task::blocking(prepare_all).await.map_err(|_| Problem::unprocessable("the settings cannot be read"))?
+    {
+        match prepared {
+            Ok(site) => sites.push(site),
+            Err(omission) => left_out.push(omission),
+        }
+    }
+
+    // The sites come last, so that none runs without its product and its rule.
+    Box::pin(store_products(web, &fence, &sites)).await.map_err(failed)?;
+    let left_behind = defined.own_rules();
     for kind in [Kind::Rule, Kind::Site] {
         let names: Vec<_> = sites.iter().map(|new| new.name.clone()).collect();
         let put_all = |catalog: &mut Catalog| {
-            sites.retain(|NewSite { name, site, rule, paused }| {
+            sites.retain(|NewSite { name, site, rule, paused, .. }| {
                 let Some(settings) = (if kind == Kind::Site { Some(site) } else { rule.as_ref() }) else { return true };
-                let put = catalog.put(kind, name, settings.clone(), Expected::Absent);
+                let replaces = kind == Kind::Rule && left_behind.contains_key(name.as_str());
+                let put = catalog.put(
+                    kind,
+                    name,
+                    settings.clone(),
+                    if replaces { Expected::Anything } else { Expected::Absent },
+                );
                 let put = put.and_then(|_| catalog.set_paused(kind, name, *paused && kind == Kind::Site));
                 put.map_err(|refusal| left_out.push(Omission::new(name, refusal.to_string()))).is_ok()
             });
@@ -184,83 +220,43 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
     Ok(ImportReport { added: sites.into_iter().map(|new| new.name).collect(), left_out })
 }
 
-/// Names and checks the sites, and leaves out those whose URL is tracked.
-fn prepare(wanted: Vec<WantedSite>, defined: &Defined, config: &Config) -> (Vec<NewSite>, Vec<Omission>) {
-    let mut taken: HashSet<_> = defined.names().filter_map(file_name).collect();
-    let mut tracked: HashMap<Url, String> = HashMap::new();
-    for site in defined.sites() {
-        let start = site.settings.get("start").and_then(Value::as_array).into_iter().flatten();
-        tracked.extend(start.filter_map(|url| Some((page(url.as_str()?)?, site.name.clone()))));
+/// Gives the products among the sites their rows and their titles.
+async fn store_products(web: &WebState, fence: &Token, sites: &[NewSite]) -> Result<(), DatabaseError> {
+    let mut edits = Vec::new();
+    for NewSite { product, title, .. } in sites {
+        let Some(product) = product else { continue };
+        edits.push((product, ProductEdit::TrackAgain));
+        edits.extend(title.is_some().then(|| (product, ProductEdit::Title(title.clone()))));
     }
-    let mut prepare = |wanted: WantedSite| {
-        let url = page(wanted.url()).ok_or("start: expected a list of addresses")?;
-        if let Some(name) = tracked.get(&url) {
-            return Err(format!("the site {name} tracks it already"));
-        }
-        let WantedSite { mut site, rule, paused } = wanted;
-        let usual = name_for(&url, site.get("products_only") == Some(&Value::Bool(true)));
-        let mut names = std::iter::once(usual.clone()).chain((2..).map(|number| format!("{usual}-{number}")));
-        let free = || names.find(|name| file_name(name).is_none_or(|name| !taken.contains(&name))).into();
-        let name = site.entry("name").or_insert_with(free).as_str().unwrap_or_default().to_owned();
-        let site = checked(Kind::Site, site, &Value::Null, config)?;
-        let rule = rule.map(|mut rule| {
-            rule.extend(["name", "site"].map(|key| (key.to_owned(), name.as_str().into())));
-            checked(Kind::Rule, rule, &Value::Null, config)
-        });
-        let rule = rule.transpose()?;
-        if !taken.insert(file_name(&name).unwrap_or_default()) {
-            return Err(format!("the name {name} is taken"));
-        }
-        tracked.insert(url, name.clone());
-        Ok(NewSite { name, site, rule, paused })
-    };
-    let mut sites = Vec::new();
-    let mut left_out = Vec::new();
-    for wanted in wanted {
-        let url = urls::without_credentials(wanted.url());
-        match prepare(wanted) {
-            Ok(site) => sites.push(site),
-            Err(reason) => left_out.push(Omission::new(url, reason)),
-        }
-    }
-    (sites, left_out)
+    web.database.edit_products(fence, &edits).await
 }
 
-/// Returns a URL without its fragment, which the shop never sees.
-fn page(url: &str) -> Option<Url> {
-    let mut url = Url::parse(url).ok()?;
-    url.set_fragment(None);
-    Some(url)
-}
+/// Names and checks a site, unless its URL is tracked.
+fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result<NewSite, Omission> {
+    let shown_url = urls::without_credentials(wanted.url());
+    let omit = |reason: String| Omission::new(&shown_url, reason);
+    let url = names::page(wanted.url()).ok_or_else(|| omit("start: expected a list of addresses".into()))?;
+    let WantedSite { mut site, rule, paused, title } = wanted;
+    let is_product = site.get("products_only") == Some(&Value::Bool(true));
 
-/// Returns the host, and for a product the longest part of its path, which usually has its name.
-fn name_for(url: &Url, is_product: bool) -> String {
-    let words = |segment: &str| {
-        let text = url::form_urlencoded::parse(segment.as_bytes()).map(|(text, _)| fold(&text)).collect::<String>();
-        let words = text.split(|char: char| !char.is_ascii_alphanumeric());
-        words.filter(|word| !matches!(*word, "" | "html" | "htm" | "php")).collect::<Vec<_>>().join("-")
-    };
-    let mut segments: Vec<_> = url.path().split('/').filter(|_| is_product).map(words).collect();
-    segments.retain(|segment| !matches!(segment.as_str(), "product" | "products" | "catalogue" | "collections"));
-    let longest = segments.into_iter().max_by_key(|segment| segment.matches(char::is_alphabetic).count());
-    let mut name = format!("{}-{}", Site::name_for(url), longest.unwrap_or_default());
-    name.truncate(NAME_SIZE_MAX);
-    name.trim_end_matches(['-', '.']).to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_site_is_named_after_its_host_and_its_product() {
-        for (url, is_product, name) in [
-            ("https://www.shop.example/products/oak-table?variant=2", true, "shop.example-oak-table"),
-            ("https://shop.example/Gr%C3%BCner-Tee/dp/B01N.html", true, "shop.example-gruner-tee"),
-            ("https://shop.example/product/4711", true, "shop.example-4711"),
-            ("https://shop.example/lamps/", false, "shop.example"),
-        ] {
-            assert_eq!(name_for(&url.parse().unwrap(), is_product), name);
-        }
+    // Who names a site may mean another spelling to be another site.
+    let same_product = names.product_at(&url).filter(|_| is_product && !site.contains_key("name"));
+    if let Some(name) = names.site_at(&url).or(same_product) {
+        return Err(Omission { tracked_by: Some(name.clone()), ..omit(format!("the site {name} tracks it already")) });
     }
+
+    let name = site.entry("name").or_insert_with(|| names.suggest(&url, is_product).into());
+    let name = name.as_str().unwrap_or_default().to_owned();
+    let site = checked(Kind::Site, site, &Value::Null, config).map_err(omit)?;
+    let rule = rule.map(|mut rule| {
+        rule.extend(["name", "site"].map(|key| (key.to_owned(), name.as_str().into())));
+        checked(Kind::Rule, rule, &Value::Null, config)
+    });
+    let rule = rule.transpose().map_err(omit)?;
+    if !names.take(&name, url, is_product) {
+        return Err(omit(format!("the name {name} is taken")));
+    }
+
+    let product = TrackedSite::from_settings(&name, &site);
+    Ok(NewSite { name, site, rule, paused, product, title: title.as_deref().and_then(own_title) })
 }

@@ -14,7 +14,7 @@ use symphony_service::{
     format::request::JsonBody,
     openapi::{HttpMethod, Operation},
 };
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, ProductRun};
 
 use super::{
     authority::{self, Authorized},
@@ -42,14 +42,7 @@ async fn store(
     if count > max {
         return Err(Problem::unprocessable(format!("{count} gone items in one request: up to {max} are taken")));
     }
-    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
-    let site = defined.present_name(&message.site);
-    if let Some(result) = message.result.as_ref().filter(|result| !result.unread.is_empty()) {
-        let reported = Box::pin(report_unread(&web, &fence, site, message.started_at_ms, result)).await;
-        reported.map_err(|error| failure::write_failed(&web, &fence, &error))?;
-    }
-    let notice = message.result.as_ref().map(|result| web.alerting.notices().site_condition(site, result));
-    let gone = web.database.store_run(&fence, &message, &defined.rules, notice).await;
+    let gone = Box::pin(store_with_notices(&web, &fence, &message)).await;
     let gone = gone.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     if message.result.is_some() {
         web.alerting.run_ended.notify_one();
@@ -57,7 +50,27 @@ async fn store(
     Ok(Json(RunResponse { term: fence.term, gone }))
 }
 
-/// Reports the tracked products that a run is the first not to read. The keys make a repeated message harmless.
+/// Returns the number of items that the message marks as gone.
+async fn store_with_notices(web: &WebState, fence: &Token, message: &RunMessage) -> Result<u64, DatabaseError> {
+    let defined = web.definitions.current().await?;
+    let rules = &*defined.rules;
+    let Some(result) = &message.result else { return web.database.store_run(fence, message, rules, None).await };
+    let name = defined.present_name(&message.site);
+    let notices = web.alerting.notices();
+
+    if let Some(site) = defined.product(name) {
+        let word = |notice, product: &_, others: &_| notices.product_health(notice, product, others);
+        let run = ProductRun { message, result, site, sites: &defined.products, rules, word: &word };
+        return web.database.store_product_run(fence, &run).await;
+    }
+    if !result.unread.is_empty() {
+        report_unread(web, fence, name, message.started_at_ms, result).await?;
+    }
+    web.database.store_run(fence, message, rules, Some(notices.site_condition(name, result))).await
+}
+
+/// Reports the watched items, and those of start pages, that a run is the first not to read. The keys make a repeated
+/// message harmless.
 async fn report_unread(
     WebState { database, alerting, .. }: &WebState,
     fence: &Token,

@@ -100,6 +100,12 @@ async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<
             database.keep_site_notes(fence, &site.id, &hash, &notes).await?;
             WorkAnswer::Done
         }
+        WorkRequest::KeepPicture { site, source, picture } => {
+            if let Some(product) = defined.product(&current(site).name) {
+                database.keep_product_picture(fence, product, &source, picture.as_deref()).await?;
+            }
+            WorkAnswer::Done
+        }
         WorkRequest::Retire { site, ids, at_ms } => {
             database.retire_items(fence, &current(site).name, &ids, at_ms).await?;
             WorkAnswer::Done

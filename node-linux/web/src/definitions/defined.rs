@@ -14,6 +14,7 @@ use symphony_model::{
     feed::{FeedSettings, link::ListLink},
     reach::Reach,
     secret::PLACEHOLDER,
+    watchlist::TrackedSite,
 };
 
 /// The sites, feeds and rules that are not removed.
@@ -25,6 +26,8 @@ pub(crate) struct Defined {
     pub(crate) feeds: Arc<Feeds>,
     /// The digests of the web nodes that have declared their files, by the ids of their sources.
     pub(crate) nodes: BTreeMap<String, String>,
+    /// The sites that are tracked products, by their names.
+    pub(crate) products: BTreeMap<String, Arc<TrackedSite>>,
     sites: BTreeMap<Arc<str>, Arc<DefinedSite>>,
     /// The rows of feeds and rules, and of sites whose files differ.
     rows: BTreeMap<(Kind, String), Arc<Definition>>,
@@ -74,6 +77,10 @@ impl Feeds {
         feed_of(&self.all, path)
     }
 
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.all.iter().any(|feed| feed.name == name)
+    }
+
     pub(crate) fn is_active(&self, feed: &FeedSettings) -> bool {
         !self.paused.contains(&feed.name)
     }
@@ -100,6 +107,20 @@ impl Defined {
 
     pub(crate) fn site(&self, id: &str) -> Option<&DefinedSite> {
         self.sites.get(id).map(Arc::as_ref)
+    }
+
+    /// Returns the tracked product with this name.
+    pub(crate) fn product(&self, name: &str) -> Option<&TrackedSite> {
+        self.products.get(name).map(Arc::as_ref)
+    }
+
+    pub(crate) fn has_products(&self) -> bool {
+        !self.products.is_empty()
+    }
+
+    /// Returns the rules that were added with a site, by the present name of that site, which may be removed.
+    pub(crate) fn own_rules(&self) -> HashMap<&str, &Definition> {
+        self.rows_of(Kind::Rule).filter_map(|rule| Some((self.owner(rule)?, rule))).collect()
     }
 
     /// Returns the present name of a site that may have been renamed.
@@ -188,6 +209,7 @@ impl Defined {
             self.renamed.extend(names.map(|names| (row.id.clone(), names)));
             self.stale.insert(Kind::Site);
         }
+        self.apply_product(row);
         if !row.exists() {
             self.sites.remove(row.id.as_str());
             return;
@@ -209,6 +231,25 @@ impl Defined {
         self.sites.insert(row.id.as_str().into(), Arc::new(site));
     }
 
+    fn apply_product(&mut self, row: &Definition) {
+        let name_before = self.sites.get(row.id.as_str()).map(|site| &site.name);
+        // Another site may have taken that name meanwhile.
+        let name_before =
+            name_before.filter(|name| self.products.get(*name).is_some_and(|product| product.id == row.id));
+        let before = name_before.and_then(|name| self.products.remove(name));
+        let product = TrackedSite::from_definition(row);
+        if before.is_some() != product.is_some() {
+            self.stale.insert(Kind::Rule);
+        }
+        self.products.extend(product.map(|product| (row.name.clone(), Arc::new(product))));
+    }
+
+    /// Returns the site that a rule was added with. The rule has the name that the site had then.
+    fn owner<'a>(&'a self, rule: &'a Definition) -> Option<&'a str> {
+        let site = self.present_name(rule.settings.get("site")?.as_str()?);
+        (rule.declarations.is_empty() && self.present_name(&rule.name) == site).then_some(site)
+    }
+
     fn rows_of(&self, kind: Kind) -> impl Iterator<Item = &Definition> {
         self.rows.range((kind, String::new())..).map(|(_, row)| &**row).take_while(move |row| row.kind == kind)
     }
@@ -224,6 +265,9 @@ impl Defined {
             rule.channel.rule.clone_from(&row.name);
         }
         self.follow_renames(&mut rule);
+        let is_for_all_items = rule.words.is_empty() && rule.field.is_none();
+        rule.is_product_alert =
+            is_for_all_items && self.owner(row).is_some_and(|site| self.products.contains_key(site));
         Ok(rule)
     }
 }

@@ -1,16 +1,17 @@
 //! Turns ended runs and waiting alerts into rows of the outbox, on the leader. Managers send them.
 
 mod pace;
+mod rounds;
 
 use std::time::Duration;
 
-use symphony_model::records::Token;
+use symphony_model::{alert::Channel, records::Token};
 use symphony_store::{Bundle, DatabaseError, Store};
 use tokio::time::Instant;
 
-use self::pace::Pace;
+use self::{pace::Pace, rounds::Rounds};
 use super::task::LeaderTask;
-use crate::{WebState, alerting::Alerting};
+use crate::{WebState, alerting::Alerting, watchlist::labels::Labels};
 
 /// Time between searches for alerts that are due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -19,6 +20,7 @@ const EVERY: Duration = Duration::from_secs(1);
 pub(crate) async fn run(web: WebState) {
     let mut task = LeaderTask::new(&web, EVERY, "cannot turn alerts into mails; trying again");
     let mut pace = Pace::default();
+    let mut rounds = Rounds::default();
     loop {
         let token = tokio::select! {
             token = task.next() => token,
@@ -28,7 +30,7 @@ pub(crate) async fn run(web: WebState) {
             }
         };
         // One of the two may keep failing, which must not hold up the other.
-        let summaries = close_summaries(&web, &token).await;
+        let summaries = Box::pin(close_summaries(&web, &token, &mut rounds)).await;
         let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut pace).await;
         if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
             task.run_again_now();
@@ -38,12 +40,21 @@ pub(crate) async fn run(web: WebState) {
 }
 
 /// Returns whether more summaries may be due.
-async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, DatabaseError> {
+async fn close_summaries(web: &WebState, token: &Token, rounds: &mut Rounds) -> Result<bool, DatabaseError> {
     let WebState { database, config, alerting, .. } = web;
     let summaries = database.due_summaries().await?;
-    for summary in &summaries {
-        let is_wanted = summary.changes.total() > 0 && config.mails_runs(web.definitions.current().await?.has_rules());
-        let mail = is_wanted.then(|| alerting.notices().run_summary(summary));
+    if summaries.is_empty() {
+        return Ok(false);
+    }
+    let defined = web.definitions.current().await?;
+    let mut summaries = rounds.ready(database, &defined, summaries).await?;
+    for summary in &mut summaries {
+        let mut mail = None;
+        if summary.changes.total() > 0 && config.mails_runs(defined.has_rules()) {
+            let labels = Labels::read(database).await?;
+            labels.apply_to_changes(&mut summary.changes.first);
+            mail = Some(alerting.notices().run_summary(summary, labels.shop(&summary.site)));
+        }
         database.close_summary(token, summary, mail).await?;
     }
     Ok(!summaries.is_empty())
@@ -59,8 +70,19 @@ async fn bundle_alerts(
     let mut has_more = false;
     let mut due = database.due_channels().await?;
     pace.hold_back(&mut due, Instant::now());
+    if due.is_empty() {
+        return Ok(false);
+    }
+    let labels = Labels::read(database).await?;
     while !due.is_empty() {
-        let word = |channel: &_, bundle| alerting.notices().alerts(channel, bundle);
+        let word = |channel: &Channel, mut bundle| {
+            let mut channel = channel.clone();
+            if let Bundle::Mail(changes) = &mut bundle {
+                labels.apply_to_changes(&mut changes.first);
+                channel.rival.iter_mut().for_each(|site| labels.apply_to_site(site));
+            }
+            alerting.notices().alerts(&channel, bundle)
+        };
         let bundled = database.bundle_alerts(token, &due, word).await?;
         for (hash, bundled) in due.drain(..bundled.len()).zip(bundled) {
             let Some((channel, count)) = bundled else { continue };

@@ -154,6 +154,7 @@ impl Backup {
             ("browser".to_owned(), backend.is_some_and(|backend| backend != "html_requests").into()),
         ]);
         wanted.site.extend(every.map(|every| ("every".to_owned(), every)));
+        wanted.title = at(watch, "/title").as_str().map(str::to_owned);
         wanted.paused = at(watch, "/paused") == true;
 
         let overriding = tags.iter().find(|tag| at(tag, "/overrides_watch") == true);
@@ -246,7 +247,7 @@ mod tests {
         let watch = json!({
             "url": "https://a.example/oak", "processor": "restock_diff", "tags": ["t"], "paused": true, "headers": {},
             "fetch_backend": "system", "time_between_check": {"minutes": 5}, "time_between_check_use_default": true,
-            "restock": {"currency": "EUR"},
+            "restock": {"currency": "EUR"}, "title": "Our table",
         });
         let restock = json!({"price_change_min": 199.5, "in_stock_processing": "off"});
         let mut settings = json!({"requests": {"time_between_check": {"hours": 3, "days": null}}, "application": {}});
@@ -265,7 +266,10 @@ mod tests {
             "start": ["https://a.example/oak"], "products_only": true, "tags": ["Wood"], "every": "10800s", "headers": {},
             "browser": false,
         });
-        assert_eq!(later.0, json!([{"site": site, "rule": {"price_below": "199.5 EUR"}, "paused": true}]));
+        assert_eq!(
+            later.0,
+            json!([{"site": site, "rule": {"price_below": "199.5 EUR"}, "paused": true, "title": "Our table"}])
+        );
     }
 
     #[test]

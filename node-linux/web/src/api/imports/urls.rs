@@ -19,6 +19,7 @@ const QUOTED_LEN_MAX: usize = 100;
 
 /// The headings of the columns that are read.
 const URL_HEADINGS: [&str; 6] = ["url", "urls", "address", "addresses", "link", "links"];
+const TITLE_HEADINGS: [&str; 5] = ["title", "name", "product", "product name", "product title"];
 const TAG_HEADINGS: [&str; 2] = ["tag", "tags"];
 
 /// The sites in a file, and the parts of the file that are not imported.
@@ -36,6 +37,46 @@ pub(crate) fn parse(text: &str) -> Result<Url, String> {
     let url = page_url(&if is_domain { format!("https://{text}") } else { text.to_owned() });
     let url = url.ok().filter(|_| !text.contains(char::is_whitespace));
     url.ok_or_else(|| format!("“{}” is no address such as https://shop.example/oak-table", quoted(text)))
+}
+
+/// Returns the URLs in a text, such as one that a phone has shared. On a line with other words, a URL needs its scheme,
+/// `www.` or a path, so that "Found on Shop.example" names no product.
+pub(crate) fn find_all(text: &str) -> Result<Vec<Url>, String> {
+    let mut found = Vec::new();
+    for line in text.lines() {
+        let words: Vec<_> = line.split_whitespace().map(without_punctuation).collect();
+        let has_only_urls = words.iter().all(|word| parse(word).is_ok());
+        for word in words {
+            if word.contains("://") {
+                found.push(parse(word)?);
+            } else if has_only_urls || word.starts_with("www.") || word.contains('/') {
+                found.extend(parse(word).ok());
+            }
+        }
+    }
+    match text.trim() {
+        text if found.is_empty() && !text.is_empty() => parse(text).map(|url| vec![url]),
+        _ => Ok(found),
+    }
+}
+
+/// Removes what a sentence puts around a URL.
+fn without_punctuation(word: &str) -> &str {
+    // A URL may have another one in its query.
+    let start = ["https://", "http://"].iter().filter_map(|scheme| word.find(scheme)).min();
+    let parts = start.and_then(|start| word.split_at_checked(start)).filter(|(before, _)| !before.contains('/'));
+    let word = parts.map_or(word, |(_, url)| url).trim_start_matches(['(', '[']);
+
+    let mut word =
+        word.split(['"', '>', '”', '“', '»', '。', '，', '」']).find(|part| !part.is_empty()).unwrap_or(word);
+    loop {
+        word = word.trim_end_matches(['.', ',', ';', ':', '!', '?', '…']);
+        let closes_more = word.matches([')', ']']).count() > word.matches(['(', '[']).count();
+        match word.strip_suffix([')', ']']).filter(|_| closes_more) {
+            Some(shorter) => word = shorter,
+            None => return word,
+        }
+    }
 }
 
 /// Returns a URL that can be shown.
@@ -65,12 +106,13 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
     let mut sites = Vec::new();
     let mut left_out = Vec::new();
     let rows = table(&text, &mut left_out).unwrap_or_else(|| lines(&text));
-    for Row { line, address, tags } in rows {
+    for Row { line, address, title, tags } in rows {
         match parse(&address) {
             Ok(address) => {
                 let mut wanted = WantedSite { rule: has_alerts.then(usual_rule), ..WantedSite::for_product(&address) };
                 let tags = tags.split([',', ';']).map(str::trim).filter(|tag| !tag.is_empty());
                 wanted.site.insert("tags".into(), tags.collect());
+                wanted.title = Some(title).filter(|title| !title.is_empty());
                 sites.push(wanted);
             }
             Err(reason) => left_out.push(Omission::new(format!("line {line}"), reason)),
@@ -87,6 +129,7 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
 struct Row {
     line: u64,
     address: String,
+    title: String,
     tags: String,
 }
 
@@ -101,7 +144,7 @@ fn lines(text: &str) -> Vec<Row> {
     let row = |(line, text): (u64, &str)| {
         let split = text.split_once(char::is_whitespace).filter(|(first, _)| parse(first).is_ok());
         let (address, tags) = split.unwrap_or((text, ""));
-        Row { line, address: address.to_owned(), tags: tags.to_owned() }
+        Row { line, address: address.to_owned(), title: String::new(), tags: tags.to_owned() }
     };
     let is_heading = |text: &str| URL_HEADINGS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_matches('"')));
     filled.skip_while(|(_, text)| is_heading(text)).map(row).collect()
@@ -112,10 +155,11 @@ fn table(text: &str, left_out: &mut Vec<Omission>) -> Option<Vec<Row>> {
     let Table { headings, rows, address } = [b'\t', b';', b','].into_iter().find_map(|it| Table::parse(text, it))?;
     let width = headings.as_ref().or(rows.first())?.len();
     let tags = headings.as_ref().and_then(|headings| column(headings, &TAG_HEADINGS));
-    for place in (0..width).filter(|place| *place != address && Some(*place) != tags) {
+    let title = headings.as_ref().and_then(|headings| column(headings, &TITLE_HEADINGS));
+    for place in (0..width).filter(|place| ![Some(address), title, tags].contains(&Some(*place))) {
         let heading = headings.as_ref().and_then(|it| it.get(place)).filter(|heading| !heading.is_empty());
         let name = heading.map_or((place + 1).to_string(), quoted);
-        left_out.push(Omission::new(format!("column {name}"), "only the columns `url` and `tags` are read"));
+        left_out.push(Omission::new(format!("column {name}"), "only the columns `url`, `title` and `tags` are read"));
     }
     let row = |record: StringRecord| {
         let line = record.position().map_or(0, csv::Position::line);
@@ -124,7 +168,12 @@ fn table(text: &str, left_out: &mut Vec<Omission>) -> Option<Vec<Row>> {
             let reason = "it has more cells than the first row; put its address in quotes";
             left_out.push(Omission::new(format!("line {line}"), reason));
         }
-        (record.len() <= width).then(|| Row { line, address: cell(Some(address)), tags: cell(tags) })
+        (record.len() <= width).then(|| Row {
+            line,
+            address: cell(Some(address)),
+            title: cell(title),
+            tags: cell(tags),
+        })
     };
     Some(rows.into_iter().filter_map(row).collect())
 }
@@ -180,6 +229,23 @@ mod tests {
     }
 
     #[test]
+    fn an_address_is_found_in_a_shared_text() {
+        let lamp = "https://a.example/lamp_(red)";
+        for text in [
+            "Look at this: #",
+            "Lamp, 3.5 W, on Shop.example\n#\nSent from my phone",
+            "Nice (#).",
+            "see:#!",
+            "“#”",
+            "[Lamp](#)",
+        ] {
+            assert_eq!(find_all(&text.replace('#', lamp)), Ok(vec![lamp.parse().unwrap()]), "{text}");
+        }
+        assert_eq!(find_all("a.example b.example\nor www.c.example/x").unwrap().len(), 3);
+        assert!(find_all("a lamp").is_err() && find_all("a.example\nftp://b.example/").is_err());
+    }
+
+    #[test]
     fn an_address_keeps_its_commas_and_semicolons() {
         let both = [format!("{OAK} []"), "https://b.example/ []".to_owned()];
         let nothing = Vec::new();
@@ -191,12 +257,13 @@ mod tests {
 
     #[test]
     fn a_table_is_read_with_any_delimiter_and_encoding() {
-        let expected = (vec![format!(r#"{OAK} ["Küche"]"#)], vec!["column Name".to_owned(), "line 4".to_owned()]);
+        let expected = (vec![format!(r#"{OAK} ["Küche"]"#)], vec!["line 4".to_owned()]);
         for d in [",", ";", "\t"] {
             let text = format!("My list\nName{d}Link{d}Tags\nOak{d}\"{OAK}\"{d}Küche\nAsh{d}soon{d}\n{d}{d}\n");
             let utf_16: Vec<_> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
             for content in [text.as_bytes(), &utf_16, &WINDOWS_1252.encode(&text).0] {
                 assert_eq!(found(content), expected, "{d:?}");
+                assert_eq!(read(content, false).unwrap().sites[0].title.as_deref(), Some("Oak"));
             }
         }
     }

@@ -187,9 +187,7 @@ async fn execute(operator: &Operator, action: Action, kind: Kind, name: &str) ->
 /// Returns the rules that were added with a site. They have the name that it had then.
 async fn own_rules(operator: &Operator, kind: Kind, name: &str) -> Vec<String> {
     let (Kind::Site, Ok(defined)) = (kind, operator.console.web.definitions.current().await) else { return Vec::new() };
-    let own =
-        defined.rules_of(name).filter(|rule| rule.declarations.is_empty() && defined.present_name(&rule.name) == name);
-    own.map(|rule| rule.name.clone()).collect()
+    defined.own_rules().get(name).map(|rule| rule.name.clone()).into_iter().collect()
 }
 
 fn question(operator: &Operator, data: &FormData, chosen: &[(Kind, &str)]) -> Markup {

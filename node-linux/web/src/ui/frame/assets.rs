@@ -11,7 +11,8 @@ const STYLE: &str = concat!(
     include_str!("../../../assets/style.css"),
     include_str!("../../../assets/console.css"),
     include_str!("../../../assets/offers.css"),
-    include_str!("../../../assets/forms.css")
+    include_str!("../../../assets/forms.css"),
+    include_str!("../../../assets/watchlist.css")
 );
 
 pub(crate) static STYLE_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/style.css", STYLE));

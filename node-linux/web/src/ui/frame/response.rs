@@ -47,13 +47,13 @@ impl Page {
             .into_response()
     }
 
-    /// Builds an error page with a link to all items.
+    /// Builds an error page with a link to the start page.
     pub(crate) fn error(frame: &Frame, status: StatusCode, title: &str, advice: &str) -> Self {
         let body = html! {
             div.notice {
                 h1 { (title) }
                 p { (advice) }
-                p { a.button href="/app/" { "All items" } }
+                p { a.button href="/app/" { "Start page" } }
             }
         };
         Self { status, ..Self::ok(layout::page(frame, title, &body)) }

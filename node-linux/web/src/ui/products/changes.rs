@@ -25,6 +25,7 @@ use crate::{
         },
         widgets::{fields, list, offer, overview::Overviews, time, value},
     },
+    watchlist::labels::Labels,
 };
 
 const PATH: &str = "/app/changes";
@@ -115,17 +116,21 @@ async fn content(database: &Store, overviews: &Overviews, query: ChangesQuery) -
     let kind = kind.map(|kind| ChangeKind::from_name(&kind).ok_or_else(|| unknown(kind))).transpose()?;
     let query = ChangeQuery { site, kind, item, cursor, limit: None };
     let now_ms = time::now_ms();
-    let (page, overview) = tokio::try_join!(database.latest_changes(&query), overviews.latest(database))?;
+    let (mut page, overview) = tokio::try_join!(database.latest_changes(&query), overviews.latest(database))?;
     let mut falls = Vec::new();
     if query.cursor.is_none() && query.item.is_none() && matches!(query.kind, None | Some(ChangeKind::Changed)) {
         for (period, hours) in PERIODS {
             falls.push((period, database.largest_falls(query.site.as_deref(), now_ms, hours, FALLS_MAX).await?));
         }
     }
+    let labels = Labels::read(database).await?;
+    labels.apply_to_changes(&mut page.rows);
+    falls.iter_mut().flat_map(|(_, rows)| rows).for_each(|row| labels.apply_to_item(&mut row.stored.item));
+
     let shows_site = overview.sites.len() > 1;
     Ok(html! {
         div.heading { h1 { "Changes" } p.muted { "The latest first" } }
-        (form(&query, &overview.sites))
+        (form(&query, &labels.other_sites(&overview.sites)))
         (chips(&query, &page))
         @if falls.iter().any(|(_, rows)| !rows.is_empty()) {
             div.falls { @for (period, rows) in &falls { (largest_falls(period, rows, shows_site)) } }
@@ -227,7 +232,7 @@ fn reading_note(kind: ChangeKind, values: &ChangedValues) -> Option<&'static str
     }
     values.correction.then_some(match kind {
         ChangeKind::New | ChangeKind::Back => "Recognised since an upgrade",
-        ChangeKind::Changed => "Read differently since an upgrade",
+        ChangeKind::Changed => "Read differently since an upgrade or a new setting",
         ChangeKind::Gone => "No longer an item since an upgrade",
     })
 }

@@ -3,9 +3,12 @@
 use std::ops::Range;
 
 use maud::{Markup, html};
-use symphony_model::item::Money;
+use symphony_model::{
+    item::Money,
+    watchlist::{PriceStep, StepKind},
+};
 
-use super::price_history::{self, PriceStep};
+use super::price_history;
 use crate::ui::widgets::{time, value};
 
 /// Most prices that are drawn as dots.
@@ -24,80 +27,137 @@ struct Level<'a> {
     end_ms: Option<i64>,
     micros: i64,
     price: &'a Money,
+    is_sold_out: bool,
     /// Whether the line ends here.
     is_last: bool,
 }
 
-/// Returns a section with the prices of a site in its latest currency; nothing if there are none. `others` are further
-/// sites with their prices, and `switch` shows or hides them.
-pub(crate) fn prices(
-    site: &str,
-    steps: &[PriceStep],
-    others: &[(&str, Vec<PriceStep>)],
-    switch: &Markup,
-    now_ms: i64,
-) -> Markup {
-    let lines: Vec<_> = others.iter().map(|(_, steps)| levels(steps)).collect();
-    let levels = levels(steps);
-    // Of equal prices, the latest is marked.
-    let low = levels.iter().rev().min_by_key(|level| level.micros);
-    let high = levels.iter().max_by_key(|level| level.micros);
-    let (Some(first), Some(low), Some(high)) = (levels.first(), low, high) else { return html! {} };
+/// The prices of one source, in its latest currency.
+pub(crate) struct Chart<'a> {
+    pub(crate) source: &'a str,
+    pub(crate) steps: &'a [PriceStep],
+    pub(crate) others: &'a OtherLines,
+    pub(crate) target: Option<&'a Money>,
+    /// The last time at which the price is known, unless that is now.
+    pub(crate) end_ms: Option<i64>,
+}
 
-    // The axes cover the lines of all sites.
-    let end_ms = steps.last().map_or(now_ms, |step| step.at_ms.max(now_ms));
-    let all = || lines.iter().flatten().chain(&levels);
-    let start_ms = all().map(|level| level.start_ms).min().unwrap_or(first.start_ms);
-    let bottom = all().min_by_key(|it| it.micros).unwrap_or(low);
-    let top = all().max_by_key(|it| it.micros).unwrap_or(high);
-    let x = |at_ms: i64| position(at_ms as f64, start_ms as f64, end_ms.max(start_ms.saturating_add(1)) as f64);
-    let y = |level: &Level<'_>| 100.0 - position(level.micros as f64, bottom.micros as f64, top.micros as f64);
+/// Further sources with their prices, and the link that shows or hides them.
+#[derive(Default)]
+pub(crate) struct OtherLines {
+    pub(crate) lines: Vec<(String, Vec<PriceStep>)>,
+    pub(crate) switch: Markup,
+}
 
-    let path = |levels: &[Level<'_>]| {
-        line(levels.iter().map(|level| (x(level.start_ms), level.end_ms.map_or(100.0, x), y(level), level.is_last)))
-    };
-    let is_flat = low.micros == high.micros;
-    let has_range = bottom.micros < top.micros;
-    let dot = |level: &Level<'_>, is_lowest: bool| {
+/// The times and the prices that a chart covers.
+struct Axes<'a> {
+    start_ms: i64,
+    end_ms: i64,
+    bottom: &'a Money,
+    top: &'a Money,
+}
+
+impl<'a> Axes<'a> {
+    /// Returns none if there is no level.
+    fn new(levels: &[&Level<'a>], target: Option<&'a Money>, end_ms: i64) -> Option<Self> {
+        let prices = || levels.iter().map(|level| level.price).chain(target);
+        let start_ms = levels.iter().map(|level| level.start_ms).min()?;
+        Some(Self {
+            start_ms,
+            end_ms: end_ms.max(start_ms.saturating_add(1)),
+            bottom: prices().min_by_key(|price| price.micros())?,
+            top: prices().max_by_key(|price| price.micros())?,
+        })
+    }
+
+    fn x(&self, at_ms: i64) -> f64 {
+        position(at_ms as f64, self.start_ms as f64, self.end_ms as f64)
+    }
+
+    fn y(&self, price: &Money) -> f64 {
+        let amount = |price: &Money| price.micros().unwrap_or_default() as f64;
+        100.0 - position(amount(price), amount(self.bottom), amount(self.top))
+    }
+
+    fn path(&self, levels: &[Level<'_>]) -> String {
+        let end = |level: &Level<'_>| level.end_ms.map_or(100.0, |at_ms| self.x(at_ms));
+        line(levels.iter().map(|level| (self.x(level.start_ms), end(level), self.y(level.price), level.is_last)))
+    }
+}
+
+impl Chart<'_> {
+    /// Returns the section with the chart; nothing if there is no price.
+    pub(crate) fn render(&self, now_ms: i64) -> Markup {
+        let Self { source, steps, others, .. } = *self;
+        let lines: Vec<_> = others.lines.iter().map(|(_, steps)| levels(steps)).collect();
+        let levels = levels(steps);
+        // Of equal prices, the latest is marked.
+        let Some(low) = levels.iter().rev().min_by_key(|level| (level.is_sold_out, level.micros)) else {
+            return html! {};
+        };
+        let target = self.target.filter(|target| target.currency == low.price.currency);
+        let end_ms = self.end_ms.unwrap_or(now_ms).max(steps.last().map_or(i64::MIN, |step| step.at_ms));
+        let all: Vec<_> = lines.iter().flatten().chain(&levels).collect();
+        let Some(axes) = Axes::new(&all, target, end_ms) else { return html! {} };
+
+        let is_flat = levels.iter().all(|level| level.micros == low.micros);
+        let has_range = !axes.bottom.is_same(axes.top);
+        let gone = gone_spans(steps, |at_ms| axes.x(at_ms));
         html! {
-            circle.lowest[is_lowest] cx=(percent(x(level.start_ms))) cy=(percent(y(level))) r=(if is_lowest { 6 } else { 4 }) {
-                title { (level.price) }
-            }
-        }
-    };
-    let gone = gone_spans(steps, x);
-
-    html! {
-        section aria-labelledby="prices" {
-            h2 #prices { "Price" }
-            p #lowest {
-                @if is_flat { "The only price so far: " } @else { "Lowest price: " }
-                b { (low.price) } @if low.end_ms.is_some() { " on " } @else { " since " } (time::full(low.start_ms))
-            }
-            div.chart {
-                div.scale.flat[!has_range] { span { (top.price) } @if has_range { span { (bottom.price) } } }
-                svg role="img" aria-label={ "The price over time, between " (bottom.price) " and " (top.price) } {
-                    @for Range { start, end } in gone.iter().filter(|span| (span.end - span.start) * COLUMNS >= 100.0) {
-                        rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
+            section aria-labelledby="prices" {
+                h2 #prices { "Price" }
+                p #lowest {
+                    @if is_flat { "The only price so far: " } @else { "Lowest price: " }
+                    b { (low.price) } @if low.end_ms.is_some() { " on " } @else { " since " } (time::full(low.start_ms))
+                }
+                div.chart {
+                    div.scale.flat[!has_range] { span { (axes.top) } @if has_range { span { (axes.bottom) } } }
+                    svg role="img" aria-label={ "The price over time, between " (axes.bottom) " and " (axes.top) } {
+                        @for Range { start, end } in gone.iter().filter(|span| (span.end - span.start) * COLUMNS >= 100.0) {
+                            rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
+                        }
+                        svg viewBox="0 0 100 100" preserveAspectRatio="none" {
+                            @for (number, levels) in (1..).zip(&lines) { path.other.{ "line-" (number) } d=(axes.path(levels)) {} }
+                            @if let Some(target) = target { path.target d=(format!("M0 {:.1}H100", axes.y(target))) {} }
+                            path d=(axes.path(&levels)) {}
+                        }
+                        @if let Some(target) = target { text.target x="8" y=(percent(axes.y(target))) dy="-6" { "Target " (target) } }
+                        @for level in &levels {
+                            @let is_lowest = !is_flat && std::ptr::eq(level, low);
+                            @if is_lowest || levels.len() <= DOTS_MAX { (dot(&axes, level, is_lowest)) }
+                        }
                     }
-                    svg viewBox="0 0 100 100" preserveAspectRatio="none" {
-                        @for (number, levels) in (1..).zip(&lines) { path.other.{ "line-" (number) } d=(path(levels)) {} }
-                        path d=(path(&levels)) {}
-                    }
-                    @for level in &levels {
-                        @let is_lowest = !is_flat && std::ptr::eq(level, low);
-                        @if is_lowest || levels.len() <= DOTS_MAX { (dot(level, is_lowest)) }
+                    p.axis {
+                        (time::clock(axes.start_ms, now_ms))
+                        span { @if self.end_ms.is_some() { (time::clock(end_ms, now_ms)) } @else { "now" } }
                     }
                 }
-                p.axis { (time::clock(start_ms, now_ms)) span { "now" } }
+                @if !lines.is_empty() { (legend(source, &others.lines)) }
+                @if !others.switch.0.is_empty() { p.legend { (others.switch) } }
+                @if !gone.is_empty() { p.legend { "The line ends where the item was gone." } }
+                @if steps.iter().filter(|step| step.price.is_some()).count() > levels.len() {
+                    p.legend { "The chart has only the prices in " (low.price.currency) "." }
+                }
+                (list(steps))
             }
-            @if !others.is_empty() { (legend(site, others)) }
-            @if !switch.0.is_empty() { p.legend { (switch) } }
-            @if !gone.is_empty() { p.legend { "The line ends where the item was gone." } }
-            @if steps.iter().filter(|step| step.price.is_some()).count() > levels.len() {
-                p.legend { "The chart has only the prices in " (low.price.currency) "." }
-            }
-            (list(steps))
+        }
+    }
+}
+
+/// Returns a chart of the size of a word, which ends at `end_ms`.
+pub(crate) fn sparkline(steps: &[PriceStep], end_ms: i64) -> Markup {
+    let levels = levels(steps);
+    html! {
+        @if let Some(axes) = Axes::new(&Vec::from_iter(&levels), None, end_ms) {
+            svg.sparkline viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true" { path d=(axes.path(&levels)) {} }
+        }
+    }
+}
+
+fn dot(axes: &Axes<'_>, level: &Level<'_>, is_lowest: bool) -> Markup {
+    html! {
+        circle.lowest[is_lowest] cx=(percent(axes.x(level.start_ms))) cy=(percent(axes.y(level.price))) r=(if is_lowest { 6 } else { 4 }) {
+            title { (level.price) }
         }
     }
 }
@@ -114,15 +174,15 @@ pub(crate) fn percent(position: f64) -> String {
 
 /// Returns the parts of the time axis in which the item was gone. `x` gives the position of a time.
 fn gone_spans(steps: &[PriceStep], x: impl Fn(i64) -> f64) -> Vec<Range<f64>> {
-    let gone = steps.iter().enumerate().filter(|(_, step)| step.is_gone);
+    let gone = steps.iter().enumerate().filter(|(_, step)| step.kind == StepKind::Gone);
     gone.map(|(index, step)| x(step.at_ms)..steps.get(index + 1).map_or(100.0, |next| x(next.at_ms))).collect()
 }
 
 /// Returns the name of the site for each line.
-fn legend(site: &str, others: &[(&str, Vec<PriceStep>)]) -> Markup {
+fn legend(site: &str, others: &[(String, Vec<PriceStep>)]) -> Markup {
     html! {
         ul.keys aria-label="Lines" {
-            @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| *site)).enumerate() {
+            @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| site.as_str())).enumerate() {
                 li.{ "line-" (number) } { svg aria-hidden="true" { path d="M0 4H28" {} } (site) }
             }
         }
@@ -139,7 +199,14 @@ fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
     let level = |index| {
         let (start_ms, price, micros) = drawn(index)?;
         let end_ms = steps.get(index + 1).map(|next| next.at_ms);
-        Some(Level { start_ms, end_ms, micros, price, is_last: drawn(index + 1).is_none() })
+        Some(Level {
+            start_ms,
+            end_ms,
+            micros,
+            price,
+            is_sold_out: steps.get(index)?.kind == StepKind::SoldOut,
+            is_last: drawn(index + 1).is_none(),
+        })
     };
     (0..steps.len()).filter_map(level).collect()
 }
@@ -176,7 +243,10 @@ fn list(steps: &[PriceStep]) -> Markup {
             dl {
                 @for step in steps.iter().rev().take(LISTED_MAX) {
                     dt { (time::full(step.at_ms)) }
-                    dd { @match &step.price { Some(price) => (price), None if step.is_gone => "gone", None => "no price" } }
+                    dd {
+                        @match &step.price { Some(price) => (price), None if step.kind == StepKind::Gone => "gone", None => "no price" }
+                        @if step.kind == StepKind::SoldOut { ", sold out" }
+                    }
                 }
             }
             @if steps.len() > LISTED_MAX {

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 use axum::{
-    Extension,
-    extract::{Path, Query, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
@@ -12,15 +10,17 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    change::{Change, ChangeQuery},
+    change::ChangeQuery,
+    item::Item,
     listing::{ItemSelection, ListedItem},
-    records::{Page as Rows, Trace},
 };
 use symphony_store::DatabaseError;
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    changes, chart, item_trace, items, price_history, same_product,
+    changes,
+    chart::{Chart, OtherLines},
+    item_trace, items, price_history, same_product,
     watch::{Refusal, WatchSection},
 };
 use crate::{
@@ -32,6 +32,7 @@ use crate::{
         },
         widgets::{fields, list, offer, time, value},
     },
+    watchlist::labels::Labels,
 };
 
 /// Changes that the page shows.
@@ -53,17 +54,6 @@ const OTHERS_DRAWN: usize = 5;
 pub(crate) struct ItemView {
     /// Whether the chart has the prices of other sources too.
     others: bool,
-}
-
-/// `GET /app/items/{id}`.
-pub(crate) async fn page(
-    State(web): State<WebState>,
-    Extension(frames): Extension<Frames>,
-    Path(id): Path<String>,
-    Query(view): Query<ItemView>,
-    headers: HeaderMap,
-) -> Response {
-    respond(&web, &frames, &id, view, &headers, None).await
 }
 
 /// Returns the page, with the reason if its form was refused.
@@ -101,37 +91,23 @@ async fn content(
     refusal: Option<&Refusal>,
 ) -> Result<Option<(String, Markup)>, DatabaseError> {
     let Some(row) = web.database.item(id).await? else { return Ok(None) };
-    let trace = async {
-        let Ok(_permit) = timeout(TRACE_WAIT_MAX, TRACES.acquire()).await else { return Ok(None) };
-        web.database.trace(id).await
-    };
-    let (steps, trace) = tokio::try_join!(price_history::history(&web.database, &row), trace)?;
-    let query = ChangeQuery { item: Some(id.to_owned()), limit: CHANGES_SHOWN, ..ChangeQuery::default() };
-    let latest = web.database.latest_changes(&query).await?;
+    let steps = price_history::history(&web.database, &row).await?;
     let alerts =
         WatchSection { web, headers, item: &row, price: price_history::latest(&steps), refusal }.render().await?;
     let item = &row.stored.item;
     let now_ms = time::now_ms();
 
     let (offers, _) = same_product::read(&web.database, item).await?;
-    let currency = price_history::latest(&steps).map(|price| &price.currency);
-    let is_rival = |other: &&ListedItem| {
-        let other = &other.stored.item;
-        other.id != item.id && other.price().is_some_and(|(_, price)| Some(&price.currency) == currency)
-    };
-    let mut others = Vec::new();
-    for other in offers.iter().filter(is_rival).take(if view.others { OTHERS_DRAWN } else { 0 }) {
-        others.push((other.stored.item.site.as_str(), price_history::history(&web.database, other).await?));
-    }
-    let switch = html! {
-        @if view.others { a href={ (items::item_url(id)) "#prices" } { "Show only this source" } }
-        @else if offers.iter().any(|it| is_rival(&it)) { a href={ (items::item_url(id)) "?others=true#prices" } { "Show the other sources too" } }
-    };
+    let labels = Labels::read(&web.database).await?;
+    let source = labels.shop(&item.site).unwrap_or(&item.site);
+    let others = other_lines(web, item, &offers, view).await?;
+    let chart = Chart { source, steps: &steps, others: &others, target: None, end_ms: None };
+    let changes = latest_changes(web, id).await?;
+    let origin = origin(web, &row).await?;
 
-    let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result).map(|run| run.finished_at_ms);
     let title = items::title(&item.title, &item.url);
     let content = html! {
-        nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " (site_link(&item.site)) }
+        nav.path aria-label="Breadcrumb" { a href="/app/items" { "Items" } " / " (site_link(&item.site, source)) }
         article.item {
             div.heading {
                 h1 { (title) }
@@ -142,25 +118,44 @@ async fn content(
                 p.banner.bad { "This item has left its site. It is missing since the run of " (time::full(at_ms)) ". These are its last values." }
             }
             (fields::doubts(item))
-            (chart::prices(&item.site, &steps, &others, &switch, now_ms))
+            (chart.render(now_ms))
             (same_product::section(&offers, item, now_ms))
             (alerts)
-            (details(&row, &query, &latest, trace.as_ref(), last_run, now_ms))
+            (field_list(item))
+            (changes)
+            (origin)
         }
     };
     Ok(Some((title.to_owned(), content)))
 }
 
-fn details(
-    row: &ListedItem,
-    query: &ChangeQuery,
-    latest: &Rows<Change>,
-    trace: Option<&Trace>,
-    last_run_ms: Option<i64>,
-    now_ms: i64,
-) -> Markup {
-    let row = &row.stored;
-    let item = &row.item;
+/// Returns the prices of the product's other sources if the user wants them, and the link that shows or hides them.
+pub(crate) async fn other_lines(
+    web: &WebState,
+    item: &Item,
+    offers: &[ListedItem],
+    view: ItemView,
+) -> Result<OtherLines, DatabaseError> {
+    let currency = |item: &Item| item.price().map(|(_, price)| price.currency);
+    let is_rival = |other: &Item| other.id != item.id && currency(other).is_some() && currency(other) == currency(item);
+    let rivals: Vec<_> = offers.iter().filter(|other| is_rival(&other.stored.item)).take(OTHERS_DRAWN).collect();
+    let url = items::item_url(&item.id);
+    if !view.others {
+        let switch = html! { @if !rivals.is_empty() { a href={ (url) "?others=true#prices" } { "Show the other sources too" } } };
+        return Ok(OtherLines { lines: Vec::new(), switch });
+    }
+
+    let labels = Labels::read(&web.database).await?;
+    let mut lines = Vec::new();
+    for rival in rivals {
+        let site = &rival.stored.item.site;
+        lines.push((labels.shop(site).unwrap_or(site).to_owned(), price_history::history(&web.database, rival).await?));
+    }
+    Ok(OtherLines { lines, switch: html! { a href={ (url) "#prices" } { "Show only this source" } } })
+}
+
+/// Returns the section with the fields of an item.
+pub(crate) fn field_list(item: &Item) -> Markup {
     let mut shown = fields::in_order(item);
     // The heading shows the title, but not its source.
     shown.retain(|(name, field)| field.as_str() != Some(&item.title) || item.source(name).is_some());
@@ -179,19 +174,43 @@ fn details(
                 @if shown.iter().any(|(name, _)| fields::is_guessed(item, name)) { (fields::legend()) }
             }
         }
+    }
+}
+
+/// Returns the section with the latest changes of an item.
+pub(crate) async fn latest_changes(web: &WebState, id: &str) -> Result<Markup, DatabaseError> {
+    let query = ChangeQuery { item: Some(id.to_owned()), limit: CHANGES_SHOWN, ..ChangeQuery::default() };
+    let latest = web.database.latest_changes(&query).await?;
+    Ok(html! {
         @if !latest.rows.is_empty() {
             section aria-labelledby="changes" {
                 h2 #changes { "Changes" }
-                (changes::table(&latest.rows, false, false, now_ms))
+                (changes::table(&latest.rows, false, false, time::now_ms()))
                 div.remarks {
-                    p { @if latest.next.is_some() { a href=(changes::url(query)) { "All changes of this item" } } }
-                    (list::exports("changes", &[("item", &item.id)]))
+                    p { @if latest.next.is_some() { a href=(changes::url(&query)) { "All changes of this item" } } }
+                    (list::exports("changes", &[("item", id)]))
                 }
             }
         }
+    })
+}
+
+/// Returns the section with the id of an item, and its way through the pipeline.
+pub(crate) async fn origin(web: &WebState, row: &ListedItem) -> Result<Markup, DatabaseError> {
+    let row = &row.stored;
+    let item = &row.item;
+    let trace = match timeout(TRACE_WAIT_MAX, TRACES.acquire()).await {
+        Ok(_permit) => web.database.trace(&item.id).await?,
+        Err(_) => None,
+    };
+    let last_run_ms =
+        web.database.site_runs(&item.site).await?.and_then(|runs| runs.result).map(|run| run.finished_at_ms);
+    let now_ms = time::now_ms();
+
+    Ok(html! {
         section aria-labelledby="history" {
             h2 #history { "History" }
-            @match trace {
+            @match &trace {
                 Some(trace) => (item_trace::steps(trace, now_ms)),
                 None => p.muted { "The database is busy. Reload the page to see all steps." },
             }
@@ -210,7 +229,7 @@ fn details(
             }
         }
         p { a href={ (items::item_url(&item.id)) "/json" } { "This item as JSON" } }
-    }
+    })
 }
 
 fn field_value(name: &str, field: &Value) -> Markup {
@@ -219,9 +238,9 @@ fn field_value(name: &str, field: &Value) -> Markup {
     }
 }
 
-fn site_link(site: &str) -> Markup {
+fn site_link(site: &str, label: &str) -> Markup {
     let query = ItemSelection { site: Some(site.to_owned()), ..items::present() };
-    html! { a href=(items::url(&query)) { (site) } }
+    html! { a href=(items::url(&query)) { (label) } }
 }
 
 /// Returns a link to all items with the same value, if that is a short text such as a category.

@@ -1,4 +1,4 @@
-//! The page `/app/`, a list of items with search, filters and sorting.
+//! The page `/app/items`, a list of items with search, filters and sorting.
 
 use std::sync::Arc;
 
@@ -33,10 +33,14 @@ use crate::{
             time, value,
         },
     },
+    watchlist::labels::Labels,
 };
 
 /// Most fields shown below a title.
 const FACTS_MAX: usize = 3;
+
+/// The parameters of an [`ItemsQuery`].
+pub(crate) const PARAMETERS: [&str; 7] = ["search", "site", "field", "value", "gone", "sort", "cursor"];
 
 /// Query of the URL. Unknown parameters are ignored, because links from other sites may add some.
 #[derive(Debug, Default, Deserialize)]
@@ -52,7 +56,7 @@ pub(crate) struct ItemsQuery {
     cursor: Option<String>,
 }
 
-/// `GET /app/`.
+/// `GET /app/items`.
 pub(crate) async fn page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
@@ -65,12 +69,13 @@ pub(crate) async fn page(
     let selection = ItemSelection { search, site, field, value, hide_gone: !gone, sort }.without_blanks();
     let cursor = list::filled(cursor);
     let items = web.database.items(&selection, cursor.as_deref(), None);
-    match tokio::try_join!(items, overviews.latest(&web.database)) {
-        Ok((page, overview)) if page.rows.is_empty() && overview.items == 0 && is_new_user(&web, &headers).await => {
+    match tokio::try_join!(items, overviews.latest(&web.database), Labels::read(&web.database)) {
+        Ok((page, overview, _)) if page.rows.is_empty() && overview.items == 0 && is_new_user(&web, &headers).await => {
             Redirect::to("/app/add").into_response()
         }
-        Ok((page, overview)) => {
-            Page::ok(layout::page(&frame, "Items", &render(&selection, cursor.is_none(), &page, &overview)))
+        Ok((mut page, overview, labels)) => {
+            page.rows.iter_mut().for_each(|row| labels.apply_to_site(&mut row.stored.item.site));
+            Page::ok(layout::page(&frame, "Items", &render(&selection, cursor.is_none(), &page, &overview, &labels)))
                 .into_response()
         }
         Err(error) => Page::database_error(&frame, &error).into_response(),
@@ -90,7 +95,12 @@ pub(crate) fn present() -> ItemSelection {
 
 /// Returns the URL of the first page of a selection.
 pub(crate) fn url(selection: &ItemSelection) -> String {
-    list::url("/app/", parameters(selection))
+    list::url(path(selection), parameters(selection))
+}
+
+/// Returns the path of a selection. Without a parameter, `/app/` may be the watchlist.
+fn path(selection: &ItemSelection) -> &'static str {
+    if parameters(selection).is_empty() { "/app/items" } else { "/app/" }
 }
 
 /// Returns the URL of the page of an item.
@@ -121,14 +131,20 @@ fn parameters(selection: &ItemSelection) -> Vec<(&str, &str)> {
     others.chain((!selection.hide_gone).then_some(("gone", "true"))).collect()
 }
 
-fn render(selection: &ItemSelection, is_first: bool, page: &Rows<ListedItem>, overview: &Overview) -> Markup {
+fn render(
+    selection: &ItemSelection,
+    is_first: bool,
+    page: &Rows<ListedItem>,
+    overview: &Overview,
+    labels: &Labels,
+) -> Markup {
     html! {
         div.heading {
             h1 { "Items" }
             p.muted { (value::count(overview.items)) " stored" }
             a.button href="/app/add" { "Add a product" }
         }
-        (search_form(selection, &overview.sites))
+        (search_form(selection, &labels.other_sites(&overview.sites)))
         (chips(selection))
         @if page.rows.is_empty() && page.next.is_none() {
             (nothing(selection, is_first, overview))
@@ -142,7 +158,7 @@ fn render(selection: &ItemSelection, is_first: bool, page: &Rows<ListedItem>, ov
             } @else {
                 (table(&page.rows, overview.sites.len() > 1, time::now_ms()))
             }
-            (list::pages("/app/", &parameters(selection), is_first, page.next.as_deref()))
+            (list::pages(path(selection), &parameters(selection), is_first, page.next.as_deref()))
         }
     }
 }
@@ -231,7 +247,7 @@ fn nothing(selection: &ItemSelection, is_first: bool, overview: &Overview) -> Ma
                 @if selection.hide_gone {
                     p { a href=(url(&ItemSelection { hide_gone: false, ..selection.clone() })) { "Show gone items, too" } }
                 }
-                @if *selection != present() { p { a.button href="/app/" { "All items" } } }
+                @if *selection != present() { p { a.button href="/app/items" { "All items" } } }
             } @else {
                 h2 { "No items yet" }
                 p { "Items appear here after the scraper has found them and the leader has stored them." }

@@ -5,19 +5,12 @@ use symphony_model::{
     item::Money,
     listing::ListedItem,
     records::Page,
+    watchlist::{PriceStep, StepKind},
 };
 use symphony_store::{DatabaseError, Store};
 
 /// Changes that are read at once.
 const PAGE_LEN: Option<u32> = Some(200);
-
-/// From this time on, the item had this price. It has none while it is gone or shows none.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct PriceStep {
-    pub(crate) at_ms: i64,
-    pub(crate) price: Option<Money>,
-    pub(crate) is_gone: bool,
-}
 
 /// Returns the whole history of an item's price, the oldest step first.
 pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
@@ -26,9 +19,10 @@ pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<Pr
     // Retention may have deleted all changes, and a leader of an earlier release records none.
     let mut steps = Vec::new();
     if let Some(at_ms) = row.gone_at_ms {
-        prepend(&mut steps, PriceStep { at_ms, price: None, is_gone: true });
+        prepend(&mut steps, PriceStep { at_ms, price: None, kind: StepKind::Gone });
     }
-    let present = PriceStep { at_ms: item.scraped_at_ms, price: item.price().map(|(_, price)| price), is_gone: false };
+    let present =
+        PriceStep { at_ms: item.scraped_at_ms, price: item.price().map(|(_, price)| price), kind: StepKind::Offered };
     let mut present = Some(present);
     let mut before_all = None;
     loop {
@@ -40,10 +34,17 @@ pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<Pr
                 prepend(&mut steps, present);
             }
             present = present.filter(|_| is_gone);
-            prepend(&mut steps, PriceStep { at_ms, price: values.price.filter(|_| !is_gone), is_gone });
+            prepend(
+                &mut steps,
+                PriceStep {
+                    at_ms,
+                    price: values.price.filter(|_| !is_gone),
+                    kind: if is_gone { StepKind::Gone } else { StepKind::Offered },
+                },
+            );
             // An item that is back was gone since an unknown time, so its old price has no end.
             let old = values.old_at_ms.zip(values.old_price).filter(|_| kind != ChangeKind::Back);
-            before_all = old.map(|(at_ms, price)| PriceStep { at_ms, price: Some(price), is_gone: false });
+            before_all = old.map(|(at_ms, price)| PriceStep { at_ms, price: Some(price), kind: StepKind::Offered });
         }
         query.cursor = next;
         if query.cursor.is_none() {
@@ -67,7 +68,7 @@ fn prepend(steps: &mut Vec<PriceStep>, mut step: PriceStep) {
         step.at_ms = step.at_ms.min(later.at_ms);
         let is_same = match (&step.price, &later.price) {
             (Some(price), Some(later)) => price.is_same(later),
-            (price, other) => price == other && step.is_gone == later.is_gone,
+            (price, other) => price == other && step.kind == later.kind,
         };
         if is_same {
             steps.pop();

@@ -85,7 +85,7 @@ impl WatchSection<'_> {
         })
     }
 
-    fn watches(&self, watches: &[Watch], session: &Session<'_>, path: &str) -> Markup {
+    pub(crate) fn watches(&self, watches: &[Watch], session: &Session<'_>, path: &str) -> Markup {
         html! {
             @if !watches.is_empty() {
                 form method="post" action={ (path) "/unwatch#alerts" } {

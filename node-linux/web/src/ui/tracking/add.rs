@@ -3,23 +3,33 @@
 mod many;
 mod one;
 
+use std::collections::HashSet;
+
 use axum::{
     http::Method,
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
-use serde::Serialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use symphony_model::{
-    definition::SettingsRequest, item::Item, preview::SitePreview, price::typed_amount, stock::Stock,
+    definition::SettingsRequest,
+    item::Item,
+    page_url,
+    preview::SitePreview,
+    stock::Stock,
+    watchlist::{ProductAlert, parse_target},
 };
+use symphony_notify::product_page;
 use symphony_protocols::http::Problem;
 use url::Url;
 
 pub(crate) use self::one::{correct, correction};
 use super::{import, site};
 use crate::{
-    api::imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
+    api::{
+        imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
+        watchlist::alert,
+    },
     ui::{
         account::settings,
         forms::{
@@ -28,6 +38,7 @@ use crate::{
         },
         frame::{layout::Section, response::Page},
         products::items,
+        watchlist::done::Done,
         widgets::{fields, offer},
     },
 };
@@ -46,6 +57,7 @@ const SITE: [Input; 2] = [
 ];
 
 const FALLS: Input = Input::new("falls", "the price falls", Control::Checkbox, "");
+const RISES: Input = Input::new("rises", "the price rises", Control::Checkbox, "");
 const BACK: Input = Input::new("back", "it is back in stock", Control::Checkbox, "");
 const BELOW: Input = Input::new("below", "Only when it is below", Control::Text, "");
 
@@ -68,17 +80,19 @@ pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response
         }
     }
     match urls.as_slice() {
-        [url] => Box::pin(one::respond(&operator, data, url)).await,
+        [url] => match known_product(&operator, url).await {
+            Some(page) => Done::Known.redirect(&page),
+            None => Box::pin(one::respond(&operator, data, url)).await,
+        },
         urls => Box::pin(many::respond(&operator, data, urls)).await,
     }
 }
 
 /// Returns each URL once.
 fn read(text: &str) -> Result<Vec<Url>, String> {
-    let mut urls = Vec::new();
-    for url in text.split_whitespace().take(IMPORTED_MAX + 1).map(urls::parse) {
-        urls.extend(Some(url?).filter(|url| !urls.contains(url)));
-    }
+    let mut urls = urls::find_all(text)?;
+    let mut seen = HashSet::new();
+    urls.retain(|url| seen.insert(page_url::key(url)));
     match urls.len() {
         0 => Err("paste the address of a product's page".to_owned()),
         1..=IMPORTED_MAX => Ok(urls),
@@ -100,48 +114,51 @@ async fn first_step(operator: &Operator, data: &FormData, refusal: Option<&Probl
             ", or " a href="/app/lists" { "add a supplier’s price list" } "."
         }
     };
-    operator.page(Section::Sites, "Add a product", main, refusal).await
+    operator.page(Section::Items, "Add a product", main, refusal).await
 }
 
 async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SitePreview, Problem> {
     operator.send(Method::POST, "/v1/previews/site", &SettingsRequest(site.clone())).await
 }
 
-/// The settings of a rule that the form offers for a product.
-#[derive(Serialize)]
-struct ProductRule {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    price_below: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    price_fell: Option<u8>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    back_in_stock: bool,
-}
-
-/// Adds the user's choices to a site. A limit is in `currency`.
+/// Adds the user's choices to a site. A target is in `currency`.
 fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<WantedSite, Problem> {
-    let amount = data.filled(BELOW.key).map(typed_amount).transpose();
-    let amount = amount.map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
-    let rule = ProductRule {
-        price_fell: (amount.is_none() && data.has(FALLS.key)).then_some(0),
-        price_below: amount.map(|amount| format!("{amount} {currency}")),
-        back_in_stock: data.has(BACK.key),
-    };
+    let currency = Some(currency).filter(|code| !code.is_empty());
+    let target = data.filled(BELOW.key).map(|text| parse_target(text, currency)).transpose();
+    let target = target.map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
+    let falls = target.is_none() && data.has(FALLS.key);
+    let conditions = ProductAlert { target, falls, rises: data.has(RISES.key), back_in_stock: data.has(BACK.key) };
+
+    let mut rule = Map::new();
+    alert::set_conditions(&mut rule, &conditions);
+    let is_product = wanted.site.contains_key("products_only");
+    if is_product {
+        alert::make_per_product(&mut rule);
+    }
     Ok(WantedSite {
         site: data.apply_to(&wanted.site.into(), &SITE),
-        rule: json!(rule).as_object().filter(|settings| !settings.is_empty()).cloned(),
-        paused: false,
+        rule: (is_product || conditions != ProductAlert::default()).then_some(rule),
+        ..WantedSite::default()
     })
 }
 
 /// Adds sites. Leads to the page of a single one, and else tells what became of each.
 async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, Problem> {
+    let are_products = sites.iter().all(|wanted| wanted.site.contains_key("products_only"));
     let report: ImportReport = operator.send(Method::POST, "/v1/imports", &Import { sites }).await?;
     match (report.added.as_slice(), report.left_out.as_slice()) {
+        ([name], []) if are_products => Ok(Done::Added.redirect(&product_page(name))),
         ([name], []) => Ok(Redirect::to(&site::url(name)).into_response()),
-        ([], [only]) => Err(Problem::unprocessable(only.reason.clone())),
+        ([], [only]) if only.tracked_by.is_none() => Err(Problem::unprocessable(only.reason.clone())),
         _ => Ok(import::report(operator, &report).await.into_response()),
     }
+}
+
+/// Returns the page of the product that has any spelling of this address.
+async fn known_product(operator: &Operator, url: &Url) -> Option<String> {
+    let defined = operator.console.web.definitions.current().await.ok()?;
+    let key = page_url::key(url);
+    defined.products.values().find(|site| site.url_key == key).map(|site| product_page(&site.name))
 }
 
 /// Returns the inputs for the interval, the tags and the alert. With a currency, a limit can be typed.
@@ -160,6 +177,7 @@ async fn choices(operator: &Operator, data: &FormData, currency: Option<&str>) -
                     }
                 }
             }
+            (RISES.render(data))
             (BACK.render(data))
             (settings::missing_mail_server(operator).await)
         }

@@ -1,10 +1,9 @@
 //! The page `/app/import`: URLs from a file, and the report on an import.
 
 use maud::html;
-use symphony_notify::many;
+use symphony_notify::{many, product_page};
 use symphony_protocols::http::Problem;
 
-use super::site;
 use crate::{
     api::imports::ImportReport,
     ui::{
@@ -37,7 +36,7 @@ pub(crate) async fn submit(SubmittedFile { operator, data, file, permit: _permit
     let imported = async {
         let file = file?.ok_or_else(|| Problem::unprocessable("choose a file"))?;
         let query = INPUTS.iter().filter_map(|input| Some((input.key, data.filled(input.key)?)));
-        operator.upload(&list::url("/v1/imports/file", query), file.content).await
+        operator.upload(&list::url("/v1/imports/file", query.chain([("per_product", "true")])), file.content).await
     };
     match imported.await {
         Ok(imported) => report(&operator, &imported).await,
@@ -55,28 +54,35 @@ async fn show(operator: &Operator, data: &FormData, refusal: Option<&Problem>) -
                 label for="file" { "File" }
                 input #file type="file" name="file" required aria-describedby="file-hint";
                 p.hint #file-hint {
-                    (value::prose("A text file with the address of a product on each line, a CSV file with the columns `url` \
-                                   and `tags`, or the ZIP file that changedetection.io makes under Backups."))
+                    (value::prose("A text file with the address of a product on each line, a CSV file with the columns `url`, \
+                                   `title` and `tags`, or the ZIP file that changedetection.io makes under Backups."))
                 }
             }
             (form::inputs(&INPUTS, data))
             div.toolbar { button { "Import" } }
         }
     };
-    operator.page(Section::Sites, "Import", main, refusal).await
+    operator.page(Section::Items, "Import", main, refusal).await
 }
 
 /// Returns the page that tells what was added, and what was left out.
 pub(crate) async fn report(operator: &Operator, ImportReport { added, left_out }: &ImportReport) -> Page {
-    let title = format!("{} added", many(added.len() as u64, "site"));
+    let title = format!("{} added", many(added.len() as u64, "product"));
+    let defined = operator.console.web.definitions.current().await.unwrap_or_default();
     let main = html! {
-        div.heading { h1 { (title) } a.button href="/app/sites" { "All sites" } }
+        div.heading { h1 { (title) } a.button href="/app/" { "Watchlist" } }
         @if !left_out.is_empty() {
             section.part #left-out {
                 h2 { "Left out" }
                 div.card.panel { ul.entries {
                     @for omission in left_out {
-                        li { div { b { (omission.what) } p { (value::prose(&value::capitalized(&omission.reason))) "." } } }
+                        li { div {
+                            b { (omission.what) }
+                            @match omission.tracked_by.as_ref().and_then(|name| defined.product(name)) {
+                                Some(product) => p { "It is " a href=(product_page(&product.name)) { "on the watchlist" } " already." },
+                                None => p { (value::prose(&value::capitalized(&omission.reason))) "." },
+                            }
+                        } }
                     }
                 } }
             }
@@ -84,9 +90,13 @@ pub(crate) async fn report(operator: &Operator, ImportReport { added, left_out }
         @if !added.is_empty() {
             section.part #added {
                 h2 { "Added" }
-                ul.chips { @for name in added { li { a href=(site::url(name)) { (name) } } } }
+                ul.chips {
+                    @for product in added.iter().filter_map(|name| defined.product(name)) {
+                        li { a href=(product_page(&product.name)) { (value::shorten(&product.url)) } }
+                    }
+                }
             }
         }
     };
-    operator.page(Section::Sites, &title, main, None).await
+    operator.page(Section::Items, &title, main, None).await
 }

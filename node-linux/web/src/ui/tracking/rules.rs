@@ -36,7 +36,7 @@ use crate::{
 
 const NAME: [Input; 1] = [Input::new("name", "Name", Control::Text, "")];
 
-const EVENTS: [Input; 8] = [
+const EVENTS: [Input; 11] = [
     Input::new(
         "price_fell",
         "The price falls by at least",
@@ -45,12 +45,20 @@ const EVENTS: [Input; 8] = [
     ),
     Input::new("price_below", "The price comes below", Control::Text, "With its currency, such as 200 EUR."),
     Input::new(
+        "target",
+        "The price meets a target",
+        Control::Text,
+        "Such as 200 EUR. Each new low below it counts too.",
+    ),
+    Input::new("price_rose", "The price rises by at least", Control::Text, "In percent. With 0, any rise counts."),
+    Input::new(
         "cheaper_than",
         "Another site undercuts",
         Control::Text,
         "The name of a site or list. Products match as on the page Compare.",
     ),
     Input::new("changed", "One of these fields changes", Control::Words, "Such as `price, title`, or `*` for all."),
+    Input::new("any_fall", "The price falls, and is not just flapping", Control::Checkbox, ""),
     Input::new("back_in_stock", "An item is back in stock", Control::Checkbox, ""),
     Input::new("out_of_stock", "An item runs out of stock", Control::Checkbox, ""),
     Input::new("new", "An item is new", Control::Checkbox, ""),

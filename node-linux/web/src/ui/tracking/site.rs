@@ -59,7 +59,7 @@ const INPUTS: [Input; 7] = [
     ),
 ];
 
-pub(crate) fn breadcrumb(name: &str) -> Markup {
+fn breadcrumb(name: &str) -> Markup {
     html! { nav.path aria-label="Breadcrumb" { a href="/app/sites" { "Sites" } " / " a href=(url(name)) { (name) } } }
 }
 
@@ -91,6 +91,7 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
     let reloads = site.state == State::Active && (is_expected || site.running_since_ms.is_some());
     let is_own = site.declared_by.is_empty() && site.state != State::Undefined;
     let links = html! {
+        @if defined.product(name).is_some() { a.button.small href=(symphony_notify::product_page(name)) { "Product page" } }
         @if is_own { a.button.small href={ (url(name)) "/edit" } { "Edit" } }
         @if is_own && only_product(&site).is_some() { a.button.small href={ (url(name)) "/price" } { "Pick the price" } }
     };

@@ -32,7 +32,8 @@ pub(crate) fn stock(stock: Stock) -> Markup {
     html! { span.badge.(tone(stock)) { (value::capitalized(stock.words())) } }
 }
 
-fn share(change: Option<i64>) -> Markup {
+/// Returns a change of a price, which is in hundredths of a percent.
+pub(crate) fn share(change: Option<i64>) -> Markup {
     html! { @if let Some(change) = change { span.share.(if change < 0 { "good" } else { "wait" }) { (percent(change)) } } }
 }
 

@@ -8,15 +8,19 @@ use symphony_notify::encoded;
 use super::value;
 
 /// The events in words, with `_` for the value.
-const EVENT_WORDS: [(&str, &str); 8] = [
+const EVENT_WORDS: [(&str, &str); 12] = [
     ("price_fell", "the price falls by _ or more"),
     ("price_below", "the price comes below _"),
+    ("target", "the price comes below _, or to a new low below that"),
+    ("any_fall", "the price falls"),
+    ("price_rose", "the price rises by _ or more"),
     ("cheaper_than", "another site undercuts _"),
     ("back_in_stock", "an item is back in stock"),
     ("out_of_stock", "an item runs out of stock"),
     ("new", "an item is new"),
     ("gone", "an item leaves its site"),
     ("changed", "these fields change: _"),
+    ("per_product", "the product is gone or back"),
 ];
 
 const OTHER_WORDS: [(&str, &str); 7] = [

@@ -12,7 +12,7 @@ use symphony_model::{
     item::Item,
     preview::SitePreview,
 };
-use symphony_notify::many;
+use symphony_notify::{many, product_page};
 use symphony_protocols::http::Problem;
 use url::Url;
 
@@ -21,12 +21,12 @@ use crate::{
     api::imports::WantedSite,
     ui::{
         forms::{
-            actions::Action,
             form::{self, Control, FormData, Input},
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
         tracking::site,
+        watchlist::done::Done,
         widgets::value,
     },
 };
@@ -65,7 +65,7 @@ pub(super) async fn respond(operator: &Operator, data: FormData, url: &Url) -> R
         Err(problem) => return first_step(operator, &data, Some(&problem)).await.into_response(),
     };
     let main = review(operator, data, url, &reading, refusal.as_ref()).await;
-    Page { shows_pictures: true, ..operator.page(Section::Sites, "Add a product", main, refusal.as_ref()).await }
+    Page { shows_pictures: true, ..operator.page(Section::Items, "Add a product", main, refusal.as_ref()).await }
         .into_response()
 }
 
@@ -273,7 +273,7 @@ pub(crate) async fn correct(Path(name): Path<String>, Submitted(operator, data):
         operator.save(Kind::Site, &name, Some(data.get("version")), &SettingsRequest(keys)).await
     };
     match Box::pin(saved).await {
-        Ok(_) => Action::Check.redirect(&site::url(&name)),
+        Ok(_) => Done::Check.redirect(&product_page(&name)),
         Err(problem) => Box::pin(show_correction(&operator, &name, Some(data), Some(&problem))).await.into_response(),
     }
 }
@@ -293,7 +293,7 @@ async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>
     });
     data.set("version", site.version.to_string());
     let main = html! {
-        (site::breadcrumb(name))
+        nav.path aria-label="Breadcrumb" { a href="/app/" { "Watchlist" } " / " a href=(product_page(name)) { "Product" } }
         div.heading { h1 { "Pick the price" } }
         (form::refusal(refusal, &[]))
         form.card.panel method="post" action={ (site::url(name)) "/price" } {
@@ -308,7 +308,7 @@ async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>
             }
         }
     };
-    Page { shows_pictures: true, ..operator.page(Section::Sites, "Pick the price", main, refusal).await }
+    Page { shows_pictures: true, ..operator.page(Section::Items, "Pick the price", main, refusal).await }
 }
 
 /// Returns the settings of a product's site without a picked price, and its URL.

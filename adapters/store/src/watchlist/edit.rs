@@ -1,0 +1,84 @@
+//! Stores what users decide about tracked products.
+
+use symphony_model::{
+    records::Token,
+    watchlist::{ExpectedProduct, Product, TrackedSite},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use super::row;
+use crate::changes::history;
+use crate::store::Store;
+use crate::write::Write;
+
+/// Most edits in one transaction. Each may derive a history.
+const STEP_EDITS: usize = 50;
+
+const DELETE_USUAL_WATCHES: &str =
+    "DELETE FROM watches WHERE recipient = '' AND item_id IN (SELECT id FROM items WHERE site = $1)";
+
+/// A change of a product that is no setting of its site or its rule.
+#[derive(Clone, Debug)]
+pub enum ProductEdit {
+    /// Only gives it a row, if it has none.
+    Create,
+    /// See [`Product::track_again`].
+    TrackAgain,
+    /// See [`Product::accept_successor`].
+    AcceptSuccessor,
+    /// Sets or removes the user's title.
+    Title(Option<String>),
+    /// Follows the variant with this item, or any.
+    Variant(Option<String>),
+    /// Removes the watches for the usual recipients, whose place the product's alert takes.
+    DropWatches,
+}
+
+impl Store {
+    /// Applies edits to their products.
+    pub async fn edit_products(
+        &self,
+        token: &Token,
+        edits: &[(&TrackedSite, ProductEdit)],
+    ) -> Result<(), DatabaseError> {
+        for step in edits.chunks(STEP_EDITS) {
+            let mut write = self.write(token).await?;
+            history::lock(&mut write).await?;
+            for (site, edit) in step {
+                let mut product = row::read_or_create(&mut write, site).await?;
+                apply(&mut write, &site.name, &mut product, edit).await?;
+                row::save(&mut write, site, &product).await?;
+            }
+            write.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// Returns what the next check of a product should find.
+    pub async fn expected_product(&self, token: &Token, site: &TrackedSite) -> Result<ExpectedProduct, DatabaseError> {
+        let stored = row::read(&mut self.session().await?, &site.name).await?;
+        if let Some(product) = stored {
+            return Ok(product.expected(site));
+        }
+        let mut write = self.write(token).await?;
+        history::lock(&mut write).await?;
+        let product = row::read_or_create(&mut write, site).await?;
+        write.commit().await.map(|()| product.expected(site))
+    }
+}
+
+async fn apply(write: &mut Write, name: &str, product: &mut Product, edit: &ProductEdit) -> Result<(), DatabaseError> {
+    match edit {
+        ProductEdit::Create => {}
+        ProductEdit::TrackAgain => product.track_again(),
+        ProductEdit::AcceptSuccessor => product.accept_successor(),
+        ProductEdit::Title(title) => product.own_title.clone_from(title),
+        ProductEdit::Variant(variant) => {
+            let items = row::items(&mut write.session, name).await?;
+            let changes = row::changes(&mut write.session, name, product.first_change_id(), i64::MAX).await?;
+            product.choose_variant(variant.clone(), &items, &changes);
+        }
+        ProductEdit::DropWatches => drop(write.session.run(DELETE_USUAL_WATCHES, &[&name]).await?),
+    }
+    Ok(())
+}

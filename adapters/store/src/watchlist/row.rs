@@ -1,0 +1,86 @@
+//! Reads and writes one tracked product. A transaction that writes must hold the lock of the changes.
+
+use symphony_model::{
+    change::{Change, ChangeQuery},
+    item::Item,
+    watchlist::{Check, Product, TrackedSite},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::changes::history::{self, First};
+use crate::query::session::Session;
+use crate::query::value;
+use crate::sites::runs;
+use crate::write::Write;
+
+/// Most changes from which a history is derived.
+const CHANGES_MAX: u32 = 5_000;
+
+const SELECT: &str = "SELECT name, own_title, summary, baseline, history FROM tracked_products WHERE name = $1";
+
+const SAVE: &str = "
+    INSERT INTO tracked_products (name, url_key, shop, own_title, has_problem, summary, baseline, history)
+    VALUES ($1, $2, $3, NULLIF($4, ''), $5, $6, $7, $8)
+    ON CONFLICT (name) DO UPDATE SET (url_key, shop, own_title, has_problem, summary, baseline, history)
+    = (excluded.url_key, excluded.shop, excluded.own_title, excluded.has_problem, excluded.summary, excluded.baseline,
+        excluded.history)";
+
+const ITEMS: &str = "
+    SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms FROM items
+    WHERE site = $1 AND gone_at_ms IS NULL LIMIT 2000";
+
+pub(super) async fn read(session: &mut Session, name: &str) -> Result<Option<Product>, DatabaseError> {
+    session.run(SELECT, &[&name]).await?.first()
+}
+
+/// Returns a product. One that has no row yet gets it from the items, the changes and the last run of its site.
+pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Result<Product, DatabaseError> {
+    if let Some(product) = read(&mut write.session, &site.name).await? {
+        return Ok(product);
+    }
+    let items = items(&mut write.session, &site.name).await?;
+    let changes = changes(&mut write.session, &site.name, 0, i64::MAX).await?;
+    let mut product = Product::from_history(site, &items, &changes);
+
+    let result = runs::read(&mut write.session, &site.name).await?.and_then(|runs| runs.result);
+    if let Some(result) = result.as_ref().filter(|result| !items.is_empty() || result.is_broken()) {
+        let previous_at_ms = items.iter().map(|item| item.scraped_at_ms).max();
+        product.check(&Check { result, previous_at_ms, items: &items, changes: &[], rule: None });
+    }
+    save(write, site, &product).await?;
+    Ok(product)
+}
+
+pub(super) async fn save(write: &mut Write, site: &TrackedSite, product: &Product) -> Result<(), DatabaseError> {
+    let TrackedSite { name, url_key, shop, .. } = site;
+    let own_title = product.own_title.as_deref().unwrap_or_default();
+    let has_problem = i64::from(product.has_problem());
+    let summary = value::json(&product.summary)?;
+    let baseline = value::json(&product.baseline)?;
+    let history = value::json(&product.history)?;
+    write
+        .session
+        .run(SAVE, &[name, url_key, shop, &own_title, &has_problem, &summary, &baseline, &history])
+        .await
+        .map(drop)
+}
+
+/// Returns the variants of a product that are not gone, by their ids.
+pub(super) async fn items(session: &mut Session, name: &str) -> Result<Vec<Item>, DatabaseError> {
+    let mut items: Vec<Item> = session.run(ITEMS, &[&name]).await?.all()?;
+    items.sort_unstable_by(|one, other| one.id.cmp(&other.id));
+    Ok(items)
+}
+
+/// Returns the changes of a product with ids above `after` and up to `last`, the oldest first.
+pub(super) async fn changes(
+    session: &mut Session,
+    name: &str,
+    after: i64,
+    last: i64,
+) -> Result<Vec<Change>, DatabaseError> {
+    let query = ChangeQuery { site: Some(name.to_owned()), ..ChangeQuery::default() };
+    let mut changes = history::between(session, &query, after, last, First::Latest, CHANGES_MAX).await?;
+    changes.reverse();
+    Ok(changes)
+}

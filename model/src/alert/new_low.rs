@@ -1,0 +1,52 @@
+//! Tells a price that is worth an alert from one that only repeats an earlier alert.
+//!
+//! Amounts are in millionths. `earlier` has the prices before, in the same currency, the latest first.
+
+use super::{Event, Limit};
+use crate::{change::Change, item::Money};
+
+/// A price that returns to a low is reported again only if it has been 1 % and two cents higher in between. So 19.99,
+/// 20.00, 19.99 is one fall.
+const RECOVERY_PERCENT: i64 = 1;
+const RECOVERY_MIN: i64 = 20_000;
+
+/// Returns whether a price crosses the target, or is the lowest since it has.
+pub(crate) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
+    price < target && is_lowest_since(price, target, earlier)
+}
+
+/// Returns whether a price has fallen, and is not flapping.
+pub(crate) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
+    let recovery = (price / 100 * RECOVERY_PERCENT).max(RECOVERY_MIN);
+    !earlier.is_empty() && is_lowest_since(price, price.saturating_add(recovery), earlier)
+}
+
+/// Returns whether [`drop_repeats`] may remove one of these events.
+pub fn may_repeat(events: &[Event]) -> bool {
+    events.contains(&Event::Target) || events.contains(&Event::AnyFall)
+}
+
+/// Removes the events of a change that repeat an alert. `history` has the item's earlier changes, the latest first.
+pub fn drop_repeats<'a>(
+    events: &mut Vec<Event>,
+    target: Option<&Limit>,
+    change: &'a Change,
+    history: impl Iterator<Item = &'a Change>,
+) {
+    let Some(price) = change.values.price.as_ref().and_then(Limit::from_price) else { return };
+    // The price before a correction was misread.
+    let changes = [change].into_iter().chain(history).take_while(|change| !change.corrects_price());
+    let prices = changes.filter_map(|change| change.values.old_price.as_ref());
+    let earlier: Vec<_> = prices.filter(|old| old.currency == price.currency).filter_map(Money::micros).collect();
+
+    events.retain(|event| match event {
+        Event::Target => target.is_some_and(|target| meets_target(price.micros, target.micros, &earlier)),
+        Event::AnyFall => is_new_fall(price.micros, &earlier),
+        _ => true,
+    });
+}
+
+/// Returns whether a price is below all since the last one at or above `level`.
+fn is_lowest_since(price: i64, level: i64, earlier: &[i64]) -> bool {
+    earlier.iter().take_while(|old| **old < level).all(|old| *old > price)
+}

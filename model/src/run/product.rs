@@ -1,0 +1,77 @@
+//! The part of a run's result that is about a tracked product.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// What a scraper has found at the address of a tracked product.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ProductResult {
+    /// The settings with which it has read the page.
+    pub settings: SettingsHashes,
+    /// Why it has not read the product.
+    pub failure: Option<Failure>,
+    /// Id of the item of the variant that the address names.
+    pub named_variant: Option<String>,
+}
+
+/// Shows that a user has changed how a product is read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SettingsHashes {
+    /// Hash of the address.
+    pub address: u32,
+    /// Hash of the settings that decide which amount is the price.
+    pub price: u32,
+}
+
+/// Why a check has not read its product.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Failure {
+    /// The kind of the failure.
+    #[schemars(with = "String")]
+    pub cause: ProblemCause,
+    /// The error, or the title of the other product. It may be empty.
+    pub detail: String,
+}
+
+/// Why a tracked product needs a person.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ProblemCause {
+    /// The shop refuses the scraper.
+    Blocked,
+    /// The page answers 404 or 410.
+    Missing,
+    /// The page is a list, or shows no product.
+    NoProduct,
+    /// The page shows the product without a price.
+    NoPrice,
+    /// The page shows another product.
+    OtherProduct,
+    /// The page no longer has the chosen variant.
+    VariantGone,
+    /// The price has another currency than the target.
+    Currency,
+    /// No check has ended for two intervals.
+    Overdue,
+    /// The page cannot be fetched, for any other reason.
+    #[serde(other)]
+    Failed,
+}
+
+impl Failure {
+    /// Longest detail, in characters.
+    const DETAIL_LEN_MAX: usize = 200;
+
+    /// Returns a failure whose detail is one short line.
+    pub fn new(cause: ProblemCause, detail: &str) -> Self {
+        let detail = detail.chars().filter(|char| !char.is_control()).take(Self::DETAIL_LEN_MAX).collect();
+        Self { cause, detail }
+    }
+}
+
+impl From<ProblemCause> for Failure {
+    fn from(cause: ProblemCause) -> Self {
+        Self::new(cause, "")
+    }
+}

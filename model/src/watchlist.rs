@@ -1,0 +1,37 @@
+//! Tracked products. Each is a site from the API with one address and `products_only`, and the rule of the same name.
+//!
+//! A module uses only those above it:
+//!
+//! - `site`: the settings of a product. `identity`: whether a page still shows it. `target`: reads a typed target.
+//! - `offer`: which variant counts. `history`: the prices that the product has had.
+//! - `product`: what is stored about it. `problem`: its problems in words.
+//! - `check`: what a check changes, and which alert it raises. `outage`: which failures are worth a notice.
+//! - `view`: its health, and its form in the API. `selection`: the filters and the order of the list.
+
+mod check;
+mod history;
+mod identity;
+mod offer;
+mod outage;
+mod problem;
+mod product;
+mod selection;
+mod site;
+mod target;
+#[cfg(test)]
+mod tests;
+mod view;
+
+pub use self::{
+    check::Check,
+    history::{History, PriceRange, PriceStep, StepKind},
+    identity::Identity,
+    offer::ProductOffer,
+    outage::HealthNotice,
+    problem::ProductProblem,
+    product::{ExpectedProduct, Product, ProductSummary},
+    selection::{Show, WatchlistFilter, best_offers, sort},
+    site::TrackedSite,
+    target::parse_target,
+    view::{Health, OtherOffer, ProductAlert, ProductRow, ProductView},
+};

@@ -1,0 +1,217 @@
+//! What the database knows of a tracked product, beside its site, its rule and its items.
+//!
+//! A check that finds nothing new changes none of it: the time of the last check is that of the site's last run.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    history::{History, PriceStep},
+    identity::Identity,
+    offer::ProductOffer,
+    site::TrackedSite,
+};
+use crate::{
+    change::{Change, product},
+    gtin,
+    item::{Item, Money},
+    run::product::{Failure, ProblemCause, SettingsHashes},
+    text::fnv,
+};
+
+/// A tracked product. Each field is a column.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+pub struct Product {
+    /// The title that the user has given it.
+    pub own_title: Option<String>,
+    /// What the watchlist shows.
+    pub summary: ProductSummary,
+    /// Its prices.
+    pub history: History,
+    /// What the next check is compared with.
+    pub baseline: ProductBaseline,
+}
+
+/// The part of a product that is read for all products at once.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ProductSummary {
+    /// The shop's title.
+    pub(super) title: String,
+    /// The offer at the last good check, with the last known price.
+    pub(super) offer: Option<ProductOffer>,
+    pub(super) is_price_doubted: bool,
+    pub(super) old_price: Option<Money>,
+    pub(super) changed_at_ms: Option<i64>,
+    pub(super) lowest: Option<Money>,
+    /// Id of the item of the chosen variant.
+    pub(super) variant: Option<String>,
+    pub(super) gtin: Option<String>,
+    pub(super) mpn: Option<String>,
+    /// Time between checks.
+    pub(super) every_ms: Option<i64>,
+    /// Changes with the picture.
+    pub(super) picture: Option<u32>,
+    pub(super) failing: Option<Failing>,
+}
+
+/// The checks that have failed since the last good one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Failing {
+    /// That of the latest check.
+    pub(super) failure: Failure,
+    pub(super) last_good_at_ms: Option<i64>,
+    pub(super) is_repeated: bool,
+    pub(super) is_gone: bool,
+    /// Time of the notice that has told of it. The products of one outage share it.
+    pub(super) reported_at_ms: Option<i64>,
+}
+
+/// What the next check of a product is compared with.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ProductBaseline {
+    pub(super) identity: Option<Identity>,
+    /// The settings of the last good check. Without them, the next check accepts any product.
+    pub(super) settings: Option<SettingsHashes>,
+    /// The changes up to this id are those of a predecessor.
+    pub(super) predecessor_change_id: i64,
+    /// The changes up to this id are in the history.
+    pub(super) last_change_id: i64,
+    /// Whether the user or the first check has settled the variant.
+    pub(super) is_variant_settled: bool,
+    pub(super) target: Option<Money>,
+    /// Whether a notice has said that the target has another currency.
+    pub(super) is_currency_reported: bool,
+    pub(super) picture_source: Option<String>,
+}
+
+/// What a scraper should find at the address of a tracked product.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ExpectedProduct {
+    /// Null if any product is accepted.
+    pub identity: Option<Identity>,
+    /// The scraper repeats these in its result.
+    pub settings: SettingsHashes,
+    /// Whether the user has changed how the price is read, so that another price is a correction.
+    pub is_correction: bool,
+    /// Where the stored picture is from.
+    pub picture_source: Option<String>,
+}
+
+impl Product {
+    /// Returns the product of a site that may have been read before. `changes` come the oldest first.
+    pub fn from_history(site: &TrackedSite, items: &[Item], changes: &[Change]) -> Self {
+        let mut product = Self::default();
+        if !items.is_empty() {
+            product.baseline.identity = Some(Identity::from_items(items));
+            product.baseline.settings = Some(site.hashes);
+        }
+        product.replay(items, changes);
+        product
+    }
+
+    /// Returns what the next check should find.
+    pub fn expected(&self, site: &TrackedSite) -> ExpectedProduct {
+        let before = self.baseline.settings.filter(|before| before.address == site.hashes.address);
+        ExpectedProduct {
+            identity: before.and(self.baseline.identity.clone()),
+            settings: site.hashes,
+            // After failed checks, the price may well have changed.
+            is_correction: before.is_some_and(|it| it.price != site.hashes.price) && self.summary.failing.is_none(),
+            picture_source: self.baseline.picture_source.clone(),
+        }
+    }
+
+    /// Lets the next check accept whichever product it finds, if the last one has found another.
+    pub fn accept_successor(&mut self) {
+        if self.summary.cause() == Some(ProblemCause::OtherProduct) {
+            self.baseline.settings = None;
+        }
+    }
+
+    /// Begins again after a removal. The history stays if the address still has the same product.
+    pub fn track_again(&mut self) {
+        self.baseline.settings = None;
+        self.baseline.is_currency_reported = false;
+        self.baseline.target = None;
+        self.baseline.picture_source = None;
+        self.summary.picture = None;
+        if let Some(failing) = &mut self.summary.failing {
+            failing.reported_at_ms = None;
+        }
+    }
+
+    /// Follows another variant, or any. `changes` are all since [`Product::first_change_id`], the oldest first.
+    pub fn choose_variant(&mut self, variant: Option<String>, items: &[Item], changes: &[Change]) {
+        self.baseline.is_variant_settled = true;
+        self.summary.variant = variant;
+        self.summary.failing.take_if(|failing| failing.failure.cause == ProblemCause::VariantGone);
+        self.replay(items, changes);
+    }
+
+    /// Notes where the picture was sought, and whether it is stored.
+    pub fn note_picture(&mut self, source: &str, is_stored: bool) {
+        self.baseline.picture_source = Some(source.to_owned());
+        if is_stored {
+            self.summary.picture = Some(fnv(source.as_bytes()) as u32);
+        }
+    }
+
+    /// Returns the id after which the changes of its site are its own.
+    pub fn first_change_id(&self) -> i64 {
+        self.baseline.predecessor_change_id
+    }
+
+    /// Returns the id after which no check has seen the changes of its site.
+    pub fn last_change_id(&self) -> i64 {
+        self.baseline.last_change_id
+    }
+
+    /// Returns whether its last check has shown a problem.
+    pub fn has_problem(&self) -> bool {
+        self.summary.failing.is_some() || self.baseline.is_currency_reported
+    }
+
+    pub(super) fn offer_among(&self, items: &[Item]) -> Option<ProductOffer> {
+        ProductOffer::choose(items.iter().map(ProductOffer::from_item), self.summary.variant.as_deref())
+    }
+
+    /// Updates the summary with an offer that the history has.
+    pub(super) fn summarize(&mut self, offer: ProductOffer, items: &[Item]) {
+        let Self { summary, history, .. } = self;
+        if let Some(item) = items.iter().find(|item| item.id == offer.item_id) {
+            summary.title.clone_from(&item.title);
+            summary.is_price_doubted = item.doubts().contains_key("price");
+            summary.gtin = gtin::from_item(item);
+            summary.mpn = product::mpn(item);
+        }
+        let change = history.last_change();
+        summary.old_price = change.map(|(price, _)| price.clone());
+        summary.changed_at_ms = change.map(|(_, at_ms)| at_ms);
+        summary.lowest = history.lowest().cloned();
+        summary.offer = Some(ProductOffer { price: history.price().cloned(), ..offer });
+    }
+
+    fn replay(&mut self, items: &[Item], changes: &[Change]) {
+        self.history = History::replay(changes, self.summary.variant.as_deref());
+        self.baseline.last_change_id = changes.last().map_or(self.baseline.last_change_id, |change| change.id);
+        // Retention may have deleted the changes.
+        if let Some(offer) = self.offer_among(items) {
+            let at_ms = items.iter().map(|item| item.scraped_at_ms).max().unwrap_or_default();
+            self.history.push(PriceStep::new(Some(&offer), at_ms));
+            self.summarize(offer, items);
+        }
+    }
+}
+
+impl ProductSummary {
+    pub(super) fn cause(&self) -> Option<ProblemCause> {
+        self.failing.as_ref().map(|failing| failing.failure.cause)
+    }
+
+    pub(super) fn price(&self) -> Option<&Money> {
+        self.offer.as_ref()?.price.as_ref()
+    }
+}

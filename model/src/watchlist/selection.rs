@@ -1,0 +1,138 @@
+//! Filters and orders the watchlist, and finds the best offer of a product that several shops have.
+
+use std::collections::HashMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::view::{Health, OtherOffer, ProductView};
+use crate::{change::product::Matching, item::Money, text::fold};
+
+/// Least fall that is a deal, in hundredths of a percent, and the time for which it is one.
+const DEAL_FALL_MIN: i64 = 100;
+const DEAL_AGE_MAX_MS: i64 = 30 * 24 * 3_600_000;
+
+/// A price is near its target up to this much above it, in hundredths of a percent.
+const NEAR_MAX: i64 = 1000;
+
+/// A part of the watchlist.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Show {
+    /// All products.
+    #[default]
+    All,
+    /// Those below their target, and those whose last change is a fall of 1 % or more within 30 days.
+    Deals,
+    /// Those up to 10 % above their target.
+    Near,
+    /// Those with a problem.
+    Problems,
+}
+
+/// Chooses products by what they are.
+#[derive(Clone, Debug, Default)]
+pub struct WatchlistFilter {
+    /// The shop.
+    pub shop: Option<String>,
+    /// One of the tags.
+    pub tag: Option<String>,
+    /// Words of the title.
+    pub words: Option<String>,
+}
+
+impl Show {
+    /// Returns the name in a query.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::All => "all",
+            Self::Deals => "deals",
+            Self::Near => "near",
+            Self::Problems => "problems",
+        }
+    }
+
+    /// Returns whether a product belongs to this part.
+    pub fn has(self, product: &ProductView, now_ms: i64) -> bool {
+        match self {
+            Self::All => true,
+            Self::Deals => {
+                product.above_target().is_some_and(i64::is_negative) || recent_fall(product, now_ms).is_some()
+            }
+            Self::Near => product.above_target().is_some_and(|share| (0..=NEAR_MAX).contains(&share)),
+            Self::Problems => product.problem.is_some(),
+        }
+    }
+}
+
+impl WatchlistFilter {
+    /// Returns whether a product passes.
+    pub fn has(&self, product: &ProductView) -> bool {
+        let has_words = |words: &String| {
+            let title = fold(&product.title);
+            fold(words).split_whitespace().all(|word| title.contains(word))
+        };
+        self.shop.as_ref().is_none_or(|shop| *shop == product.shop)
+            && self.tag.as_ref().is_none_or(|tag| product.tags.contains(tag))
+            && self.words.as_ref().is_none_or(has_words)
+    }
+}
+
+/// The groups of the list, in their order. Those with a share put the lowest first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    BelowTarget(i64),
+    Fallen(i64),
+    NearTarget(i64),
+    Problem,
+    Other,
+    Paused,
+}
+
+/// Puts deals first, then products near their target, then problems. The others follow by their titles.
+pub fn sort(products: &mut [ProductView], now_ms: i64) {
+    products.sort_by_cached_key(|product| {
+        let rank = match (product.above_target(), recent_fall(product, now_ms)) {
+            (Some(share @ ..0), _) => Rank::BelowTarget(share),
+            (_, Some(share)) => Rank::Fallen(share),
+            (Some(share @ ..=NEAR_MAX), _) => Rank::NearTarget(share),
+            _ if product.problem.is_some() => Rank::Problem,
+            _ if product.health == Health::Paused => Rank::Paused,
+            _ => Rank::Other,
+        };
+        (rank, fold(&product.title), product.name.clone())
+    });
+}
+
+/// Folds the current offers of a product at several shops into the best one. An offer with a problem or in another currency
+/// keeps its own row. `joined` has the keys that users have given to items.
+#[expect(clippy::implicit_hasher, reason = "only the store's map is passed")]
+pub fn best_offers(mut products: Vec<ProductView>, joined: &HashMap<String, String>) -> Vec<ProductView> {
+    for product in &mut products {
+        product.numbers.joined = product.item_id.as_ref().and_then(|id| joined.get(id)).cloned();
+    }
+    let marks = |product: &ProductView| product.numbers.marks(&product.name);
+    let matching: Matching = products.iter().map(marks).collect();
+    products.sort_by_cached_key(|product| (!product.can_be_bought(), product.price.as_ref().and_then(Money::micros)));
+
+    let mut rows: Vec<ProductView> = Vec::with_capacity(products.len());
+    let mut places = HashMap::new();
+    for product in products {
+        let price = product.price.as_ref().filter(|_| product.health == Health::Current && product.problem.is_none());
+        let key = price.map(|price| (matching.product(marks(&product)), price.currency.clone()));
+        let place = key.map(|key| *places.entry(key).or_insert(rows.len()));
+        match place.and_then(|place| rows.get_mut(place)).filter(|best| best.shop != product.shop) {
+            Some(best) => {
+                let ProductView { name, shop, price, stock, .. } = product;
+                best.other_offers.push(OtherOffer { name, shop, price, stock });
+            }
+            None => rows.push(product),
+        }
+    }
+    rows
+}
+
+fn recent_fall(product: &ProductView, now_ms: i64) -> Option<i64> {
+    let is_recent = now_ms.saturating_sub(product.price_changed_at_ms?) <= DEAL_AGE_MAX_MS;
+    product.price_change().filter(|share| is_recent && product.can_be_bought() && *share <= -DEAL_FALL_MIN)
+}

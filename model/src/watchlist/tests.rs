@@ -1,0 +1,257 @@
+use std::collections::HashMap;
+
+use serde_json::{Value, json};
+
+use super::*;
+use crate::{
+    alert::{Event, Limit, Rule},
+    change::{Change, ChangeKind, ChangedValues},
+    item::{Item, Money},
+    run::{
+        RunResult,
+        product::{ProblemCause, ProductResult},
+    },
+};
+
+const DAY_MS: i64 = 86_400_000;
+
+fn money(text: &str) -> Money {
+    text.parse().unwrap()
+}
+
+fn item(id: &str, url: &str, title: &str, fields: &Value) -> Item {
+    let item = json!({"id": id, "site": "s", "url": url, "title": title, "fields": fields, "scraped_at_ms": 1});
+    serde_json::from_value(item).unwrap()
+}
+
+/// A product that is checked once a day.
+#[derive(Default)]
+struct Tracked {
+    product: Product,
+    rule: Rule,
+    items: Vec<Item>,
+    changes: Vec<Change>,
+    now_ms: i64,
+    is_correction: bool,
+}
+
+impl Tracked {
+    fn with(rule: Rule) -> Self {
+        Self { rule: Rule { is_product_alert: true, per_product: true, ..rule }, ..Self::default() }
+    }
+
+    fn with_target(target: &str) -> Self {
+        Self::with(Rule { target: Limit::from_price(&money(target)), ..Rule::default() })
+    }
+
+    /// Checks a page with a price for each variant. `!` marks one that is sold out.
+    fn sees(&mut self, page: &str) -> Vec<Event> {
+        let variant = |(id, price): (usize, &str)| {
+            let stock = u8::from(!price.starts_with('!'));
+            let fields =
+                json!({"price": money(price.trim_start_matches('!')), "stock": stock, "gtin": "4006381333931"});
+            item(&id.to_string(), "u", "Rug", &fields)
+        };
+        self.store(page.split(' ').enumerate().map(variant).collect());
+        self.check(&self.result(None))
+    }
+
+    fn fails(&mut self, cause: ProblemCause) -> Vec<Event> {
+        let result = self.result(Some(cause));
+        if self.product.leaves_with(&result) {
+            self.store(Vec::new());
+        }
+        self.check(&result)
+    }
+
+    fn reported<'a>(&mut self, pages: &[&'a str]) -> Vec<&'a str> {
+        pages.iter().copied().filter(|page| !self.sees(page).is_empty()).collect()
+    }
+
+    fn store(&mut self, items: Vec<Item>) {
+        let changed = items.iter().filter(|item| !self.items.contains(item)).map(|item| (ChangeKind::Changed, item));
+        for (kind, item) in changed.chain(self.items.iter().skip(items.len()).map(|item| (ChangeKind::Gone, item))) {
+            let values = ChangedValues::between(self.items.iter().find(|old| old.id == item.id), item);
+            self.changes.push(Change {
+                id: i64::try_from(self.changes.len()).unwrap() + 1,
+                kind,
+                item_id: item.id.clone(),
+                site: "s".into(),
+                at_ms: self.now_ms + DAY_MS,
+                stored_at_ms: 0,
+                values: ChangedValues { correction: self.is_correction, ..values },
+            });
+        }
+        self.items = items;
+    }
+
+    fn result(&self, cause: Option<ProblemCause>) -> RunResult {
+        let product = Some(ProductResult { failure: cause.map(Into::into), ..ProductResult::default() });
+        let finished_at_ms = self.now_ms + DAY_MS;
+        RunResult { finished_at_ms, next_at_ms: Some(finished_at_ms + DAY_MS), product, ..RunResult::default() }
+    }
+
+    fn check(&mut self, result: &RunResult) -> Vec<Event> {
+        let changes = &self.changes[usize::try_from(self.product.last_change_id()).unwrap()..];
+        let check =
+            Check { result, previous_at_ms: Some(self.now_ms), items: &self.items, changes, rule: Some(&self.rule) };
+        self.now_ms += DAY_MS;
+        self.product.check(&check).map(|alert| alert.events).unwrap_or_default()
+    }
+
+    fn view_at(&self, shop: &str, now_ms: i64) -> ProductView {
+        let site = TrackedSite { name: shop.into(), shop: shop.into(), ..TrackedSite::default() };
+        let summary = self.product.summary.clone();
+        let row = ProductRow { summary, last_check_at_ms: Some(self.now_ms), ..ProductRow::default() };
+        ProductView::new(&site, row, ProductAlert::new(Some(&self.rule), None), now_ms)
+    }
+
+    fn view(&self) -> ProductView {
+        self.view_at("shop", self.now_ms)
+    }
+}
+
+#[test]
+fn a_target_reports_its_crossing_and_each_new_low() {
+    let pages = ["€100", "€90", "€89", "€55", "€70", "€60", "€54", "€95", "€88", "!€20", "$10", "€88"];
+    assert_eq!(Tracked::with_target("€90").reported(&pages), ["€89", "€55", "€54", "€88"]);
+}
+
+#[test]
+fn a_new_target_does_not_count_earlier_lows_as_reported() {
+    let mut rug = Tracked::with_target("€40");
+    assert!(rug.reported(&["€50", "€80"]).is_empty());
+    rug.rule.target = Limit::from_price(&money("€90"));
+    assert_eq!(rug.reported(&["€80", "€60"]), ["€60"]);
+}
+
+#[test]
+fn a_flapping_cent_is_one_fall_and_a_repeated_sale_is_two() {
+    let mut rug = Tracked::with(Rule { events: vec![Event::AnyFall], ..Rule::default() });
+    let pages = ["€20", "€19.99", "€20", "€19.99", "€15", "€20", "€15", "€0.49", "€0.50", "€0.49"];
+    assert_eq!(rug.reported(&pages), ["€19.99", "€15", "€15", "€0.49"]);
+}
+
+#[test]
+fn any_variant_is_the_cheapest_in_stock() {
+    let events = vec![Event::AnyFall, Event::BackInStock];
+    let mut rug = Tracked::with(Rule { events, price_rose: Some(0), ..Rule::default() });
+    assert!(rug.reported(&["!€50 €70 €100", "!€40 €70 €90", "!€40 €70 !€90", "!€40 €70 €90"]).is_empty());
+    assert_eq!(rug.sees("€40 €70 €90"), [Event::AnyFall]);
+    assert_eq!(rug.sees("!€40 €70 €90"), [Event::PriceRose]);
+    assert_eq!(rug.sees("!€40 !€70 !€90"), []);
+    assert_eq!(rug.sees("!€40 €70 !€90"), [Event::BackInStock]);
+}
+
+#[test]
+fn a_chosen_variant_has_its_own_history_and_may_be_gone() {
+    let mut rug = Tracked::with_target("€90");
+    rug.reported(&["€50 €95", "€50 €100"]);
+    rug.product.choose_variant(Some("1".into()), &rug.items, &rug.changes);
+    assert_eq!(rug.view().lowest, Some(money("€95")));
+    assert_eq!(rug.sees("€40 €100"), []);
+    assert_eq!(rug.sees("€40"), [Event::Gone]);
+    assert_eq!((rug.view().health, rug.view().price), (Health::Gone, Some(money("€100"))));
+}
+
+#[test]
+fn a_missing_page_is_gone_at_the_second_check_and_returns_once() {
+    let mut rug = Tracked::with_target("€90");
+    rug.sees("€100");
+    assert_eq!((rug.fails(ProblemCause::Missing), rug.view().health), (vec![], Health::Unreadable));
+    assert_eq!((rug.fails(ProblemCause::Missing), rug.view().health), (vec![Event::Gone], Health::Gone));
+    assert_eq!((rug.fails(ProblemCause::Missing), rug.view().checked_at_ms), (vec![], Some(DAY_MS)));
+    assert_eq!(rug.reported(&["€100", "€100"]).len(), 1);
+}
+
+#[test]
+fn a_correction_is_neither_an_alert_nor_the_lowest_price() {
+    for (misread, right) in [("€4.99", "€100"), ("€100", "€80")] {
+        let mut rug = Tracked::with_target("€90");
+        rug.sees(misread);
+        rug.is_correction = true;
+        assert_eq!(rug.sees(right), []);
+        assert_eq!((rug.view().lowest, rug.view().old_price), (Some(money(right)), None));
+        let replayed = Product::from_history(&TrackedSite::default(), &rug.items, &rug.changes);
+        assert_eq!(replayed.history.steps, rug.product.history.steps);
+    }
+}
+
+#[test]
+fn a_check_that_finds_nothing_new_changes_nothing() {
+    let mut rug = Tracked::with_target("€90");
+    rug.sees("€100");
+    let before = rug.product.clone();
+    rug.sees("€100");
+    assert_eq!(rug.product, before);
+    let healths = [2 * DAY_MS, 2 * DAY_MS + 1].map(|wait_ms| rug.view_at("shop", rug.now_ms + wait_ms).health);
+    assert_eq!(healths, [Health::Current, Health::Overdue]);
+}
+
+#[test]
+fn a_long_history_keeps_its_lowest_price_and_tells_the_usual_one() {
+    let mut rug = Tracked::default();
+    rug.sees("€10");
+    for _ in 0..400 {
+        rug.reported(&["€50", "€70", "€70", "€70", "€99"]);
+    }
+    assert_eq!((rug.product.history.steps.len(), rug.view().lowest), (1000, Some(money("€10"))));
+    let range = PriceRange { lowest: money("€50"), usual: money("€70"), highest: money("€99") };
+    assert_eq!(rug.product.history.recent_range(rug.now_ms), Some(range));
+}
+
+#[test]
+fn an_outage_of_a_shop_has_one_start_and_one_end() {
+    let mut shop = [(); 3].map(|()| Tracked::default());
+    let mut notices = Vec::new();
+    for is_blocked in [false, true, false, true, true, true, false, false] {
+        for place in 0..3 {
+            shop.rotate_left(1);
+            let [rug, others @ ..] = &mut shop;
+            let before = rug.product.summary.clone();
+            let _ = if is_blocked { rug.fails(ProblemCause::Blocked) } else { rug.sees("€5") };
+            let others: Vec<_> = others.iter().map(|other| &other.product.summary).collect();
+            notices.extend(rug.product.outage_notice(&before, &others, rug.now_ms + place));
+        }
+    }
+    let start = HealthNotice::Unreadable(5 * DAY_MS);
+    assert_eq!(notices, [start, start, start, HealthNotice::Recovered(5 * DAY_MS)]);
+}
+
+#[test]
+fn only_a_current_offer_in_stock_is_the_best() {
+    let views = [("dear", "€90"), ("sold-out", "!€20"), ("broken", "€10"), ("best", "€80")].map(|(shop, page)| {
+        let mut rug = Tracked::default();
+        rug.sees(page);
+        if shop == "broken" {
+            rug.fails(ProblemCause::Missing);
+        }
+        rug.view_at(shop, rug.now_ms)
+    });
+    let rows = best_offers(views.into(), &HashMap::new());
+    let rows: Vec<_> = rows.iter().map(|row| (row.shop.as_str(), row.other_offers.len())).collect();
+    assert_eq!(rows, [("best", 2), ("broken", 0)]);
+}
+
+#[test]
+fn numbers_tell_a_product_and_else_its_title() {
+    let identity = |text: &str| {
+        let mut parts = text.split('|');
+        let url = parts.next().unwrap();
+        let title = parts.next().unwrap();
+        Identity::from_items([&item("a", url, title, &json!({"sku": parts.next()}))])
+    };
+    for (old, new, is_same) in [
+        ("/a|Camera|C1", "/b|Kamera, schwarz|C1", true),
+        ("/a|Camera|C1", "/a|Camera|C2", false),
+        ("/a|Camera|C1", "/b|camera", true),
+        ("/a|Kettle 1.7L", "/a|SALE: Acme kettle, 1,7 l", true),
+        ("/a|Camera", "/b|Camera case", false),
+        ("/a|Acme oak table", "/a|Acme oak chair", false),
+        ("/a|Acme smart phone pro 14", "/a|Acme smart phone pro 15", false),
+        ("/a|Acme smart phone pro", "/b|Acme smart phone pro 2", false),
+        ("/a|電気ケトル", "/a|新型電気ケトル", true),
+    ] {
+        assert_eq!(identity(old).matches(&identity(new)), is_same, "{old} {new}");
+    }
+}

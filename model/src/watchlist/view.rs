@@ -1,0 +1,240 @@
+//! A tracked product as the API and the pages show it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{problem::ProductProblem, product::ProductSummary, site::TrackedSite};
+use crate::{
+    alert::{Event, Limit, Rule, Watch},
+    change::product::Numbers,
+    item::Money,
+    run::product::{Failure, ProblemCause},
+    stock::Stock,
+};
+
+/// Least time after which a check is overdue. It may wait for the other products of its shop.
+const OVERDUE_MIN_MS: i64 = 5 * 60_000;
+
+/// Time after which a first check is overdue. An import of 2,000 products from one shop takes an hour.
+const FIRST_CHECK_MS: i64 = 2 * 3_600_000;
+
+/// A check that is due within this time belongs to the shop's present round.
+const ROUND_GAP_MS: i64 = 5_000;
+
+/// A stored product with the time of its last check.
+#[derive(Clone, Debug, Default, Deserialize)]
+pub struct ProductRow {
+    /// Name of its site.
+    pub name: String,
+    /// The title that the user has given it.
+    pub own_title: Option<String>,
+    /// What the checks have found.
+    pub summary: ProductSummary,
+    /// When the last check that has ended began.
+    pub last_check_at_ms: Option<i64>,
+}
+
+/// Whether the price of a product is up to date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "ProductHealth")]
+pub enum Health {
+    /// Its first check has not ended.
+    Waiting,
+    /// The last check has read it.
+    Current,
+    /// The last check has not.
+    Unreadable,
+    /// The shop no longer has it.
+    Gone,
+    /// It has had no check for two intervals.
+    Overdue,
+    /// The user has paused it.
+    Paused,
+}
+
+/// What is reported about a product.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct ProductAlert {
+    /// A price below this one.
+    pub target: Option<Money>,
+    /// A fall.
+    pub falls: bool,
+    /// A rise.
+    pub rises: bool,
+    /// The return to stock.
+    pub back_in_stock: bool,
+}
+
+/// A tracked product.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct ProductView {
+    /// Name of its site and of its rule.
+    pub name: String,
+    /// Its address.
+    pub url: String,
+    /// The host, without `www.`.
+    pub shop: String,
+    /// The user's title, or else the shop's, or else the address.
+    pub title: String,
+    /// The user's title.
+    pub own_title: Option<String>,
+    /// The user's tags.
+    pub tags: Vec<String>,
+    /// Time between checks; null for that of `scraper.every`.
+    pub every: Option<String>,
+    /// Unless it is `current`, price and stock are the last known ones.
+    pub health: Health,
+    /// What keeps its alert from firing.
+    pub problem: Option<ProductProblem>,
+    /// Time of the last good check.
+    pub checked_at_ms: Option<i64>,
+    /// Whether a check was asked for, and has not ended.
+    pub is_check_pending: bool,
+    /// Id of the item of the chosen variant; null for the cheapest that is in stock.
+    pub variant: Option<String>,
+    /// Id of the item whose price and stock these are.
+    pub item_id: Option<String>,
+    /// The price.
+    pub price: Option<Money>,
+    /// Whether that item has a doubt about its price.
+    pub is_price_doubted: bool,
+    /// The stock.
+    pub stock: Option<Stock>,
+    /// The price before.
+    pub old_price: Option<Money>,
+    /// When that price ended.
+    pub price_changed_at_ms: Option<i64>,
+    /// The lowest price for which it could be bought.
+    pub lowest: Option<Money>,
+    /// What is reported.
+    pub alert: ProductAlert,
+    /// Changes with its picture; null without one.
+    pub picture: Option<u32>,
+    /// With `best=true`: the same product at other shops, the best offer first.
+    pub other_offers: Vec<OtherOffer>,
+    /// What it is matched by.
+    #[serde(skip)]
+    pub(super) numbers: Numbers,
+}
+
+/// The same product at another shop.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct OtherOffer {
+    /// Name of that tracked product.
+    pub name: String,
+    /// Its shop.
+    pub shop: String,
+    /// Its price.
+    pub price: Option<Money>,
+    /// Its stock.
+    pub stock: Option<Stock>,
+}
+
+impl ProductAlert {
+    /// Returns the alert of a rule, and of a watch for the usual recipients. The watch is the later wish.
+    pub fn new(rule: Option<&Rule>, watch: Option<&Watch>) -> Self {
+        let mut alert = rule.map_or_else(Self::default, |rule| Self {
+            target: rule.target.as_ref().or(rule.price_below.as_ref()).map(Limit::price),
+            falls: rule.price_fell.is_some() || rule.events.contains(&Event::AnyFall),
+            rises: rule.price_rose.is_some(),
+            back_in_stock: rule.events.contains(&Event::BackInStock),
+        });
+        if let Some(watch) = watch {
+            alert.target = watch.price_below.clone().or(alert.target);
+            alert.back_in_stock |= watch.back_in_stock;
+        }
+        alert
+    }
+}
+
+impl ProductRow {
+    /// Returns whether its check belongs to the round of its shop that began at `start_ms`, and has not ended.
+    pub fn is_awaited(&self, site: &TrackedSite, start_ms: i64, now_ms: i64) -> bool {
+        let Some(last_ms) = self.last_check_at_ms.filter(|at_ms| *at_ms < start_ms && !site.is_paused) else {
+            return false;
+        };
+        let due_at_ms = self.summary.every_ms.map_or(i64::MAX, |every_ms| last_ms.saturating_add(every_ms));
+        self.is_check_pending(site, now_ms) || due_at_ms <= now_ms + ROUND_GAP_MS
+    }
+
+    fn is_check_pending(&self, site: &TrackedSite, now_ms: i64) -> bool {
+        // A wish in the future comes from a clock that was ahead.
+        !site.is_paused && self.last_check_at_ms < Some(site.wanted_at_ms) && site.wanted_at_ms <= now_ms
+    }
+
+    fn is_overdue(&self, site: &TrackedSite, now_ms: i64) -> bool {
+        let asked_ago_ms = now_ms.saturating_sub(site.wanted_at_ms);
+        let Some(last_ms) = self.last_check_at_ms else { return asked_ago_ms > FIRST_CHECK_MS };
+        let limit_ms = self.summary.every_ms.map_or(i64::MAX, |it| it.saturating_add(it.max(OVERDUE_MIN_MS)));
+        now_ms.saturating_sub(last_ms) > limit_ms
+    }
+
+    fn health(&self, site: &TrackedSite, now_ms: i64) -> Health {
+        match &self.summary.failing {
+            _ if site.is_paused => Health::Paused,
+            Some(failing) if failing.is_gone => Health::Gone,
+            Some(_) => Health::Unreadable,
+            None if self.is_overdue(site, now_ms) => Health::Overdue,
+            None if self.summary.offer.is_none() => Health::Waiting,
+            None => Health::Current,
+        }
+    }
+}
+
+impl ProductView {
+    /// Puts a product together.
+    pub fn new(site: &TrackedSite, row: ProductRow, alert: ProductAlert, now_ms: i64) -> Self {
+        let health = row.health(site, now_ms);
+        let is_check_pending = row.is_check_pending(site, now_ms);
+        let ProductRow { own_title, summary, last_check_at_ms, .. } = row;
+        let problem = match health {
+            Health::Waiting | Health::Paused => None,
+            Health::Current => ProductProblem::with_currency(summary.price(), alert.target.as_ref()),
+            Health::Overdue => Some(ProductProblem::from(&Failure::from(ProblemCause::Overdue))),
+            Health::Unreadable | Health::Gone => summary.failing.as_ref().map(|failing| (&failing.failure).into()),
+        };
+        let shop_title = Some(&summary.title).filter(|title| !title.trim().is_empty());
+
+        Self {
+            name: site.name.clone(),
+            url: site.url.clone(),
+            shop: site.shop.clone(),
+            title: own_title.as_ref().or(shop_title).unwrap_or(&site.url).clone(),
+            own_title,
+            tags: site.tags.clone(),
+            every: site.every.clone(),
+            health,
+            problem,
+            checked_at_ms: summary.failing.as_ref().map_or(last_check_at_ms, |failing| failing.last_good_at_ms),
+            is_check_pending,
+            price: summary.price().cloned(),
+            is_price_doubted: summary.is_price_doubted,
+            stock: summary.offer.as_ref().and_then(|offer| offer.stock),
+            item_id: summary.offer.map(|offer| offer.item_id),
+            variant: summary.variant,
+            old_price: summary.old_price,
+            price_changed_at_ms: summary.changed_at_ms,
+            lowest: summary.lowest,
+            alert,
+            picture: summary.picture,
+            other_offers: Vec::new(),
+            numbers: Numbers { joined: None, gtin: summary.gtin, mpn: summary.mpn },
+        }
+    }
+
+    /// Returns the latest change of the price, in hundredths of a percent.
+    pub fn price_change(&self) -> Option<i64> {
+        self.price.as_ref()?.change_from(self.old_price.as_ref()?)
+    }
+
+    /// Returns how far the price is above the target, in hundredths of a percent; none unless it can be bought now.
+    pub fn above_target(&self) -> Option<i64> {
+        self.price.as_ref().filter(|_| self.can_be_bought())?.change_from(self.alert.target.as_ref()?)
+    }
+
+    /// Returns whether its price is current, and it is not sold out.
+    pub fn can_be_bought(&self) -> bool {
+        self.health == Health::Current && self.stock != Some(Stock::OutOfStock)
+    }
+}

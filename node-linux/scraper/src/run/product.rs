@@ -1,0 +1,76 @@
+//! The check of a tracked product: keeps other products out, and tells why the product was not read.
+
+use symphony_model::{
+    run::product::{Failure, ProblemCause, ProductResult},
+    stock::Stock,
+    watchlist::{ExpectedProduct, Identity},
+};
+
+use crate::{
+    extract::content::FoundItem,
+    fetch::crawl::Crawl,
+    state::{diff::RunDiff, page_items::PageItems},
+};
+
+/// Examines the pages of one run.
+pub(super) struct ProductCheck<'a> {
+    expected: &'a ExpectedProduct,
+    /// Whether the first page with items has the product. The later ones are those of its variants.
+    is_recognised: bool,
+    /// The title of what was there instead.
+    other_product: Option<String>,
+    has_price: bool,
+    /// Whether a variant shows no price, although it is not sold out.
+    lacks_price: bool,
+    /// The URL of the product's picture.
+    pub(super) picture: Option<String>,
+}
+
+impl<'a> ProductCheck<'a> {
+    pub(super) fn new(expected: &'a ExpectedProduct) -> Self {
+        Self {
+            expected,
+            is_recognised: false,
+            other_product: None,
+            has_price: false,
+            lacks_price: false,
+            picture: None,
+        }
+    }
+
+    /// Returns whether the items of a page belong to the product.
+    pub(super) fn admits(&mut self, page: &PageItems) -> bool {
+        if let Some(first) = page.items.first().filter(|_| !self.is_recognised && self.other_product.is_none()) {
+            let seen = Identity::from_items(page.items.iter().map(|found| &found.item));
+            self.is_recognised = self.expected.identity.as_ref().is_none_or(|identity| identity.matches(&seen));
+            self.other_product = (!self.is_recognised).then(|| first.item.title.clone());
+        }
+        if self.other_product.is_some() {
+            return false;
+        }
+
+        for FoundItem { item, .. } in &page.items {
+            let has_price = item.price().is_some();
+            self.has_price |= has_price;
+            self.lacks_price |= !has_price && Stock::from_item(item) != Some(Stock::OutOfStock);
+            if self.picture.is_none() {
+                self.picture = item.fields.get("image").and_then(|url| url.as_str()).map(str::to_owned);
+            }
+        }
+        true
+    }
+
+    /// Returns the result after the crawl.
+    pub(super) fn result(&self, crawl: &Crawl<'_>, diff: &RunDiff) -> ProductResult {
+        let failure = if let Some(title) = &self.other_product {
+            Some(Failure::new(ProblemCause::OtherProduct, &format!("“{title:.150}”")))
+        } else if self.lacks_price && (!self.has_price || diff.findings.is_broken()) {
+            // The items keep their stored prices then.
+            Some(ProblemCause::NoPrice.into())
+        } else {
+            (diff.statistics.items_seen == 0).then(|| crawl.product_failure())
+        };
+        let named_variant = diff.named_variant.map(|id| id.to_string());
+        ProductResult { settings: self.expected.settings, failure, named_variant }
+    }
+}

@@ -1,0 +1,84 @@
+//! Lets the alerts of a tracked product wait for the other checks of its shop, so that a sale is one message.
+
+use std::{collections::HashMap, time::Duration};
+
+use symphony_model::watchlist::ProductRow;
+use symphony_store::{DatabaseError, ProductSet, RunSummary, Store};
+use tokio::time::Instant;
+
+use crate::definitions::Defined;
+
+/// Longest wait of an alert.
+const WAIT_MAX: Duration = Duration::from_secs(120);
+
+/// The shops whose alerts wait.
+#[derive(Default)]
+pub(super) struct Rounds(HashMap<String, Round>);
+
+struct Round {
+    /// Start of the first check that has raised an alert.
+    start_ms: i64,
+    waiting_since: Instant,
+}
+
+impl Rounds {
+    /// Returns the summaries that need not wait. Closing a summary releases its alerts.
+    pub(super) async fn ready(
+        &mut self,
+        database: &Store,
+        defined: &Defined,
+        summaries: Vec<RunSummary>,
+    ) -> Result<Vec<RunSummary>, DatabaseError> {
+        if summaries.iter().all(|summary| defined.product(&summary.site).is_none()) {
+            self.0.clear();
+            return Ok(summaries);
+        }
+        let holding = database.sites_with_held_alerts().await?;
+        let mut ready = Vec::new();
+        let mut by_shop: HashMap<&str, Vec<_>> = HashMap::new();
+        for summary in summaries {
+            match defined.product(&summary.site) {
+                Some(site) if holding.contains(&site.name) => by_shop.entry(&site.shop).or_default().push(summary),
+                _ => ready.push(summary),
+            }
+        }
+
+        self.0.retain(|shop, _| by_shop.contains_key(shop.as_str()));
+        for (shop, summaries) in by_shop {
+            if !self.goes_on(database, defined, shop, &summaries).await? {
+                self.0.remove(shop);
+                ready.extend(summaries);
+            }
+        }
+        Ok(ready)
+    }
+
+    /// Returns whether more checks of a shop are about to follow those with these summaries.
+    async fn goes_on(
+        &mut self,
+        database: &Store,
+        defined: &Defined,
+        shop: &str,
+        summaries: &[RunSummary],
+    ) -> Result<bool, DatabaseError> {
+        let rows = database.product_rows(ProductSet::AtShop(shop)).await?;
+        let now_ms = database.now_ms().await?;
+        let (held, others): (Vec<_>, Vec<_>) =
+            rows.iter().partition(|row| summaries.iter().any(|it| it.site == row.name));
+        let start_ms = held.iter().filter_map(|row| row.last_check_at_ms).min().unwrap_or_default();
+        let round = self.0.entry(shop.to_owned()).or_insert(Round { start_ms, waiting_since: Instant::now() });
+
+        let is_awaited = |row: &ProductRow| {
+            defined.product(&row.name).is_some_and(|site| row.is_awaited(site, round.start_ms, now_ms))
+        };
+        if round.waiting_since.elapsed() >= WAIT_MAX {
+            return Ok(false);
+        }
+        if others.into_iter().any(is_awaited) {
+            return Ok(true);
+        }
+        // A check may have ended since the summaries were read.
+        let holding = database.sites_with_held_alerts().await?;
+        Ok(rows.iter().filter(|row| holding.contains(&row.name)).count() > summaries.len())
+    }
+}

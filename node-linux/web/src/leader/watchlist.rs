@@ -1,0 +1,71 @@
+//! Gives the products of earlier releases their rows, and reports when the checks of products have stopped.
+
+use std::time::Duration;
+
+use symphony_model::{alert::Channel, records::Token, watchlist::Health};
+use symphony_store::{DatabaseError, ProductEdit};
+use tokio::time::Instant;
+
+use super::task::LeaderTask;
+use crate::{WebState, watchlist};
+
+/// Time between the task's rounds, and between its searches for overdue products.
+const EVERY: Duration = Duration::from_secs(1);
+const SEARCH_EVERY: Duration = Duration::from_secs(60);
+
+/// The preference that is set while a notice about overdue checks holds.
+const OVERDUE_REPORTED: &str = "overdue_reported";
+
+/// Runs while this node leads, until dropped.
+pub(crate) async fn run(web: WebState) {
+    let mut task = LeaderTask::new(&web, EVERY, "cannot look after the tracked products; trying again");
+    let mut completed_term = None;
+    let mut searched_at = Instant::now();
+    let mut overdue = 0;
+    loop {
+        let token = task.next().await;
+        let round = async {
+            if completed_term != Some(token.term) {
+                create_rows(&web, &token).await?;
+                completed_term = Some(token.term);
+                overdue = 0;
+            }
+            if searched_at.elapsed() >= SEARCH_EVERY {
+                searched_at = Instant::now();
+                overdue = report_overdue(&web, &token, overdue).await?;
+            }
+            Ok(())
+        };
+        let result = Box::pin(round).await;
+        task.finish(&token, result);
+    }
+}
+
+async fn create_rows(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
+    let defined = web.definitions.current().await?;
+    if !defined.has_products() {
+        return Ok(());
+    }
+    let stored = web.database.product_labels().await?;
+    let lacking = defined.products.values().filter(|site| !stored.contains_key(&site.name));
+    let edits: Vec<_> = lacking.map(|site| (&**site, ProductEdit::Create)).collect();
+    web.database.edit_products(token, &edits).await
+}
+
+/// Sends one notice unless the overdue products become fewer, as they do after the machine was off. Returns their number.
+async fn report_overdue(web: &WebState, token: &Token, count_before: usize) -> Result<usize, DatabaseError> {
+    let database = &web.database;
+    let products = watchlist::with_problems(web).await?;
+    let overdue: Vec<_> = products.iter().filter(|product| product.health == Health::Overdue).collect();
+    let is_reported = database.preference::<bool>(OVERDUE_REPORTED).await?.is_some();
+
+    if is_reported && overdue.is_empty() {
+        database.remove_preference(token, OVERDUE_REPORTED).await?;
+    } else if !is_reported && (1..=overdue.len()).contains(&count_before) {
+        let since_ms = overdue.iter().filter_map(|product| product.checked_at_ms).min().unwrap_or_default();
+        let notice = web.alerting.notices().overdue_products(&overdue);
+        database.report(token, &format!("overdue-{since_ms}"), &notice, &Channel::default()).await?;
+        database.set_preference(token, OVERDUE_REPORTED, &true).await?;
+    }
+    Ok(overdue.len())
+}

@@ -1,0 +1,87 @@
+//! The table of the watchlist.
+
+use std::collections::HashMap;
+
+use maud::{Markup, html};
+use symphony_model::{
+    stock::Stock,
+    watchlist::{History, ProductView},
+};
+use symphony_notify::product_page;
+
+use super::{facts, picture};
+use crate::ui::{products::chart, widgets::time};
+
+/// The latest steps of a price that its small chart shows.
+const STEPS_DRAWN: usize = 40;
+
+/// Other shops that a row names.
+const OTHERS_SHOWN: usize = 3;
+
+/// Returns the table. With `has_checkboxes`, its rows can be chosen.
+pub(super) fn table(
+    products: &[ProductView],
+    histories: &HashMap<String, History>,
+    has_checkboxes: bool,
+    now_ms: i64,
+) -> Markup {
+    html! {
+        table.watchlist {
+            thead {
+                tr {
+                    th.what scope="col" colspan="2" { "Product" }
+                    @for heading in ["Price", "Change", "Target", "Lowest", "Chart", "Checked"] { th scope="col" { (heading) } }
+                }
+            }
+            tbody { @for product in products { (row(product, histories.get(&product.name), has_checkboxes, now_ms)) } }
+        }
+    }
+}
+
+fn row(product: &ProductView, history: Option<&History>, has_checkbox: bool, now_ms: i64) -> Markup {
+    let steps = history.and_then(|history| history.steps.rchunks(STEPS_DRAWN).next()).unwrap_or_default();
+    html! {
+        tr {
+            td.pick {
+                @if has_checkbox {
+                    label {
+                        input type="checkbox" name="product" value=(product.name) aria-label={ "Choose " (product.title) };
+                        (picture::thumbnail(product))
+                    }
+                } @else {
+                    (picture::thumbnail(product))
+                }
+            }
+            td.what { (description(product)) }
+            td.cost { (facts::price(product)) }
+            td.move { (facts::change(product)) }
+            td.aim { @if let Some(target) = &product.alert.target { (target) " " (facts::distance(product)) } }
+            td.low { @if let Some(lowest) = &product.lowest { (lowest) } }
+            td.trend { (chart::sparkline(steps, product.checked_at_ms.unwrap_or(now_ms))) }
+            td.seen { @match product.checked_at_ms { Some(at_ms) => (time::ago(at_ms, now_ms)), None => "not yet" } }
+        }
+    }
+}
+
+fn description(product: &ProductView) -> Markup {
+    let unlisted = product.other_offers.len().saturating_sub(OTHERS_SHOWN);
+    html! {
+        a href=(product_page(&product.name)) { (product.title) }
+        p {
+            (product.shop)
+            @for tag in &product.tags { " " span.tag { (tag) } }
+            @if facts::is_unusual(product) { " " (facts::state(product)) }
+        }
+        @if let Some(problem) = &product.problem { p.cause { (problem.text) } }
+        @if !product.other_offers.is_empty() {
+            p {
+                @for (place, other) in product.other_offers.iter().take(OTHERS_SHOWN).enumerate() {
+                    @if place == 0 { "Also at " } @else { ", " }
+                    a href=(product_page(&other.name)) { (other.shop) }
+                    @if other.stock == Some(Stock::OutOfStock) { " (sold out)" } @else if let Some(price) = &other.price { " " (price) }
+                }
+                @if unlisted > 0 { " and " (unlisted) " more" }
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The form with the alert and the settings of a tracked product.
+
+use maud::{Markup, html};
+use serde_json::json;
+use symphony_model::{item::Item, stock::Stock, watchlist::ProductView};
+use symphony_notify::product_page;
+
+use crate::{
+    api::watchlist::{
+        alert::{AlertRequest, target_text},
+        edit::ProductPatch,
+    },
+    ui::forms::form::{Control, FormData, INTERVALS, Input},
+};
+
+const TARGET: Input = Input::new("price_below", "Target", Control::Text, "");
+
+const EVENTS: [Input; 3] = [
+    Input::new("falls", "the price falls", Control::Checkbox, ""),
+    Input::new("rises", "the price rises", Control::Checkbox, ""),
+    Input::new("back", "it is back in stock", Control::Checkbox, ""),
+];
+
+pub(super) const INPUTS: [Input; 3] = [
+    Input::new("title", "Your own title", Control::Text, "Empty for the title of the shop."),
+    Input::new("every", "How often", Control::Choice(INTERVALS), ""),
+    Input::new("tags", "Tags", Control::Words, "With commas between them."),
+];
+
+/// Returns the fields that show a product as it is stored.
+pub(super) fn stored(product: &ProductView) -> FormData {
+    let alert = &product.alert;
+    let settings = json!({
+        "price_below": alert.target.as_ref().map(target_text),
+        "falls": alert.falls,
+        "rises": alert.rises,
+        "back": alert.back_in_stock,
+        "title": product.own_title,
+        "every": product.every,
+        "tags": product.tags,
+    });
+    let mut data = FormData::from_settings(&settings, &[&[TARGET][..], &EVENTS, &INPUTS].concat());
+    data.set("variant", product.variant.clone().unwrap_or_default());
+    data
+}
+
+/// Returns the request for a form that was sent.
+pub(super) fn patch(data: &FormData) -> ProductPatch {
+    let sent = |key: &str| data.all(key).next().map(|text| text.trim().to_owned());
+    let split =
+        |tags: String| tags.split(',').map(str::trim).filter(|tag| !tag.is_empty()).map(str::to_owned).collect();
+    let alert = AlertRequest {
+        target: sent(TARGET.key),
+        falls: data.has("falls"),
+        rises: data.has("rises"),
+        back_in_stock: data.has("back"),
+    };
+    ProductPatch {
+        title: sent("title"),
+        variant: sent("variant"),
+        every: sent("every"),
+        tags: sent("tags").map(split),
+        alert: Some(alert),
+    }
+}
+
+/// Returns the form. `recipients` says who gets the alert.
+pub(super) fn form(
+    product: &ProductView,
+    variants: &[Item],
+    data: &FormData,
+    csrf: &Markup,
+    recipients: &Markup,
+) -> Markup {
+    html! {
+        form.panel method="post" action=(product_page(&product.name)) {
+            (csrf)
+            fieldset {
+                legend { "Tell me when…" }
+                div.sentence {
+                    label for=(TARGET.key) { "the price is below" }
+                    span.amount {
+                        input id=(TARGET.key) type="text" name=(TARGET.key) value=(data.verbatim(TARGET.key)) inputmode="decimal"
+                            placeholder=[product.price.as_ref().map(|price| &price.currency)] autocomplete="off" maxlength="30"
+                            aria-describedby="target-hint";
+                    }
+                    span.hint #target-hint { "and again at each new low below that" }
+                }
+                div.sentence { @for event in &EVENTS { (event.render(data)) } }
+                (recipients)
+            }
+            div.inputs {
+                @if variants.len() > 1 || product.variant.is_some() { (variant_choice(variants, data.get("variant"))) }
+                @for input in &INPUTS { (input.render(data)) }
+            }
+            div.toolbar { button { "Save" } }
+        }
+    }
+}
+
+fn variant_choice(variants: &[Item], chosen: &str) -> Markup {
+    html! {
+        div.field {
+            label for="variant" { "Variant" }
+            select #variant name="variant" {
+                option value="" { "Any: the cheapest in stock" }
+                @if !chosen.is_empty() && variants.iter().all(|item| item.id != chosen) {
+                    option value=(chosen) selected { "The one that is gone" }
+                }
+                @for item in variants {
+                    option value=(item.id) selected[item.id == chosen] {
+                        (item.title)
+                        @if let Some((_, price)) = item.price() { ", " (price) }
+                        @if Stock::from_item(item) == Some(Stock::OutOfStock) { ", sold out" }
+                    }
+                }
+            }
+        }
+    }
+}
