@@ -1,6 +1,6 @@
-"""Makes the pictures in docs/: `tests/browser/python tests/browser/pictures.py [tracker] [cluster] [simulator]`.
+"""Makes the pictures in docs/: `tests/browser/python tests/browser/pictures.py [SCENE...]`.
 
-Without an argument, it makes all of them. It runs target/debug/symphony, or $SYMPHONY.
+The scenes are tracker, watchlist, cluster and simulator; by default all. It runs target/debug/symphony, or $SYMPHONY.
 """
 
 import shutil
@@ -9,10 +9,13 @@ import sys
 import tempfile
 from pathlib import Path
 
+from pages import track_reloads
 from playwright.sync_api import Page, expect, sync_playwright
 from processes import REPOSITORY, Dev, get, wait_for
 from serving import Serve
+from steering import choose_password
 from waiting import DEADLINE, free_port
+from watchlist import thirty_products
 
 DOCS = REPOSITORY / "docs"
 WINDOW = {"width": 1180, "height": 760}
@@ -45,6 +48,19 @@ def tracker(page: Page) -> None:
         page.get_by_role("button", name="Read it", exact=True).click()
         expect(page.get_by_role("button", name="Track it")).to_be_visible()
         save(page, "add.png", whole=True)
+
+
+def watchlist(page: Page) -> None:
+    """Shows invented products after some changes of their prices."""
+    track_reloads(page)
+    with thirty_products(quiet_rounds=9) as tracked:
+        page.goto(tracked.serve.link)
+        choose_password(page)
+        page.wait_for_load_state("networkidle")
+        save(page, "watchlist.png")
+        page.get_by_role("link", name="Oak dining table").click()
+        page.wait_for_load_state("networkidle")
+        save(page, "product.png")
 
 
 def cluster(page: Page) -> None:
@@ -81,7 +97,7 @@ def simulator(_page: Page) -> None:
 
 
 def main() -> None:
-    scenes = {"tracker": tracker, "cluster": cluster, "simulator": simulator}
+    scenes = {"tracker": tracker, "watchlist": watchlist, "cluster": cluster, "simulator": simulator}
     expect.set_options(timeout=DEADLINE * 1000)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=["--disable-gpu"])

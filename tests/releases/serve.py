@@ -75,6 +75,12 @@ class User:
             "channels": [row["name"] for row in self.api("/v1/channels")],
         }
 
+    def watchlist(self):
+        """Returns the prices of each current product whose alert reports falls."""
+        rows = [it for it in self.api("/v1/watchlist")["rows"] if it["health"] == "current" and it["alert"]["falls"]]
+        steps = {row["title"]: self.api(f"/v1/watchlist/{row['name']}/prices")["steps"] for row in rows}
+        return {title: [step["price"]["amount"] for step in own] for title, own in steps.items()}
+
     def gets_alerts(self, outside, price):
         outside.alerts.clear()
         outside.price = price
@@ -134,5 +140,6 @@ def the_folder_and_the_backup_of_serve_open(old, new, folder):
                 assert place == restored or user.csrf()
                 user.post("/app/login", password=PASSWORD)
                 assert user.data() == before
+                wait_for("the watchlist", lambda: user.watchlist() == {name: ["249.90", "199.90"] for name in PRODUCTS})
                 user.gets_alerts(outside, "149.90")
         outside.shutdown()

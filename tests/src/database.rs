@@ -19,6 +19,7 @@ mod products;
 mod races;
 mod retention;
 mod traces;
+mod watchlist;
 
 use std::{
     future::Future,
@@ -62,6 +63,7 @@ pub fn cases() -> Vec<Case> {
         dead_letters::cases(),
         mails::cases(),
         traces::cases(),
+        watchlist::cases(),
     ]
     .concat()
 }

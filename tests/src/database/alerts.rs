@@ -22,6 +22,7 @@ promises![
     many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing,
     rules_that_are_bundled_together_get_their_own_alerts,
     a_watch_reports_its_item_until_it_is_removed,
+    new_lows_and_rises_are_reported_for_any_item,
     an_offer_that_passes_that_of_another_site_is_reported_once,
     a_digest_waits_for_its_time_and_keeps_its_changes,
     a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them,
@@ -36,7 +37,7 @@ pub(super) fn rule(name: &str, events: &[Event]) -> Rule {
     Rule { channel: Channel { rule: name.into(), ..Channel::default() }, events: events.to_vec(), ..Rule::default() }
 }
 
-fn text(subject: impl ToString) -> MailText {
+pub(super) fn text(subject: impl ToString) -> MailText {
     MailText { subject: subject.to_string(), body: String::new() }
 }
 
@@ -59,7 +60,7 @@ async fn bundle_all(database: &Database, token: &Token) {
 }
 
 /// Bundles all due alerts, and returns the subjects of the mails that were not returned before.
-async fn mails(database: &Database, token: &Token) -> Vec<String> {
+pub(super) async fn mails(database: &Database, token: &Token) -> Vec<String> {
     bundle_all(database, token).await;
     let claimed = database.claim_mails(token, 100, CLAIM).await.unwrap().into_iter();
     claimed.filter(|row| !row.mail.key.starts_with("leader-")).map(|row| row.mail.subject).collect()
@@ -88,6 +89,26 @@ async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
     assert_fenced(database.bundle_alerts(&old, &due, word).await, Some(&next));
     assert_eq!(mails(&database, &next.token).await, ["2"]);
     assert_eq!(database.bundle_alerts(&next.token, &due, word).await.unwrap(), [None]);
+}
+
+async fn new_lows_and_rises_are_reported_for_any_item(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let target = Limit::from_price(&"€90".parse().unwrap());
+    let mut all = Rule { target, price_rose: Some(500), ..rule("all", &[Event::AnyFall]) };
+    all.channel.webhook = Some("http://127.0.0.1/".into());
+    let batch: Vec<_> = (1..)
+        .zip(["€100", "€89", "€55", "€70", "€69.99", "€70", "€69.99"])
+        .map(|(at_ms, price)| priced(at_ms, price))
+        .collect();
+    database.store_items_with_alerts(&token, &batch, &Rules::from_iter([all])).await.unwrap();
+
+    let check = |_: &Channel, bundle| {
+        let Bundle::Webhook(alerts) = bundle else { panic!("a mail") };
+        (text(json!(alerts.iter().map(|alert| &alert.events).collect::<Vec<_>>())), Envelope::default())
+    };
+    database.bundle_alerts(&token, &database.due_channels().await.unwrap(), check).await.unwrap();
+    let expected = json!([["target", "any_fall"], ["target", "any_fall"], ["price_rose"], ["any_fall"]]);
+    assert_eq!(mails(&database, &token).await, [expected.to_string()]);
 }
 
 async fn many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing(url: String) {

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""Times the pages of `symphony serve` with many tracked products: `tests/bench/watchlist.py PROGRAM [PRODUCTS]`.
+
+Each product is at three of 30 shops, and has had a real check. The ratios are those to a page of 50 items in the API.
+"""
+
+import json
+import statistics
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from contextlib import ExitStack
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from idle import fetch
+from waiting import free_port, wait_for
+
+SHOPS = 30
+IMPORTED_AT_ONCE = 1000
+REQUESTS = 31
+
+
+class Shop(BaseHTTPRequestHandler):
+    """Has the product N at /N."""
+
+    def do_GET(self) -> None:
+        is_product = self.path[1:].isdigit()
+        self.send_response(200 if is_product else 404)
+        self.send_header("Content-Type", "text/html")
+        self.end_headers()
+        if is_product:
+            number = int(self.path[1:])
+            offer = {"@type": "Offer", "price": 20 + number % 97, "priceCurrency": "EUR", "availability": "InStock"}
+            names = {"name": f"Cordless drill {number // 3}, with case", "brand": "Acme", "mpn": f"AC-{number // 3}"}
+            data = json.dumps({"@type": "Product", "offers": offer} | names)
+            self.wfile.write(f'<script type="application/ld+json">{data}</script>'.encode())
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def start_shop(number: int) -> str:
+    host = f"127.0.1.{number + 1}"
+    server = ThreadingHTTPServer((host, 0), Shop)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return f"http://{host}:{server.server_port}"
+
+
+def median_ms(url: str, token: str) -> float:
+    times = []
+    for _ in range(REQUESTS):
+        began = time.perf_counter()
+        answer = fetch(url, token)
+        times.append(time.perf_counter() - began)
+    assert "Cordless drill" in answer, url
+    return statistics.median(times) * 1000
+
+
+def main(program: Path, count: int, stack: ExitStack) -> None:
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    address = f"127.0.0.1:{free_port()}"
+    url = f"http://{address}"
+    options = ["--listen", address, "--private-network", "--set=manager.listen=127.0.0.1:0"]
+    process = stack.enter_context(subprocess.Popen([program, "serve", *options], cwd=folder, stdout=subprocess.DEVNULL))
+    stack.callback(process.kill)
+    wait_for("serve", lambda: fetch(f"{url}/leader"), despite=[OSError])
+    token = (folder / "symphony-data/api.token").read_text()
+
+    shops = [start_shop(number) for number in range(SHOPS)]
+    sites = [{"start": [f"{shops[number % SHOPS]}/{number}"], "products_only": True} for number in range(count)]
+    wanted = [{"site": site, "rule": {"per_product": True, "target": "30 EUR"}} for site in sites]
+    for start in range(0, count, IMPORTED_AT_ONCE):
+        report = json.loads(fetch(f"{url}/v1/imports", token, {"sites": wanted[start : start + IMPORTED_AT_ONCE]}))
+
+    def is_checked() -> bool:
+        time.sleep(2)
+        return json.loads(fetch(f"{url}/v1/watchlist?search=drill&limit=1", token))["total"] == count
+
+    wait_for("the first checks", is_checked, seconds=60 + count)
+    plain_ms = median_ms(f"{url}/v1/items", token)
+    product = f"/app/products/{report['added'][0]}"
+    for path in ["/app/", "/app/watchlist?show=deals", "/v1/watchlist", product, "/app/changes", "/app/compare"]:
+        own_ms = median_ms(url + path, token)
+        print(f"{path:40}{own_ms:7.1f} ms {own_ms / plain_ms:6.1f} pages of items")
+
+
+if __name__ == "__main__":
+    with ExitStack() as resources:
+        main(Path(sys.argv[1]).resolve(), int(sys.argv[2]) if sys.argv[2:] else 3000, resources)

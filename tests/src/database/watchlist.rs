@@ -1,0 +1,123 @@
+//! Tracked products: a check, its alert and its notices are one transaction.
+
+use std::sync::Arc;
+
+use serde_json::json;
+use symphony_adapters::database::{Database, Token};
+use symphony_model::{
+    alert::{Limit, Rule, Rules, Watch},
+    run::{
+        RunResult,
+        product::{ProblemCause, ProductResult},
+    },
+    watchlist::{Health, ProductAlert, ProductView, TrackedSite},
+};
+use symphony_store::{ProductEdit, ProductRun, ProductSet, Store};
+
+use super::{
+    alerts::{mails, rule, text},
+    changes::{priced, run},
+    item, open_as_leader, promises,
+};
+
+promises![
+    a_product_begins_with_the_history_of_its_item,
+    a_repeated_result_is_one_check,
+    a_watch_and_the_alert_of_its_product_are_one_alert,
+];
+
+struct Tracked {
+    database: Database,
+    store: Store,
+    token: Token,
+    site: TrackedSite,
+    rules: Rules,
+}
+
+impl Tracked {
+    /// Returns a product with a target of €90, whose item has cost €95 and then €100.
+    async fn open(url: &str) -> Self {
+        let (database, token) = open_as_leader(url).await;
+        database.store_items(&token, &[priced(1, "€95"), priced(2, "€100")]).await.unwrap();
+        let site =
+            TrackedSite::from_settings("shop", &json!({"start": ["https://a.example/1"], "products_only": true}))
+                .unwrap();
+        let target = Limit::from_price(&"€90".parse().unwrap());
+        let alert =
+            Rule { site: Some("shop".into()), target, is_product_alert: true, per_product: true, ..rule("shop", &[]) };
+
+        let store: Store = database.clone().into();
+        assert!(store.expected_product(&token, &site).await.unwrap().identity.is_some());
+        Self { database, store, token, site, rules: Rules::from_iter([alert]) }
+    }
+
+    /// Stores the result of a run twice, and returns the mails that it causes.
+    async fn check(&self, at_ms: i64, cause: Option<ProblemCause>) -> Vec<String> {
+        let Self { database, store, token, site, rules } = self;
+        let product = ProductResult { settings: site.hashes, failure: cause.map(Into::into), named_variant: None };
+        let result = &RunResult { finished_at_ms: at_ms, product: Some(product), ..RunResult::default() };
+        let message = &run(at_ms, &[], Some(result.clone()));
+        let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
+        let word = &|_, product: &ProductView, _: &_| text(format!("{:?}", product.health)).into();
+        for _ in 0..2 {
+            store.store_product_run(token, &ProductRun { message, result, site, sites, rules, word }).await.unwrap();
+        }
+        for summary in store.due_summaries().await.unwrap() {
+            store.close_summary(token, &summary, None).await.unwrap();
+        }
+        mails(database, token).await
+    }
+
+    async fn view(&self, set: ProductSet<'_>) -> Option<ProductView> {
+        let row = self.store.product_rows(set).await.unwrap().pop()?;
+        Some(ProductView::new(&self.site, row, ProductAlert::default(), 0))
+    }
+}
+
+async fn a_product_begins_with_the_history_of_its_item(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { store, token, site, .. } = &tracked;
+    store.edit_products(token, &[(site, ProductEdit::Title(Some("Ours".into())))]).await.unwrap();
+    store.keep_product_picture(token, site, "source", Some("data:")).await.unwrap();
+
+    let product = tracked.view(ProductSet::AtShop("a.example")).await.unwrap();
+    assert_eq!((product.price, product.lowest), ("€100".parse().ok(), "€95".parse().ok()));
+    assert_eq!(store.product_histories(&["shop"]).await.unwrap()["shop"].steps.len(), 2);
+    assert_eq!(store.product_labels().await.unwrap()["shop"].own_title, Some(product.title));
+    assert_eq!(store.product_picture("shop").await.unwrap().as_deref(), Some("data:"));
+}
+
+async fn a_repeated_result_is_one_check(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let steps: [(_, &[&str], _); 5] = [
+        (Some(ProblemCause::Blocked), &[], Some(Health::Unreadable)),
+        (Some(ProblemCause::Blocked), &["Unreadable"], Some(Health::Unreadable)),
+        (None, &["Current"], None),
+        (Some(ProblemCause::Missing), &[], Some(Health::Unreadable)),
+        (Some(ProblemCause::Missing), &["1"], Some(Health::Gone)),
+    ];
+    for (at_ms, (cause, mails, problem)) in (10..).zip(steps) {
+        assert_eq!(tracked.check(at_ms, cause).await, mails, "{at_ms}");
+        assert_eq!(tracked.view(ProductSet::Suspect(0)).await.map(|product| product.health), problem, "{at_ms}");
+    }
+    assert!(tracked.store.product_variants("shop").await.unwrap().is_empty());
+}
+
+async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { database, store, token, site, rules } = &tracked;
+    let watch =
+        Watch {
+            item_id: item(1).id, recipient: String::new(), price_below: "€80".parse().ok(), back_in_stock: false
+        };
+    store.set_watch(token, &watch).await.unwrap();
+    assert_eq!(store.usual_watches().await.unwrap()["shop"], watch);
+
+    database.store_run(token, &run(10, &[], None)).await.unwrap();
+    store.store_items(token, &[priced(11, "€70")], rules).await.unwrap();
+    assert!(mails(database, token).await.is_empty() && store.sites_with_held_alerts().await.unwrap().contains("shop"));
+    assert_eq!(tracked.check(10, None).await, ["1"]);
+
+    store.edit_products(token, &[(site, ProductEdit::DropWatches)]).await.unwrap();
+    assert!(store.usual_watches().await.unwrap().is_empty());
+}
