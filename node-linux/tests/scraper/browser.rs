@@ -36,12 +36,16 @@ fn app(script: &str) -> String {
 
 /// Previews a site. Returns the amounts of its items, and the errors and warnings.
 async fn preview(site: &Site, scraper: &str, settings: &str) -> (Vec<String>, String) {
+    let (items, errors) = preview_fields(site, scraper, settings).await;
+    (items.iter().map(|fields| fields["price"]["amount"].to_string().replace('"', "")).collect(), errors)
+}
+
+async fn preview_fields(site: &Site, scraper: &str, settings: &str) -> (Vec<Value>, String) {
     let folder = tempfile::tempdir().unwrap();
     let table = format!("[[scraper.sites]]\nname='a'\nstart=['{}']\nretries=0\n{APP}\n{settings}", site.url());
     fs::write(folder.path().join("symphony.toml"), format!("[scraper]\n{scraper}\n{table}")).unwrap();
     let (_, lines, errors) = symphony(folder.path(), &["preview", "--site", "a", "--json"]).await;
-    let amount = |line| serde_json::from_str::<Value>(line).unwrap()["fields"]["price"]["amount"].to_string();
-    (lines.lines().map(|line| amount(line).replace('"', "")).collect(), errors)
+    (lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["fields"].take()).collect(), errors)
 }
 
 /// Starts a Chromium without any precaution. Returns it with the setting for its address.
@@ -231,4 +235,58 @@ async fn a_page_that_hangs_is_given_up_and_delays_no_other_site() {
         _ = others => assert_eq!([plain.stored(), rendered.stored()].concat(), ["a 1.00", "Tasse ä 2.00"]),
     }
     assert!(hanging.await.error.unwrap().contains("30 s"));
+}
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn scripts_see_the_configured_cookies_and_language_and_an_empty_post_has_its_length() {
+    let site = Site::start().await;
+    let script = "const length = await get('/length', {method: 'POST'});
+                  const cookies = document.cookie.split('; ').sort();
+                  show(1);
+                  root.firstChild.textContent =
+                      [length, cookies, navigator.languages, 1.5.toLocaleString(), navigator.userAgent].join(' ')";
+    site.handle("/", move |_| ([("set-cookie", "login=new; HttpOnly")], Html(app(script))).into_response());
+    site.handle("/length", |headers| {
+        ([("set-cookie", "token=7")], headers["content-length"].as_bytes().to_vec()).into_response()
+    });
+    let settings = "user_agent='ours'\nheaders={Cookie='branch=12; login=secret',Accept-Language='de-DE, de;q=0.9'}";
+    let (items, errors) = preview_fields(&site, "", settings).await;
+    assert_eq!(items[0]["name"], "0 branch=12,token=7 de-DE,de 1,5 ours", "{errors}");
+}
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn only_a_failed_request_to_the_shop_itself_puts_the_price_in_doubt() {
+    let other = Site::start().await;
+    let to_other = format!("get('{}/count')", other.url());
+    for (request, is_doubted) in [("get('/price')", true), ("get('/', {method: 'PUT'})", true), (&to_other, false)] {
+        let site = Site::start().await;
+        site.page("/", app(&format!("show(1); await {request}"))).trouble("/price", &[403]);
+        let (items, errors) = preview_fields(&site, "", "").await;
+        assert_eq!(items[0]["_doubts"]["price"].is_object(), is_doubted, "{request}");
+        assert_eq!(errors.contains("script's request"), is_doubted, "{errors}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn only_style_sheets_with_integrity_are_fetched() {
+    const HASH: &str = "sha256-gG2yISYereRMiG2lMXrbiUgi0Ubw9p7QCeWcroOvy9Y=";
+    let site = Site::start().await;
+    let script = format!(
+        "const load = attributes => new Promise(onload => document.head.append(
+             Object.assign(document.createElement('link'), {{rel: 'stylesheet', onload}}, attributes)));
+         await new Promise(resolve => window.loaded = resolve);
+         await load({{href: '/plain.css'}});
+         await load({{href: '/moved.css', integrity: '{HASH}'}});
+         show(4)"
+    );
+    site.page("/", format!("{}<link rel=stylesheet href=a.css integrity='{HASH}' onload=loaded()>", app(&script)));
+    site.redirect("/moved.css", "/b.css");
+    for path in ["/a.css", "/b.css"] {
+        site.handle(path, |_| ([("content-type", "text/css")], "p{}").into_response());
+    }
+    let (prices, errors) = preview(&site, "", "").await;
+    assert!(prices == ["4.00"] && site.hits("/plain.css").is_empty(), "{errors}");
 }

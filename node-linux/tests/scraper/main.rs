@@ -21,6 +21,7 @@ mod products;
 mod proxy;
 mod recorder;
 mod requests;
+mod responses;
 mod runs;
 mod shop;
 mod site;

@@ -5,6 +5,7 @@
 //! does not exist. Each page has a `process` of its own, or a context of its own in the browser at a `devtools` URL.
 
 mod devtools;
+mod integrity;
 mod process;
 mod relay;
 mod tab;
@@ -59,6 +60,8 @@ pub(crate) struct Rendered {
     pub(crate) page: FetchedPage,
     /// Sentences about the requests that were not answered.
     pub(crate) warnings: BTreeSet<String>,
+    /// Whether one of them went to the shop itself, so that a script may have left a wrong price in place.
+    pub(crate) lacks_own_response: bool,
     /// Bytes of the responses.
     pub(crate) bytes: u64,
 }

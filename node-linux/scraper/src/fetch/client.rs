@@ -4,6 +4,7 @@ mod body;
 mod cookies;
 mod proxy;
 pub(crate) mod script_request;
+mod tls_failure;
 
 use std::{
     error::Error,
@@ -27,7 +28,7 @@ use symphony_protocols::{
 };
 use url::Url;
 
-use self::{cookies::Cookies, proxy::Proxies};
+use self::{body::Ending, cookies::Cookies, proxy::Proxies};
 use super::{
     compression,
     destinations::{Destinations, NotPublic},
@@ -63,6 +64,9 @@ const POLITE_DELAY: Duration = Duration::from_secs(1);
 
 /// Largest picture in a preview, in bytes.
 const PICTURE_SIZE_MAX: usize = 1 << 20;
+
+/// Most headers of a response. Some shops repeat `Set-Cookie` or `Link` hundreds of times.
+const RESPONSE_HEADERS_MAX: usize = 5_000;
 
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_ANY: &str = "*/*";
@@ -147,6 +151,7 @@ pub(crate) struct Fetcher {
     accept: &'static str,
     /// The configured headers, for the sites of `start`.
     headers: HeaderMap,
+    user_agent: Option<String>,
     start: Vec<Url>,
 }
 
@@ -189,6 +194,7 @@ impl Fetcher {
             retries: site.retries,
             accept: if plan.reads_json_responses() { ACCEPT_JSON } else { ACCEPT_HTML },
             headers: headers.collect::<Result<_, _>>()?,
+            user_agent: site.user_agent.clone(),
             start: plan.start.clone(),
         })
     }
@@ -265,7 +271,9 @@ impl Fetcher {
             return failure.map_or(Ok(FetchOutcome::Refused(status)), Err);
         }
 
-        let mut page = FetchedPage::receive(response, resource.size_max()).await?;
+        // The rows that a truncated list lacks would count as gone.
+        let ending = if resource == Resource::List { Ending::Announced } else { Ending::Any };
+        let mut page = FetchedPage::receive(response, resource.size_max(), ending).await?;
         if resource != Resource::Sitemap {
             page = page.unpack(resource.size_max()).await?;
         }
@@ -293,10 +301,14 @@ impl Fetcher {
         self.with_own_headers(request, url)
     }
 
+    /// Returns the configured headers, if they may be sent to `url`.
+    fn configured_headers(&self, url: &Url) -> Option<&HeaderMap> {
+        self.start.iter().any(|start| may_get_secrets(start, url)).then_some(&self.headers)
+    }
+
     /// Adds the configured headers and the cookies.
     fn with_own_headers(&self, request: RequestBuilder, url: &Url) -> RequestBuilder {
-        let is_own = |start: &Url| may_get_secrets(start, url);
-        let mut headers = if self.start.iter().any(is_own) { self.headers.clone() } else { HeaderMap::new() };
+        let mut headers = self.configured_headers(url).cloned().unwrap_or_default();
         if let Some(cookies) = self.cookies.header(url, headers.get(COOKIE)) {
             headers.insert(COOKIE, cookies);
         }
@@ -311,6 +323,11 @@ fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqw
         .tls_certs_only(authorities.collect::<Result<Vec<_>, _>>()?)
         .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
         .no_gzip()
+        // Browsers read such responses, so shops do not notice that they send them.
+        .http1_allow_obsolete_multiline_headers_in_responses(true)
+        .http1_allow_spaces_after_header_name_in_responses(true)
+        .http1_ignore_invalid_headers_in_responses(true)
+        .http1_max_headers(RESPONSE_HEADERS_MAX)
         // The crawl follows redirects, because each target has its own robots.txt and is visited once.
         .redirect(redirect::Policy::none())
         .connect_timeout(CONNECT_TIMEOUT)
@@ -365,7 +382,7 @@ impl Failure {
 
 /// Returns why a request has failed, without its URL.
 pub(crate) fn cause(error: reqwest::Error) -> String {
-    last_cause(&error.without_url()).to_string()
+    tls_failure::explain(&error).unwrap_or_else(|| last_cause(&error.without_url()).to_string())
 }
 
 fn last_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
@@ -377,7 +394,9 @@ async fn is_challenge(url: &Url, response: Response) -> bool {
     if !matches!(response.status().as_u16(), 401 | 403 | 405 | 429 | 503) {
         return false;
     }
-    let page = async { FetchedPage::receive(response, MEDIUM_BODY_SIZE_MAX).await?.unpack(MEDIUM_BODY_SIZE_MAX).await };
+    let page = async {
+        FetchedPage::receive(response, MEDIUM_BODY_SIZE_MAX, Ending::Any).await?.unpack(MEDIUM_BODY_SIZE_MAX).await
+    };
     match page.await {
         Ok(page) => page.unless_challenge(url).await.is_none(),
         Err(_) => false,

@@ -2,7 +2,10 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
-use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
+use flate2::{
+    CrcReader,
+    bufread::{DeflateDecoder, GzDecoder, ZlibDecoder},
+};
 use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 
 use crate::memory::PAGE_SIZE_MAX;
@@ -18,6 +21,9 @@ const ZSTD_WINDOW_MAX: u64 = 8 * 1024 * 1024;
 
 /// The first seven bits of an extension of Brotli with windows of up to 1 GiB, which the decoder would accept.
 const BROTLI_LARGE_WINDOW: u8 = 0x11;
+
+/// The first bytes of a member of gzip (RFC 1952, 2.3.1).
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// Undoes the codings of a header Content-Encoding. Returns at most `size_max` bytes, and whether there are more.
 pub(crate) fn decompress(codings: &str, body: &[u8], size_max: usize) -> io::Result<(Vec<u8>, bool)> {
@@ -47,7 +53,12 @@ pub(crate) fn open<'a>(codings: &str, body: &'a [u8]) -> io::Result<Box<dyn Read
             if reader.take(PAGE_SIZE_MAX as u64 + 1).read_to_end(&mut packed)? > PAGE_SIZE_MAX {
                 return Err(io::Error::other(format!("an inner coding has more than {PAGE_SIZE_MAX} bytes")));
             }
+            // A server and its application may both announce the one gzip that there is.
+            let is_announced_twice = coding.ends_with("gzip") && !packed.starts_with(&GZIP_MAGIC);
             reader = Box::new(io::Cursor::new(packed));
+            if is_announced_twice {
+                continue;
+            }
         }
         reader = decoder(&coding, BufReader::new(reader))?;
     }
@@ -65,8 +76,56 @@ fn decoder<'a>(coding: &str, mut input: impl BufRead + 'a) -> io::Result<Box<dyn
         }
         "br" => Box::new(brotli_decompressor::Decompressor::new(input, 4096)),
         "zstd" => Box::new(ZstdFrames(Some(zstd_frame(input)?))),
-        _ => Box::new(MultiGzDecoder::new(input)),
+        _ => Box::new(GzipMembers::new(input)?),
     })
+}
+
+/// Reads one member of gzip after the other.
+///
+/// Unlike flate2's decoder, it ignores other bytes after them, such as the comment of a cache, and accepts complete data
+/// without a trailer. Browsers do both.
+pub(super) struct GzipMembers<R>(Option<CrcReader<DeflateDecoder<R>>>);
+
+impl<R: BufRead> GzipMembers<R> {
+    pub(super) fn new(input: R) -> io::Result<Self> {
+        let after_header = GzDecoder::new(input);
+        if after_header.header().is_none() {
+            return Err(io::Error::other("invalid gzip header"));
+        }
+        Ok(Self(Some(CrcReader::new(DeflateDecoder::new(after_header.into_inner())))))
+    }
+
+    /// Checks the trailer of the member that has ended, and begins the next one, if there is one.
+    fn advance(&mut self) -> io::Result<()> {
+        let Some(member) = self.0.take() else { return Ok(()) };
+        let expected = [member.crc().sum(), member.crc().amount()].map(u32::to_le_bytes).concat();
+        let mut input = member.into_inner().into_inner();
+        let mut trailer = Vec::new();
+        input.by_ref().take(expected.len() as u64).read_to_end(&mut trailer)?;
+        if !expected.starts_with(&trailer) {
+            return Err(io::Error::other("the checksum of gzip does not match"));
+        }
+
+        // The buffer may end after the first byte of a member.
+        let rest = input.fill_buf()?;
+        if !rest.is_empty() && rest.iter().zip(GZIP_MAGIC).all(|(byte, magic)| *byte == magic) {
+            *self = Self::new(input)?;
+        }
+        Ok(())
+    }
+}
+
+impl<R: BufRead> Read for GzipMembers<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while let Some(member) = &mut self.0 {
+            let length = member.read(buffer)?;
+            if length > 0 || buffer.is_empty() {
+                return Ok(length);
+            }
+            self.advance()?;
+        }
+        Ok(0)
+    }
 }
 
 /// Reads one frame of zstd after the other.
@@ -127,6 +186,32 @@ mod tests {
             assert!(decompress(codings, &body[..body.len() / 3], 1000).is_err(), "{codings}, cut off");
         }
         assert_eq!(decompress("utf-8", &text, 1000).unwrap(), (text, false));
+    }
+
+    #[test]
+    fn bytes_after_the_compressed_data_are_ignored() {
+        let text = [b'a'; 1000];
+        for (coding, body) in [
+            ("gzip", all(read::GzEncoder::new(&text[..500], Compression::fast())).repeat(2)),
+            ("deflate", all(read::ZlibEncoder::new(&text[..], Compression::fast()))),
+            ("br", hex::decode("1be703f825c2a2b1402034").unwrap()),
+        ] {
+            for rest in ["\n", "\0\0\0\0", "<!-- cached in 0.2 s -->"] {
+                let body = [&body, rest.as_bytes()].concat();
+                assert_eq!(decompress(coding, &body, 2000).unwrap().0, text, "{coding} {rest:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn gzip_may_lack_its_trailer_but_no_data_and_must_match_its_checksum() {
+        let mut body = all(read::GzEncoder::new(&b"Lamp, 49.90 EUR"[..], Compression::fast()));
+        let trailer_at = body.len() - 8;
+        for length in 1..=body.len() {
+            assert_eq!(decompress("gzip", &body[..length], 100).is_ok(), length >= trailer_at, "{length}");
+        }
+        body[trailer_at] ^= 1;
+        assert!(decompress("gzip", &body, 100).is_err());
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::io::{self, BufRead, BufReader, Read};
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
-use flate2::bufread::MultiGzDecoder;
 use quick_xml::{Reader, escape::resolve_predefined_entity, events::Event};
 use time::{
     Date, Duration, OffsetDateTime,
@@ -68,7 +67,8 @@ impl Sitemap {
         let sent = compression::open(page.codings.as_deref().unwrap_or_default(), &page.body)?;
         let mut file = BufReader::new(sent.take(limit));
         let is_gzip = file.fill_buf()?.starts_with(b"\x1f\x8b");
-        let plain: Box<dyn Read> = if is_gzip { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) };
+        let plain: Box<dyn Read> =
+            if is_gzip { Box::new(compression::GzipMembers::new(file)?) } else { Box::new(file) };
         let mut decoder = DecodeReaderBytesBuilder::new();
         let text = decoder.encoding(Some(encoding_rs::UTF_8)).bom_override(true).strip_bom(true).build(plain);
         let mut text = BufReader::new(text.take(limit));

@@ -9,6 +9,8 @@ use std::{
     },
 };
 
+use serde_json::json;
+use symphony_model::item::{Doubt, Item, Reason};
 use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
@@ -161,7 +163,7 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
         (FetchOutcome::Page(page), known) => {
             let rendered = match tab.filter(|_| page.is_html()) {
                 Some(tab) => Box::pin(render(tab, &target.url, page)).await?,
-                None => Rendered { page, warnings: BTreeSet::new(), bytes: 0 },
+                None => Rendered { page, warnings: BTreeSet::new(), lacks_own_response: false, bytes: 0 },
             };
             cost.bytes += rendered.bytes;
             let context = Arc::clone(context);
@@ -213,7 +215,7 @@ async fn load(context: &Arc<VisitContext>, job: &VisitRequest) -> Option<Known> 
 /// Extracts the content of a page, and caches it. Blocks.
 fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: Known, at_ms: i64) -> VisitStep {
     let VisitRequest { target, page_url, explore, .. } = job;
-    let Rendered { page, mut warnings, .. } = rendered;
+    let Rendered { page, mut warnings, lacks_own_response, .. } = rendered;
     let request = Request { plan: &context.plan, url: &target.url, page_url, explore: *explore, scraped_at_ms: at_ms };
     let mut content = match extract(&request, &page) {
         Ok(content) => content,
@@ -222,6 +224,9 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
     };
 
     content.doubts.append(&mut warnings);
+    if lacks_own_response {
+        content.items.iter_mut().for_each(|found| doubt_price(&mut found.item));
+    }
     content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || context.browser.is_none());
     let values = |content: &PageContent| {
         content.items.iter().map(|found| ValuesHash::from_item(&found.item)).collect::<Vec<_>>()
@@ -249,6 +254,16 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
     let evidence = PageDigest::new(&page.body, &content);
     let page = CachedPage { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
     Break(VisitOutcome::Fetched(store(context, target, page)))
+}
+
+/// Notes that the price of an item may be wrong, unless it has a doubt already.
+fn doubt_price(item: &mut Item) {
+    let Some((name, price)) = item.price() else { return };
+    let name = name.to_owned();
+    let doubts = item.fields.entry(Item::DOUBTS.to_owned()).or_insert_with(|| json!({}));
+    if let Some(doubts) = doubts.as_object_mut() {
+        doubts.entry(name).or_insert_with(|| json!(Doubt::new(Reason::Unclear, json!(price), None)));
+    }
 }
 
 fn store(context: &VisitContext, target: &Target, page: CachedPage) -> PageContent {

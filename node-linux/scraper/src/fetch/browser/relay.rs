@@ -60,15 +60,15 @@ impl Relay {
         }
     }
 
-    /// Answers a request of the page at `page`.
+    /// Answers a request of the page at `page`. The run keeps a response that `is_reusable`, such as a script.
     pub(super) async fn send(
         &self,
         page: &Url,
         script_request: ScriptRequest,
-        is_script: bool,
+        is_reusable: bool,
     ) -> Result<Arc<ScriptResponse>, RelayError> {
         let url = &script_request.url;
-        let is_kept = is_script && script_request.method == Method::GET;
+        let is_kept = is_reusable && script_request.method == Method::GET;
         let scripts = || self.scripts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((response, _)) = scripts().get(url).filter(|_| is_kept) {
             return Ok(Arc::clone(response));

@@ -1,6 +1,10 @@
 //! One page in the browser: loads it, answers its requests, and reads its elements when it is at rest.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use reqwest::{
@@ -19,13 +23,14 @@ use url::Url;
 use super::{
     BROWSER_TIME_MAX, NO_BYPASS, NO_PROXY, RenderError, Rendered,
     devtools::{DevTools, Incoming},
+    integrity::{self, IntegrityLinks},
     relay::{Relay, RelayError},
 };
 use crate::{
     fetch::client::script_request::{ScriptRequest, ScriptResponse},
     memory::PAGE_SIZE_MAX,
     page::FetchedPage,
-    urls::normalize,
+    urls::{is_within, normalize, origin},
 };
 
 /// Most requests of a page that are answered.
@@ -77,6 +82,10 @@ pub(super) async fn render(
         traffic: 0,
         time_left: BROWSER_TIME_MAX,
         warnings: BTreeSet::new(),
+        lacks_own_response: false,
+        cookies: BTreeMap::new(),
+        integrity_links: IntegrityLinks::default(),
+        undecided_styles: HashMap::new(),
     };
 
     tab.open().await?;
@@ -93,7 +102,7 @@ pub(super) async fn render(
         }
     }
     let page = FetchedPage::new(html.into_bytes(), Some(HTML.to_owned()));
-    Ok(Rendered { page, warnings: tab.warnings, bytes: tab.traffic as u64 })
+    Ok(Rendered { page, warnings: tab.warnings, lacks_own_response: tab.lacks_own_response, bytes: tab.traffic as u64 })
 }
 
 struct Tab<'a> {
@@ -104,13 +113,28 @@ struct Tab<'a> {
     document: Option<FetchedPage>,
     session: Option<String>,
     frame: String,
-    /// The requests on their way, each with the browser's id.
-    in_flight: JoinSet<(String, Result<Arc<ScriptResponse>, RelayError>)>,
+    /// The requests on their way.
+    in_flight: JoinSet<Relayed>,
     requests: usize,
     traffic: usize,
     /// It runs out only while no request is on its way.
     time_left: Duration,
     warnings: BTreeSet<String>,
+    lacks_own_response: bool,
+    /// The cookies that the browser has been given.
+    cookies: BTreeMap<String, String>,
+    integrity_links: IntegrityLinks,
+    /// Requests for style sheets, by the id of the command that asks the page about their links.
+    undecided_styles: HashMap<u64, Caught>,
+}
+
+/// A request that has ended.
+struct Relayed {
+    /// The browser's id.
+    id: String,
+    url: Url,
+    is_style: bool,
+    response: Result<Arc<ScriptResponse>, RelayError>,
 }
 
 /// The event `Fetch.requestPaused`.
@@ -120,6 +144,7 @@ struct Caught {
     request_id: String,
     frame_id: String,
     resource_type: String,
+    redirected_request_id: Option<String>,
     request: CaughtRequest,
 }
 
@@ -150,12 +175,36 @@ impl Tab<'_> {
         ] {
             self.call(method, params).await?;
         }
-        // Scripts read tokens from cookies. What they write there is never sent.
-        for (name, value) in self.relay.fetcher.cookies.for_scripts(self.url) {
-            self.send("Network.setCookie", json!({"name": name, "value": value, "url": self.url, "path": "/"})).await?;
-        }
+        self.share_language_and_agent().await?;
+        self.share_cookies().await?;
         let navigation = self.call("Page.navigate", json!({"url": self.url})).await?;
         text(navigation, "/errorText").map_or(Ok(()), |error| Err(RenderError::Failed(error)))
+    }
+
+    /// Makes `navigator` and `Intl` agree with the configured headers.
+    async fn share_language_and_agent(&mut self) -> Result<(), RenderError> {
+        let languages = self.relay.fetcher.configured_languages();
+        let user_agent = self.relay.fetcher.configured_user_agent().unwrap_or_default();
+        // An empty text keeps the browser's own value.
+        let navigator = json!({"userAgent": user_agent, "acceptLanguage": languages.join(",")});
+        self.send("Emulation.setUserAgentOverride", navigator).await?;
+        if let Some(language) = languages.first() {
+            self.send("Emulation.setLocaleOverride", json!({"locale": language})).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives the browser the cookies that are new to it. What scripts write there is never sent.
+    async fn share_cookies(&mut self) -> Result<(), RenderError> {
+        let cookies = self.relay.fetcher.cookies_for_scripts(self.url);
+        for (name, value) in &cookies {
+            if self.cookies.get(name) != Some(value) {
+                let cookie = json!({"name": name, "value": value, "url": self.url, "path": "/"});
+                self.send("Network.setCookie", cookie).await?;
+            }
+        }
+        self.cookies = cookies;
+        Ok(())
     }
 
     async fn html(&mut self) -> Result<String, RenderError> {
@@ -194,8 +243,7 @@ impl Tab<'_> {
                 message = self.devtools.receive() => Some(message?),
                 () = sleep(idle_left.min(self.time_left)), if is_idle => None,
                 Some(joined) = self.in_flight.join_next() => {
-                    let (id, response) = joined.map_err(RenderError::failed)?;
-                    self.respond(id, response).await?;
+                    self.respond(joined.map_err(RenderError::failed)?).await?;
                     idle_left = idle_time;
                     continue;
                 }
@@ -211,7 +259,12 @@ impl Tab<'_> {
         }
     }
 
-    async fn handle(&mut self, Incoming { method, params, .. }: Incoming) -> Result<(), RenderError> {
+    async fn handle(&mut self, Incoming { id, method, params, result, .. }: Incoming) -> Result<(), RenderError> {
+        if let Some(style) = id.and_then(|id| self.undecided_styles.remove(&id)) {
+            let has_integrity = result.pointer("/result/value") == Some(&Value::Bool(true));
+            return if has_integrity { self.forward(style).await } else { self.skip_style(style.request_id).await };
+        }
+
         let says = |pointer: &str| params.pointer(pointer).and_then(Value::as_str);
         match method.as_str() {
             "Fetch.requestPaused" => self.catch(serde_json::from_value(params).map_err(RenderError::failed)?).await,
@@ -224,55 +277,102 @@ impl Tab<'_> {
         }
     }
 
-    async fn catch(
-        &mut self,
-        Caught { request_id, frame_id, resource_type, request }: Caught,
-    ) -> Result<(), RenderError> {
-        match resource_type.as_str() {
-            "Document" if frame_id == self.frame => match (self.document.take(), normalize(self.url, &request.url)) {
-                (Some(page), _) => {
-                    let body = encoding::decode(&page.body, page.content_type.as_deref(), self.url).text.into_owned();
-                    let mut response = local_response(HTML, body.into_bytes());
-                    response.headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
-                    response.headers.insert("connection-allowlist", HeaderValue::from_static(CONNECTIONS));
-                    self.fulfill(request_id, &response).await
+    async fn catch(&mut self, caught: Caught) -> Result<(), RenderError> {
+        let request = &caught.request;
+        match caught.resource_type.as_str() {
+            "Document" if caught.frame_id == self.frame => {
+                match (self.document.take(), normalize(self.url, &request.url)) {
+                    (Some(page), _) => {
+                        let body =
+                            encoding::decode(&page.body, page.content_type.as_deref(), self.url).text.into_owned();
+                        self.integrity_links = IntegrityLinks::from_html(&body);
+                        let mut response = local_response(HTML, body.into_bytes());
+                        response.headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+                        response.headers.insert("connection-allowlist", HeaderValue::from_static(CONNECTIONS));
+                        self.fulfill(caught.request_id, &response).await
+                    }
+                    (None, Some(to)) if to != *self.url && request.method == "GET" => Err(RenderError::Leaves(to)),
+                    (None, _) => Err(RenderError::Reloads),
                 }
-                (None, Some(to)) if to != *self.url && request.method == "GET" => Err(RenderError::Leaves(to)),
-                (None, _) => Err(RenderError::Reloads),
-            },
-            // Styles do not change the elements, but scripts wait for them.
-            "Stylesheet" => self.fulfill(request_id, &local_response("text/css", Vec::new())).await,
-            "Script" | "XHR" | "Fetch" | "Preflight" | "Other" => {
-                let size = request.url.len();
-                let Some(script_request) = request.into_script_request() else { return self.refuse(request_id).await };
-                self.requests += 1;
-                self.count(size + script_request.body.len())?;
-                let relay = Arc::clone(self.relay);
-                let page = self.url.clone();
-                let is_script = resource_type == "Script";
-                self.in_flight.spawn(async move { (request_id, relay.send(&page, script_request, is_script).await) });
-                Ok(())
             }
-            _ => self.refuse(request_id).await,
+            "Stylesheet" => self.catch_style(caught).await,
+            "Script" | "XHR" | "Fetch" | "Preflight" | "Other" if !request.is_for_image() => self.forward(caught).await,
+            _ => self.refuse(caught.request_id).await,
         }
     }
 
-    async fn respond(
+    /// Fetches a style sheet only if the browser checks its content.
+    async fn catch_style(&mut self, style: Caught) -> Result<(), RenderError> {
+        if style.redirected_request_id.is_some() || self.integrity_links.mention(&style.request.url) {
+            return self.forward(style).await;
+        }
+        if self.undecided_styles.len() >= PAGE_REQUESTS_MAX {
+            return self.skip_style(style.request_id).await;
+        }
+        self.count(style.request.url.len())?;
+        let expression = integrity::expression(&style.request.url);
+        let command = self.send("Runtime.evaluate", json!({"expression": expression})).await?;
+        self.undecided_styles.insert(command, style);
+        Ok(())
+    }
+
+    /// Answers with an empty style sheet. Styles do not change the elements, but scripts wait for them.
+    async fn skip_style(&mut self, id: String) -> Result<(), RenderError> {
+        self.fulfill(id, &local_response("text/css", Vec::new())).await
+    }
+
+    /// Passes a request on to the relay.
+    async fn forward(
         &mut self,
-        id: String,
-        response: Result<Arc<ScriptResponse>, RelayError>,
+        Caught { request_id: id, resource_type, request, .. }: Caught,
     ) -> Result<(), RenderError> {
+        let Some(url) = request.http_url() else { return self.refuse(id).await };
+        let Some(script_request) = request.into_script_request(url.clone()) else {
+            if self.is_own(&url) {
+                self.note_failure(&url, &format!("{}: the scraper does not send such a method or body", origin(&url)));
+            }
+            return self.refuse(id).await;
+        };
+        self.requests += 1;
+        self.count(url.as_str().len() + script_request.body.len())?;
+
+        let relay = Arc::clone(self.relay);
+        let page = self.url.clone();
+        let is_style = resource_type == "Stylesheet";
+        let is_reusable = is_style || resource_type == "Script";
+        self.in_flight.spawn(async move {
+            let response = relay.send(&page, script_request, is_reusable).await;
+            Relayed { id, url, is_style, response }
+        });
+        Ok(())
+    }
+
+    async fn respond(&mut self, Relayed { id, url, is_style, response }: Relayed) -> Result<(), RenderError> {
         match response {
             Ok(response) => {
                 self.count(response.size())?;
+                if response.status.is_client_error() && self.is_own(&url) {
+                    self.note_failure(&url, &format!("{}: {}", origin(&url), response.status));
+                }
+                self.share_cookies().await?;
                 self.fulfill(id, &response).await
             }
-            Err(RelayError { reason, fails_page: true }) => Err(RenderError::Request(reason)),
-            Err(RelayError { reason, fails_page: false }) => {
-                self.warnings.insert(format!("a page is read without the answer to a script's request to {reason}"));
+            Err(RelayError { reason, fails_page: true }) if !is_style => Err(RenderError::Request(reason)),
+            Err(RelayError { reason, .. }) => {
+                self.note_failure(&url, &reason);
                 self.refuse(id).await
             }
         }
+    }
+
+    fn note_failure(&mut self, url: &Url, reason: &str) {
+        self.warnings.insert(format!("a page is read without the answer to a script's request to {reason}"));
+        self.lacks_own_response |= self.is_own(url);
+    }
+
+    /// Returns whether a URL belongs to the shop of the page.
+    fn is_own(&self, url: &Url) -> bool {
+        is_within(self.url, url) || is_within(url, self.url) || self.relay.fetcher.starts_at(url)
     }
 
     fn count(&mut self, bytes: usize) -> Result<(), RenderError> {
@@ -308,10 +408,20 @@ impl Tab<'_> {
 }
 
 impl CaughtRequest {
-    /// Returns none for an icon, for another scheme than HTTP, and for a method that only changes things.
-    fn into_script_request(self) -> Option<ScriptRequest> {
+    fn is_for_image(&self) -> bool {
+        let accept = self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("accept"));
+        accept.and_then(|(_, value)| value.as_str()).is_some_and(|accept| accept.starts_with("image/"))
+    }
+
+    /// Returns the URL without its fragment; none for another scheme than HTTP.
+    fn http_url(&self) -> Option<Url> {
         let mut url = Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
         url.set_fragment(None);
+        Some(url)
+    }
+
+    /// Returns none for a method that only changes things, and for a body that the browser does not hand over.
+    fn into_script_request(self, url: Url) -> Option<ScriptRequest> {
         let methods = [Method::GET, Method::HEAD, Method::OPTIONS, Method::POST];
         let method = methods.into_iter().find(|method| *method == *self.method)?;
         let headers =
@@ -319,8 +429,7 @@ impl CaughtRequest {
         let headers: HeaderMap = headers.collect();
         let parts = self.post_data_entries.iter().map(|entry| STANDARD.decode(entry.get("bytes")?.as_str()?).ok());
         let body = parts.collect::<Option<Vec<_>>>()?.concat().into();
-        let is_image = headers.get("accept").is_some_and(|accept| accept.as_bytes().starts_with(b"image/"));
-        (!is_image).then_some(ScriptRequest { method, url, headers, body })
+        Some(ScriptRequest { method, url, headers, body })
     }
 }
 

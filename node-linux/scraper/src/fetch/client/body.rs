@@ -1,20 +1,31 @@
 //! Reads and decompresses the body of a response, within the memory limits that all sites share.
 
+use std::io;
+
 use bytes::Bytes;
 use reqwest::{
     Response,
-    header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, LAST_MODIFIED},
+    header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, HeaderMap, LAST_MODIFIED, TRANSFER_ENCODING},
 };
 
 use url::Url;
 
-use super::{Failure, header};
+use super::{Failure, header, last_cause};
 use crate::{
     extract::obstacle,
     fetch::compression::decompress,
     memory::{self, MEDIUM_BODY_SIZE_MAX},
     page::{FetchedPage, Validators},
 };
+
+/// How the TLS connection may end, if only that end tells the length of a body.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    /// With `close_notify`, which proves that the body is whole.
+    Announced,
+    /// Also without it, as in browsers.
+    Any,
+}
 
 impl FetchedPage {
     /// Returns the page, unless it asks whether the visitor is a person.
@@ -25,17 +36,24 @@ impl FetchedPage {
     }
 
     /// Reads at most `size_max` bytes, as they are sent.
-    pub(super) async fn receive(mut response: Response, size_max: usize) -> Result<Self, Failure> {
+    pub(super) async fn receive(mut response: Response, size_max: usize, ending: Ending) -> Result<Self, Failure> {
         let text = |name| header(response.headers(), name);
         let mut page = Self {
-            codings: text(CONTENT_ENCODING),
+            codings: codings(response.headers()),
             content_type: text(CONTENT_TYPE),
             validators: Validators { etag: text(ETAG), last_modified: text(LAST_MODIFIED) },
             ..Self::default()
         };
-        while !page.cut
-            && let Some(mut chunk) = response.chunk().await.map_err(Failure::from_error)?
-        {
+        let has_length = [CONTENT_LENGTH, TRANSFER_ENCODING].iter().any(|name| response.headers().contains_key(name));
+        let may_end_abruptly = ending == Ending::Any && !has_length;
+
+        while !page.cut {
+            let mut chunk = match response.chunk().await {
+                Ok(Some(chunk)) => chunk,
+                Ok(None) => break,
+                Err(error) if may_end_abruptly && is_abrupt_end(&error) => break,
+                Err(error) => return Err(Failure::from_error(error)),
+            };
             page.cut = page.body.len() + chunk.len() > size_max;
             chunk.truncate(size_max - page.body.len());
             page.reservation.grow(page.body.len() + chunk.len()).await;
@@ -69,4 +87,14 @@ impl FetchedPage {
         self.reservation.shrink(self.body.len());
         Ok(self)
     }
+}
+
+/// Returns all lines of the header Content-Encoding as one (RFC 9110, 5.3).
+fn codings(headers: &HeaderMap) -> Option<String> {
+    let lines: Vec<_> = headers.get_all(CONTENT_ENCODING).iter().filter_map(|line| line.to_str().ok()).collect();
+    (!lines.is_empty()).then(|| lines.join(","))
+}
+
+fn is_abrupt_end(error: &reqwest::Error) -> bool {
+    last_cause(error).downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::UnexpectedEof)
 }

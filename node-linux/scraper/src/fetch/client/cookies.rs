@@ -1,6 +1,9 @@
 //! The cookies of one run.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
 
 use cookie_store::CookieStore;
 use reqwest::header::{HeaderMap, HeaderValue, SET_COOKIE};
@@ -59,11 +62,22 @@ impl Cookies {
         Some(header)
     }
 
-    /// Returns the names and values of the cookies that the scripts of a page may read.
-    pub(crate) fn for_scripts(&self, url: &Url) -> Vec<(String, String)> {
+    /// Returns the values of the cookies that the scripts of a page may read, by name. The `configured` ones win, but
+    /// stay hidden if the site has called a cookie of their name `HttpOnly`.
+    pub(super) fn for_scripts(&self, url: &Url, configured: Option<&HeaderValue>) -> BTreeMap<String, String> {
         let store = self.lock();
-        let readable = store.matches(url).into_iter().filter(|cookie| cookie.http_only() != Some(true));
-        readable.map(|cookie| (cookie.name().to_owned(), cookie.value().to_owned())).collect()
+        let (hidden, readable): (Vec<_>, Vec<_>) =
+            store.matches(url).into_iter().partition(|cookie| cookie.http_only() == Some(true));
+
+        let configured = configured.map(|line| String::from_utf8_lossy(line.as_bytes())).unwrap_or_default();
+        let configured = configured.split(';').filter_map(|pair| pair.trim().split_once('='));
+        let configured = configured.filter(|(name, _)| hidden.iter().all(|cookie| cookie.name() != *name));
+
+        let mut values = BTreeMap::new();
+        for (name, value) in readable.iter().map(|cookie| cookie.name_value()).chain(configured) {
+            values.insert(name.to_owned(), value.to_owned());
+        }
+        values
     }
 
     fn lock(&self) -> MutexGuard<'_, CookieStore> {

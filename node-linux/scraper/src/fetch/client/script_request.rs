@@ -1,15 +1,15 @@
 //! Sends a request that a script has made, and returns the response with any status that is final.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use reqwest::{
     Method, StatusCode,
-    header::{HeaderMap, HeaderValue, LOCATION},
+    header::{ACCEPT_LANGUAGE, CONTENT_LENGTH, COOKIE, HeaderMap, HeaderValue, LOCATION, USER_AGENT},
 };
 use url::Url;
 
-use super::{Failure, Fetcher, GaveUp, location};
+use super::{Ending, Failure, Fetcher, GaveUp, header, location};
 use crate::{fetch::rate_limit::RateLimiter, memory::PAGE_SIZE_MAX, page::FetchedPage, urls::is_same_site};
 
 /// Beginnings of the names of headers that are not passed on: the client sets them, or they concern its connection.
@@ -70,6 +70,23 @@ impl Fetcher {
             })
     }
 
+    /// Returns the values of the cookies that the scripts of a page may read, by name.
+    pub(crate) fn cookies_for_scripts(&self, page: &Url) -> BTreeMap<String, String> {
+        self.cookies.for_scripts(page, self.configured_headers(page).and_then(|headers| headers.get(COOKIE)))
+    }
+
+    /// Returns the languages of a configured Accept-Language without their weights, such as `de-CH` and `de`.
+    pub(crate) fn configured_languages(&self) -> Vec<String> {
+        let line = header(&self.headers, ACCEPT_LANGUAGE).unwrap_or_default();
+        let languages = line.split(',').filter_map(|entry| entry.split(';').next()).map(str::trim);
+        languages.filter(|language| !matches!(*language, "" | "*")).map(str::to_owned).collect()
+    }
+
+    /// Returns the User-Agent, if one is configured.
+    pub(crate) fn configured_user_agent(&self) -> Option<String> {
+        header(&self.headers, USER_AGENT).or_else(|| self.user_agent.clone())
+    }
+
     /// Returns whether a URL is on the site of a start page.
     pub(crate) fn starts_at(&self, url: &Url) -> bool {
         self.start.iter().any(|start| is_same_site(start, url))
@@ -88,7 +105,8 @@ impl Fetcher {
     ) -> Result<ScriptResponse, Failure> {
         let mut request = self.client_for(url).await?.request(method.clone(), url.clone()).headers(passed_on(headers));
         if method == Method::POST {
-            request = request.body(body.clone());
+            // The client omits the length of an empty body, and some servers answer 411 then (RFC 9110, 8.6).
+            request = request.header(CONTENT_LENGTH, body.len()).body(body.clone());
         }
         let response = self.with_own_headers(request, url).send().await.map_err(Failure::from_error)?;
         self.cookies.store(url, response.headers());
@@ -98,7 +116,7 @@ impl Fetcher {
         let to = location(response.headers()).and_then(|location| url.join(&location).ok());
         let to = to.filter(|to| matches!(to.scheme(), "http" | "https"));
         headers.extend(to.and_then(|to| Some((LOCATION, HeaderValue::try_from(to.as_str()).ok()?))));
-        let page = FetchedPage::receive(response, PAGE_SIZE_MAX).await?.unpack(PAGE_SIZE_MAX).await?;
+        let page = FetchedPage::receive(response, PAGE_SIZE_MAX, Ending::Any).await?.unpack(PAGE_SIZE_MAX).await?;
         if page.cut {
             return Err(Failure::permanent(format!("longer than {PAGE_SIZE_MAX} bytes")));
         }

@@ -1,0 +1,37 @@
+//! Explains why TLS with a site has failed, to a user who does not run that site.
+
+use std::{error::Error, io};
+
+use rustls::{AlertDescription, CertificateError, Error as TlsError};
+use symphony_protocols::tls::Refusal;
+
+const UNKNOWN_ISSUER: &str = "the site's certificate leads to no trusted authority; if a browser opens the site, it \
+    probably omits its intermediate certificate: tell its owner, or add the issuer's certificate to the file of tls.ca";
+
+const OUTDATED: &str = "the site has refused the TLS handshake, probably because it has only outdated versions or \
+    ciphers, such as CBC or static RSA; it needs TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20";
+
+/// Returns the cause and the remedy; none if the error has another cause than a refused handshake.
+pub(super) fn explain(error: &(dyn Error + 'static)) -> Option<String> {
+    match find(error)? {
+        TlsError::InvalidCertificate(CertificateError::UnknownIssuer) => Some(UNKNOWN_ISSUER.to_owned()),
+        TlsError::InvalidCertificate(CertificateError::Other(fault)) => {
+            Some(format!("the site's certificate is self-signed or malformed ({fault}): tell its owner"))
+        }
+        TlsError::PeerIncompatible(_)
+        | TlsError::AlertReceived(
+            AlertDescription::HandshakeFailure
+            | AlertDescription::InsufficientSecurity
+            | AlertDescription::ProtocolVersion,
+        ) => Some(OUTDATED.to_owned()),
+        other => Refusal::find(other).map(|refusal| refusal.to_string()),
+    }
+}
+
+fn find<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a TlsError> {
+    // `io::Error::source` skips the error that it wraps.
+    match error.downcast_ref::<io::Error>() {
+        Some(wrapper) => find(wrapper.get_ref()?),
+        None => error.downcast_ref().or_else(|| find(error.source()?)),
+    }
+}
