@@ -45,6 +45,8 @@ pub mod schema;
 #[doc(hidden)]
 pub mod secret;
 #[doc(hidden)]
+pub mod shop;
+#[doc(hidden)]
 pub mod stock;
 #[doc(hidden)]
 pub mod table;

@@ -237,9 +237,15 @@ def test_the_sources_of_the_demonstration_are_compared_and_joined(browser):
     with Demonstration() as dev, window(browser, f"{dev.manager}/app/compare") as page:
         comparison = f"{dev.manager}/v1/comparison"
         wait_for("all offers", lambda: sum(len(it["offers"]) for it in get(comparison).json().get("rows", [])) == 34)
-        wait_for("the sources", lambda: page.reload() and page.get_by_role("checkbox", checked=True).count() == 3)
-        page.get_by_label("Mine", exact=True).select_option("shop")
-        press(page, "Compare")
+        page.reload()
+        page.get_by_role("link", name="Mine, competitor or supplier?").click()
+        page.get_by_label("API token").fill(dev.token)
+        press(page, "Log in")
+        inspect(page, "roles")
+        for source in get(f"{comparison}/sources").json()["rows"]:
+            is_feed = source["role"] == "supplier"
+            page.get_by_label(source["name"], exact=True).select_option("competitor" if is_feed else "mine")
+        press(page, "Save")
         expect(page.locator("tbody tr")).to_have_count(12)
         inspect(page, "compare")
         shares = [float(re.sub(r"[\s%]", "", it).replace("−", "-")) for it in page.locator(".share").all_inner_texts()]
@@ -255,8 +261,6 @@ def test_the_sources_of_the_demonstration_are_compared_and_joined(browser):
         expect(page.locator(".keys li")).to_have_count(3)
         inspect(page, "other-prices")
         page.get_by_role("link", name="Join or part offers").click()
-        page.get_by_label("API token").fill(dev.token)
-        press(page, "Log in")
         for action, offers in [("Part", 33), ("Join", 34)]:
             press(page, f"{action} Nordic Stoneware Mixing Bowl of demo-supplier")
             inspect(page, "match")

@@ -90,6 +90,7 @@ mod items {
     pub(crate) mod present;
     mod retirement;
     mod row;
+    pub(crate) mod sources;
     mod trace;
     pub(crate) mod update;
 }

@@ -1,6 +1,6 @@
 //! The handle of the database.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{collections::HashSet, fmt, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use symphony_model::listing::offer_table::OfferTable;
@@ -41,7 +41,7 @@ pub struct Store {
 pub(crate) struct HeldOffers {
     pub(crate) table: OfferTable,
     /// The sites of which it has all present items.
-    pub(crate) sites: Vec<String>,
+    pub(crate) sites: HashSet<String>,
     /// The columns of `change_ids` before they were read.
     pub(crate) last: i64,
     pub(crate) regrouped: i64,

@@ -1,12 +1,18 @@
 //! The offers of several sites for one product, and how a change moves an item among them.
 
-use std::{cmp::Ordering, collections::HashMap};
+use std::{
+    cmp::Ordering,
+    collections::{HashMap, HashSet},
+};
 
 use super::{
     Change, ChangeKind, Offer,
     product::{Marks, Matching, Numbers},
 };
-use crate::item::{Item, Money};
+use crate::{
+    item::{Item, Money},
+    listing::sources::{SourceRole, Sources, Staleness},
+};
 
 /// Most offers with one number that alerts compare, and that the page of an item shows.
 pub const OFFERS_MAX: u32 = 50;
@@ -18,6 +24,8 @@ pub struct Offers {
     matching: Matching,
     /// The keys that users have given to those items, by their ids.
     joined: HashMap<String, String>,
+    /// Ids of the offers that undercut nobody.
+    non_competing: HashSet<String>,
 }
 
 /// A present item that may match another.
@@ -27,6 +35,8 @@ pub struct Candidate {
     pub item_id: String,
     /// Name of its site.
     pub site: String,
+    /// The [shop](crate::shop::name) of its URL.
+    pub shop: String,
     /// Its price.
     pub price: Option<Money>,
     /// The numbers that identify its product.
@@ -38,11 +48,33 @@ impl Candidate {
     pub fn marks(&self) -> Marks {
         self.numbers.marks(&self.item_id)
     }
+
+    /// Returns whether its source may undercut. Only a chosen role prevents that, so a feed without one raises alerts.
+    fn is_of_competitor(&self, sources: &Sources) -> bool {
+        let role = sources.chosen_role(sources.of_offer(&self.site, &self.shop));
+        role.is_none_or(|role| role == SourceRole::Competitor)
+    }
+
+    /// Returns whether its stored price counts. An overdue one does: after a downtime, all are overdue, and an alert
+    /// that is dropped then would never come.
+    fn has_valid_price(&self, sources: &Sources) -> bool {
+        matches!(sources.staleness(&self.site, &self.item_id), None | Some(Staleness::Overdue))
+    }
 }
 
 impl Offers {
     /// Takes the `stored` candidates, each once, and the items that are `coming`.
-    pub fn new(stored: Vec<Candidate>, coming: &[Candidate], joined: HashMap<String, String>) -> Self {
+    pub fn new(
+        stored: Vec<Candidate>,
+        coming: &[Candidate],
+        joined: HashMap<String, String>,
+        sources: &Sources,
+    ) -> Self {
+        let just_read: HashSet<_> = coming.iter().map(|it| &it.item_id).collect();
+        let is_current = |it: &Candidate| just_read.contains(&it.item_id) || it.has_valid_price(sources);
+        let non_competing = stored.iter().chain(coming).filter(|it| !(it.is_of_competitor(sources) && is_current(it)));
+        let non_competing = non_competing.map(|it| it.item_id.clone()).collect();
+
         let matching: Matching = stored.iter().chain(coming).map(Candidate::marks).collect();
         let mut by_product: HashMap<_, _> =
             coming.iter().map(|it| (matching.product(it.marks()), Vec::new())).collect();
@@ -51,7 +83,7 @@ impl Offers {
             let Candidate { item_id, site, price, .. } = candidate;
             by_product.entry(product).or_default().extend(price.map(|price| Offer { site, item_id, price }));
         }
-        Self { by_product, matching, joined }
+        Self { by_product, matching, joined, non_competing }
     }
 
     /// Notes in a change which offers of other sites it passes, and takes its price. `item` is the state after it.
@@ -64,12 +96,13 @@ impl Offers {
         let values = &mut change.values;
         let before = offers.iter().position(|offer| offer.item_id == item.id).map(|place| offers.remove(place).price);
         let Some(price) = values.price.clone().filter(|_| change.kind != ChangeKind::Gone) else { return };
+        let competes = |item_id: &str| !self.non_competing.contains(item_id);
         for other in offers.iter().filter(|other| other.site != item.site) {
             let order = price.compare(&other.price);
             match order.filter(|_| order != before.as_ref().and_then(|before| before.compare(&other.price))) {
-                Some(Ordering::Less) => values.undercuts.push(other.clone()),
-                Some(Ordering::Greater) => values.undercut_by.push(other.clone()),
-                Some(Ordering::Equal) | None => {}
+                Some(Ordering::Less) if competes(&item.id) => values.undercuts.push(other.clone()),
+                Some(Ordering::Greater) if competes(&other.item_id) => values.undercut_by.push(other.clone()),
+                _ => {}
             }
         }
         offers.push(Offer { site: item.site.clone(), item_id: item.id.clone(), price });

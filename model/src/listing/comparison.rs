@@ -4,20 +4,34 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     ListedItem,
+    columns::Columns,
     quotes::{self, Bid, Quote},
+    sources::Staleness,
 };
-use crate::{gtin, item::Money, stock::Stock};
+use crate::{gtin, item::Money, shop, stock::Stock};
 
-/// Most sources that are compared.
+/// Most sources that are compared by site.
 pub const SOURCES_MAX: usize = 20;
+
+/// What a source of a comparison is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Grouping {
+    /// A site or a feed. Each can undercut `mine`.
+    #[default]
+    Site,
+    /// All sites of one host, or a feed. The remembered roles count, and only competitors undercut.
+    Shop,
+}
 
 /// The products of a comparison, and their order. It is read from the pairs of a query, because `source` repeats.
 #[derive(Clone, Debug, Default, PartialEq, Eq, schemars::JsonSchema)]
 #[serde(default)]
 pub struct ComparisonSelection {
-    /// Name of a site or feed; repeat it for each. The default is all, if there are at most 20.
+    /// What a source is: `site` or `shop`.
+    pub by: Grouping,
+    /// Name of a source; repeat it for each. The default is all. By site, there may be at most 20.
     #[serde(rename = "source")]
-    #[schemars(length(max = SOURCES_MAX))]
     pub sources: Vec<String>,
     /// The source whose prices are compared with the cheapest of the others.
     pub mine: Option<String>,
@@ -62,7 +76,7 @@ pub struct ComparedProduct {
 /// The offer of a source.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ComparedOffer {
-    /// Name of the site or feed.
+    /// Name of the site, shop or feed.
     pub source: String,
     /// Id of the item.
     pub item_id: String,
@@ -72,8 +86,11 @@ pub struct ComparedOffer {
     pub price: Option<Money>,
     /// Whether it can be bought, if a field tells it.
     pub stock: Option<Stock>,
-    /// Whether it is the cheapest in its currency of those that are in stock, or tell no stock.
+    /// Whether it is the cheapest in its currency of the current offers that are in stock, or tell no stock.
     pub cheapest: bool,
+    /// Why price and stock are only the last known ones. A current offer lacks this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<Staleness>,
 }
 
 impl ComparisonSelection {
@@ -86,6 +103,9 @@ impl ComparisonSelection {
                 "source" | "mine" if value.trim().is_empty() => {}
                 "source" => selection.sources.push(value.to_owned()),
                 "mine" => selection.mine = Some(value.to_owned()),
+                "by" if value == "site" => selection.by = Grouping::Site,
+                "by" if value == "shop" => selection.by = Grouping::Shop,
+                "by" => return Err("by must be site or shop".into()),
                 "undercut" => selection.undercut = truth()?,
                 "unmatched" => selection.unmatched = truth()?,
                 "ascending" => selection.ascending = truth()?,
@@ -100,30 +120,8 @@ impl ComparisonSelection {
         let flags = [("undercut", self.undercut), ("unmatched", self.unmatched), ("ascending", self.ascending)];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| (name, "true"));
         let sources = self.sources.iter().map(|source| ("source", source.as_str()));
-        sources.chain(self.mine.as_deref().map(|mine| ("mine", mine))).chain(flags).collect()
-    }
-
-    /// Makes `mine` the first source, and keeps each once. The error is the reason in words.
-    pub fn checked(mut self) -> Result<Self, String> {
-        let mut sources = Vec::new();
-        for source in self.mine.iter().cloned().chain(self.sources) {
-            if !sources.contains(&source) {
-                sources.push(source);
-            }
-            if sources.len() > SOURCES_MAX {
-                return Err(format!("choose at most {SOURCES_MAX} sources"));
-            }
-        }
-        self.sources = sources;
-        if self.undercut && self.mine.is_none() { Err("`undercut` needs a source as `mine`".into()) } else { Ok(self) }
-    }
-
-    pub(super) fn place_of(&self, site: &str) -> Option<usize> {
-        self.sources.iter().position(|source| source == site)
-    }
-
-    pub(super) fn place_of_mine(&self) -> Option<usize> {
-        self.place_of(self.mine.as_ref()?)
+        let by = (self.by == Grouping::Shop).then_some(("by", "shop"));
+        by.into_iter().chain(sources).chain(self.mine.as_deref().map(|mine| ("mine", mine))).chain(flags).collect()
     }
 }
 
@@ -136,17 +134,20 @@ impl<'de> Deserialize<'de> for ComparisonSelection {
 
 impl ComparedProduct {
     /// Compares the items of one product; none if no source of the selection has it any more.
-    pub fn new(items: &[ListedItem], selection: &ComparisonSelection) -> Option<Self> {
+    pub fn new(items: &[ListedItem], columns: &Columns) -> Option<Self> {
+        let staleness =
+            |listed: &ListedItem| columns.sources.staleness(&listed.stored.item.site, &listed.stored.item.id);
         let price = |place: usize| Some(items.get(place)?.stored.item.price()?.1);
         let bid = |(place, listed): (usize, &ListedItem)| {
             let price = price(place);
             let quote = Quote::new(price.as_ref().and_then(|it| Some((&*it.currency, it.micros()?))), listed.stock);
-            Some(Bid { quote, source: selection.place_of(&listed.stored.item.site)?, offer: place })
-                .filter(|_| listed.gone_at_ms.is_none())
+            let quote = quote.stale_if(staleness(listed).is_some());
+            let source = columns.place(&listed.stored.item.site, &shop::name(&listed.stored.item.url))?;
+            Some(Bid { quote, source, offer: place }).filter(|_| listed.gone_at_ms.is_none())
         };
         let mut best: Vec<Bid> = items.iter().enumerate().filter_map(bid).collect();
         quotes::keep_best(&mut best);
-        let compared = quotes::compared(&best, selection.place_of_mine()).and_then(|(own, rival)| {
+        let compared = quotes::compared(&best, columns).and_then(|(own, rival)| {
             let high = price(own.offer)?;
             let low = price(rival.offer)?;
             Some((
@@ -156,14 +157,15 @@ impl ComparedProduct {
         });
         let mut by_source = best.clone();
         by_source.sort_by_key(|Bid { quote, source, .. }| (*source, quote.micros == 0));
-        let shown: Vec<_> = by_source.iter().filter_map(|bid| Some((bid.quote, items.get(bid.offer)?))).collect();
-        let offer = |(quote, listed): &(Quote, &ListedItem)| ComparedOffer {
-            source: listed.stored.item.site.clone(),
+        let shown: Vec<_> = by_source.iter().filter_map(|bid| Some((*bid, items.get(bid.offer)?))).collect();
+        let offer = |(bid, listed): &(Bid, &ListedItem)| ComparedOffer {
+            source: columns.list.get(bid.source).map(|column| column.name.clone()).unwrap_or_default(),
             item_id: listed.stored.item.id.clone(),
             url: listed.stored.item.url.clone(),
             price: listed.stored.item.price().map(|(_, price)| price),
             stock: listed.stock,
-            cheapest: quotes::is_cheapest(&best, *quote),
+            cheapest: quotes::is_cheapest(&best, bid.quote),
+            stale: staleness(listed),
         };
         Some(Self {
             title: shown.first()?.1.stored.item.title.clone(),

@@ -3,10 +3,10 @@
 //! The order of a comparison depends on the sources that a user chooses, so no index of the database has it. This table
 //! has 64 bytes for each offer, and one pass over it ranks all products.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use super::{
-    comparison::ComparisonSelection,
+    columns::Columns,
     quotes::{self, Bid, Quote},
 };
 use crate::{
@@ -30,8 +30,8 @@ pub struct OfferTable {
     /// Sorted by product, unless `is_unsorted`.
     entries: Vec<Entry>,
     is_unsorted: bool,
-    /// The number of each site.
-    sites: HashMap<String, u32>,
+    /// The number of each seller.
+    sellers: HashMap<Seller, u32>,
     /// The ids that are hashed.
     long_ids: HashMap<Id, String>,
 }
@@ -40,8 +40,28 @@ struct Entry {
     product: u64,
     marks: Marks,
     id: Id,
-    site: u32,
+    seller: u32,
     quote: Quote,
+}
+
+/// A site, and the shop in the URLs of some of its offers.
+#[derive(PartialEq, Eq, Hash)]
+struct Seller {
+    site: String,
+    shop: String,
+}
+
+/// Where the entries stand in one comparison.
+struct Places {
+    /// By the number of the seller; none if it is not compared.
+    of_sellers: Vec<Option<Place>>,
+    unread: HashSet<Id>,
+}
+
+#[derive(Clone, Copy)]
+struct Place {
+    column: usize,
+    is_stale: bool,
 }
 
 /// The products of a selection.
@@ -88,18 +108,19 @@ impl OfferTable {
         self.entries.extend(present.into_values());
     }
 
-    /// Counts the products of a checked selection, and returns up to `limit` of them.
-    pub fn rank(&mut self, selection: &ComparisonSelection, after: Option<Position>, limit: usize) -> Ranking {
+    /// Counts the products of a comparison, and returns up to `limit` of them.
+    pub fn rank(&mut self, columns: &Columns, after: Option<Position>, limit: usize) -> Ranking {
         self.sort();
-        let places = self.places(selection);
-        let mine = selection.place_of_mine();
+        let places = self.places(columns);
+        let selection = &columns.selection;
         let mut ranking = Ranking::default();
         let mut best = Vec::new();
         for offers in self.entries.chunk_by(|one, other| one.product == other.product) {
             fill(&mut best, offers, &places);
             let (Some(first), Some(entry)) = (best.first(), offers.first()) else { continue };
-            let share = quotes::compared(&best, mine).map(|(own, rival)| share(own.quote.micros, rival.quote.micros));
-            let is_undercut = mine.is_some() && share > Some(0);
+            let share =
+                quotes::compared(&best, columns).map(|(own, rival)| share(own.quote.micros, rival.quote.micros));
+            let is_undercut = columns.has_mine() && share > Some(0);
             let is_matched = best.iter().any(|bid| bid.source != first.source);
             if (selection.undercut && !is_undercut) || !(is_matched || selection.unmatched) {
                 continue;
@@ -119,9 +140,9 @@ impl OfferTable {
     }
 
     /// Returns for each product the ids of the best offers of the selected sources.
-    pub fn item_ids(&mut self, selection: &ComparisonSelection, positions: &[Position]) -> Vec<Vec<String>> {
+    pub fn item_ids(&mut self, columns: &Columns, positions: &[Position]) -> Vec<Vec<String>> {
         self.sort();
-        let places = self.places(selection);
+        let places = self.places(columns);
         let mut best = Vec::new();
         let of_product = |(_, product): &Position| {
             let start = self.entries.partition_point(|entry| entry.product < *product);
@@ -138,14 +159,14 @@ impl OfferTable {
     fn entry(&mut self, candidate: Candidate, stock: Option<Stock>) -> Entry {
         let marks = candidate.marks();
         let id = packed(&candidate.item_id);
-        let count = self.sites.len();
-        let Candidate { item_id, site, price, .. } = candidate;
+        let count = self.sellers.len();
+        let Candidate { item_id, site, shop, price, .. } = candidate;
         if !is_hexadecimal(&item_id) {
             self.long_ids.insert(id, item_id);
         }
-        let site = *self.sites.entry(site).or_insert(count.try_into().unwrap_or(u32::MAX));
+        let seller = *self.sellers.entry(Seller { site, shop }).or_insert(count.try_into().unwrap_or(u32::MAX));
         let quote = Quote::new(price.as_ref().and_then(|price| Some((&*price.currency, price.micros()?))), stock);
-        Entry { product: 0, marks, id, site, quote }
+        Entry { product: 0, marks, id, seller, quote }
     }
 
     fn sort(&mut self) {
@@ -156,25 +177,25 @@ impl OfferTable {
         }
     }
 
-    /// Returns the place of each site among the sources, by its number.
-    fn places(&self, selection: &ComparisonSelection) -> Vec<Option<usize>> {
-        let mut places = vec![None; self.sites.len()];
-        for (place, source) in selection.sources.iter().enumerate() {
-            self.sites
-                .get(source)
-                .and_then(|site| places.get_mut(*site as usize))
-                .into_iter()
-                .for_each(|it| *it = Some(place));
+    fn places(&self, columns: &Columns) -> Places {
+        let mut of_sellers = vec![None; self.sellers.len()];
+        for (Seller { site, shop }, number) in &self.sellers {
+            let is_stale = columns.sources.site_staleness(site).is_some();
+            if let Some(place) = of_sellers.get_mut(*number as usize) {
+                *place = columns.place(site, shop).map(|column| Place { column, is_stale });
+            }
         }
-        places
+        Places { of_sellers, unread: columns.sources.unread().map(packed).collect() }
     }
 }
 
 /// Sets `best` to the best bids among the offers of one product.
-fn fill(best: &mut Vec<Bid>, offers: &[Entry], places: &[Option<usize>]) {
+fn fill(best: &mut Vec<Bid>, offers: &[Entry], places: &Places) {
     best.clear();
     let bid = |(place, entry): (usize, &Entry)| {
-        Some(Bid { quote: entry.quote, source: (*places.get(entry.site as usize)?)?, offer: place })
+        let Place { column, is_stale } = (*places.of_sellers.get(entry.seller as usize)?)?;
+        let quote = entry.quote.stale_if(is_stale || places.unread.contains(&entry.id));
+        Some(Bid { quote, source: column, offer: place })
     };
     best.extend(offers.iter().enumerate().filter_map(bid));
     quotes::keep_best(best);

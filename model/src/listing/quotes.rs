@@ -1,5 +1,6 @@
 //! Decides which offer of a product is the cheapest, and which two are compared.
 
+use super::{columns::Columns, sources::SourceRole};
 use crate::{stock::Stock, text::fnv};
 
 /// What a comparison needs of an offer.
@@ -7,6 +8,8 @@ use crate::{stock::Stock, text::fnv};
 pub(super) struct Quote {
     /// A hash of the currency.
     currency: u32,
+    /// Whether its price is only the last known one.
+    is_stale: bool,
     /// Whether it has no price, or is not in stock. An offer that tells no stock can be bought.
     is_unavailable: bool,
     /// 0 without a price.
@@ -30,42 +33,44 @@ impl Quote {
         let is_unavailable = micros == 0 || stock.is_some_and(|stock| stock != Stock::InStock);
         Self {
             currency: u32::try_from(fnv(currency.as_bytes()) & 0xffff_ffff).unwrap_or_default(),
+            is_stale: false,
             is_unavailable,
             micros,
         }
+    }
+
+    pub(super) fn stale_if(self, is_stale: bool) -> Self {
+        Self { is_stale, ..self }
+    }
+
+    /// Returns whether it is current, and can be bought.
+    fn is_available(self) -> bool {
+        !self.is_stale && !self.is_unavailable
     }
 }
 
 /// Keeps the best bid of each source in each currency, and sorts those of a currency with the best first.
 pub(super) fn keep_best(bids: &mut Vec<Bid>) {
+    bids.sort_unstable_by_key(|bid| (bid.source, *bid));
+    bids.dedup_by_key(|bid| (bid.source, bid.quote.currency));
     bids.sort_unstable();
-    let mut currency = 0;
-    let mut seen = 0_u64;
-    bids.retain(|Bid { quote, source, .. }| {
-        if std::mem::replace(&mut currency, quote.currency) != quote.currency {
-            seen = 0;
-        }
-        let before = seen;
-        let bit = 1 << source;
-        seen |= bit;
-        before & bit == 0
-    });
 }
 
 /// Returns whether a quote is the lowest available one among the best bids, and another has its currency.
 pub(super) fn is_cheapest(best: &[Bid], quote: Quote) -> bool {
     let mut rivals = best.iter().filter(|bid| bid.quote.currency == quote.currency);
-    !quote.is_unavailable && rivals.next().is_some_and(|first| first.quote == quote) && rivals.next().is_some()
+    quote.is_available() && rivals.next().is_some_and(|first| first.quote == quote) && rivals.next().is_some()
 }
 
-/// Returns the bid of the source `mine`, and the cheapest available one of the others in its currency. Without `mine`, the
-/// first is the dearest available one.
-pub(super) fn compared(best: &[Bid], mine: Option<usize>) -> Option<(Bid, Bid)> {
+/// Returns the user's own best bid, and the cheapest available one of the competitors in its currency. If no column is
+/// the user's, returns the dearest and the cheapest of all available ones.
+pub(super) fn compared(best: &[Bid], columns: &Columns) -> Option<(Bid, Bid)> {
+    let is_mine = |bid: &&Bid| columns.role(bid.source) == Some(SourceRole::Mine);
+    let is_rival = |bid: &&Bid| !columns.has_mine() || columns.role(bid.source) == Some(SourceRole::Competitor);
     let pair = |bids: &[Bid]| {
-        let mut available =
-            bids.iter().filter(|Bid { quote, source, .. }| !quote.is_unavailable && Some(*source) != mine);
+        let mut available = bids.iter().filter(|bid| bid.quote.is_available()).filter(is_rival);
         let cheapest = *available.next()?;
-        let own = if mine.is_some() { bids.iter().find(|bid| Some(bid.source) == mine) } else { available.next_back() };
+        let own = if columns.has_mine() { bids.iter().find(is_mine) } else { available.next_back() };
         Some((bids.len(), (*own?, cheapest)))
     };
     let pairs = best.chunk_by(|one, other| one.quote.currency == other.quote.currency).filter_map(pair);

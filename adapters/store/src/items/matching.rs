@@ -9,16 +9,18 @@ use symphony_model::{
         product::{self, Numbers},
     },
     item::{Item, Money},
+    shop,
     stock::Stock,
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::items::sources;
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 
 /// The columns of a [`CandidateRow`].
 pub(crate) const COLUMNS: &str = "id, site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id) AS joined, \
-                                  price_currency, price_micros, stock";
+                                  price_currency, price_micros, stock, url";
 
 /// Makes every node read its offers again, after items have moved to another product or site without a change.
 pub(crate) const REGROUP: &str = "UPDATE change_ids SET regrouped = regrouped + 1";
@@ -53,24 +55,25 @@ pub(crate) struct CandidateRow {
     price_currency: Option<String>,
     price_micros: Option<i64>,
     stock: Option<Stock>,
+    url: String,
 }
 
 /// The columns of a [`CandidateRow`] after its id.
 type OfferColumns =
-    (String, Option<String>, Option<String>, Option<String>, Option<String>, Option<i64>, Option<Stock>);
+    (String, Option<String>, Option<String>, Option<String>, Option<String>, Option<i64>, Option<Stock>, String);
 
 impl CandidateRow {
     pub(crate) fn from_columns(
         id: String,
-        (site, gtin, mpn, joined, price_currency, price_micros, stock): OfferColumns,
+        (site, gtin, mpn, joined, price_currency, price_micros, stock, url): OfferColumns,
     ) -> Self {
-        Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock }
+        Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock, url }
     }
 
     pub(crate) fn into_offer(self) -> (Candidate, Option<Stock>) {
-        let Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock } = self;
+        let Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock, url } = self;
         let price = price_micros.zip(price_currency).map(|(micros, currency)| Money::of_micros(micros, currency));
-        (Candidate { item_id: id, site, price, numbers: Numbers { joined, gtin, mpn } }, stock)
+        (Candidate { item_id: id, site, shop: shop::name(&url), price, numbers: Numbers { joined, gtin, mpn } }, stock)
     }
 }
 
@@ -85,17 +88,26 @@ pub(crate) async fn offers(
     let candidate = |item: &Item| {
         let numbers = Numbers::from_item(item, joined.get(&item.id).cloned());
         let price = item.price().and_then(|(_, price)| Some(Money::of_micros(price.micros()?, price.currency)));
-        numbers.key().is_some().then(|| Candidate { item_id: item.id.clone(), site: item.site.clone(), price, numbers })
+        numbers.key().is_some().then(|| Candidate {
+            item_id: item.id.clone(),
+            site: item.site.clone(),
+            shop: shop::name(&item.url),
+            price,
+            numbers,
+        })
     };
     let own_site = Some(&first.site).filter(|site| coming.iter().all(|item| item.site == **site));
     let coming: Vec<_> = coming.iter().filter_map(|item| candidate(item)).collect();
     let mut found = candidates(session, coming.iter().map(|it| &it.numbers), own_site.map_or("", |site| site)).await?;
-    if own_site.is_some_and(|site| found.values().all(|other| other.site == *site)) {
+    if coming.is_empty() || own_site.is_some_and(|site| found.values().all(|other| other.site == *site)) {
         return Ok(Offers::default());
     }
     let stored = coming.iter().filter_map(|it| states.get(&it.item_id)).filter(|it| it.notes.gone_at_ms.is_none());
     found.extend(stored.filter_map(|state| candidate(&state.item)).map(|it| (it.item_id.clone(), it)));
-    Ok(Offers::new(found.into_values().collect(), &coming, joined))
+
+    let sites: BTreeSet<_> = found.values().chain(&coming).map(|it| &it.site).collect();
+    let sources = sources::read(session, sites.into_iter().cloned().collect()).await?;
+    Ok(Offers::new(found.into_values().collect(), &coming, joined, &sources))
 }
 
 /// Returns the keys that users have given to some items, by their ids.

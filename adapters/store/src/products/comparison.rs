@@ -1,10 +1,14 @@
 //! Compares sources. Their offers are read once, and then kept current by the changes since.
 
-use std::collections::HashMap;
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use serde::Deserialize;
 use symphony_model::listing::{
-    comparison::{ComparedProduct, Comparison, ComparisonSelection},
+    columns::Columns,
+    comparison::{ComparedProduct, Comparison, ComparisonSelection, SOURCES_MAX},
     offer_table::{OfferTable, Position},
 };
 use symphony_protocols::{sql::DatabaseError, task};
@@ -24,9 +28,12 @@ const CHANGES_MAX: i64 = 20_000;
 /// Offers that one query reads.
 const PAGE_LEN: usize = 5_000;
 
+/// Sites that one query tries to read together. Each pasted product is a site of its own.
+const SITES_AT_ONCE: usize = 250;
+
 /// The columns of a [`CandidateRow`] without their names. The id comes separately.
 const UNNAMED: &str =
-    "site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id), price_currency, price_micros, stock";
+    "site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id), price_currency, price_micros, stock, url";
 
 /// The items that lead from a manufacturer's number to a GTIN, of other sites than `$1`, after the number `$2` and the
 /// id `$3`.
@@ -36,6 +43,10 @@ const LINKING: &str = "
 
 const WITH_IDS: &str = "
     FROM items WHERE gone_at_ms IS NULL AND id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+const OF_SITES: &str = "
+    FROM items WHERE gone_at_ms IS NULL AND site = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))
+    LIMIT $2";
 
 #[derive(Default, Deserialize)]
 struct HeadRow {
@@ -52,45 +63,50 @@ impl Store {
         cursor: Option<&str>,
         limit: Option<u32>,
     ) -> Result<Comparison, DatabaseError> {
+        let columns = self.comparison_columns(selection).await?;
+        self.compare_columns(&columns, cursor, limit).await
+    }
+
+    /// Works like [`Store::compare`] with a checked selection.
+    pub async fn compare_columns(
+        &self,
+        columns: &Arc<Columns>,
+        cursor: Option<&str>,
+        limit: Option<u32>,
+    ) -> Result<Comparison, DatabaseError> {
         let limit = cursor::limit(limit)? as usize;
         let after = cursor.map(decode).transpose()?;
-        let selection = self.checked_comparison(selection).await?;
-        let rank = move |table: &mut OfferTable, selection: &_| {
-            let mut ranking = table.rank(selection, after, limit + 1);
+        let rank = move |table: &mut OfferTable, columns: &_| {
+            let mut ranking = table.rank(columns, after, limit + 1);
             let has_more = ranking.positions.len() > limit;
             ranking.positions.truncate(limit);
             let next = ranking.positions.last().filter(|_| has_more).map(encode);
-            (table.item_ids(selection, &ranking.positions), ranking, next)
+            (table.item_ids(columns, &ranking.positions), ranking, next)
         };
-        let (ids, ranking, next) = self.with_offers(&selection, rank).await?;
-        let rows = self.products(&selection, ids).await?;
-        Ok(Comparison { sources: selection.sources, total: ranking.total, undercut: ranking.undercut, rows, next })
+        let (ids, ranking, next) = self.with_offers(columns, rank).await?;
+        let rows = self.products(columns, ids).await?;
+        Ok(Comparison { sources: columns.names(), total: ranking.total, undercut: ranking.undercut, rows, next })
     }
 
-    /// Checks a selection, and gives one without sources all of them.
-    pub async fn checked_comparison(
-        &self,
-        mut selection: ComparisonSelection,
-    ) -> Result<ComparisonSelection, DatabaseError> {
-        if selection.sources.is_empty() {
-            selection.sources = self.sites_with_items().await?;
-        }
-        selection.checked().map_err(DatabaseError::Invalid)
+    /// Checks a selection, and returns its columns.
+    pub async fn comparison_columns(&self, selection: ComparisonSelection) -> Result<Arc<Columns>, DatabaseError> {
+        let sources = Arc::new(self.all_sources().await?);
+        Columns::new(selection, sources).map(Arc::new).map_err(DatabaseError::Invalid)
     }
 
     /// Returns all products of a checked selection, in their order.
-    pub async fn compared_positions(&self, selection: &ComparisonSelection) -> Result<Vec<Position>, DatabaseError> {
-        self.with_offers(selection, |table, selection| table.rank(selection, None, usize::MAX).positions).await
+    pub async fn compared_positions(&self, columns: &Arc<Columns>) -> Result<Vec<Position>, DatabaseError> {
+        self.with_offers(columns, |table, columns| table.rank(columns, None, usize::MAX).positions).await
     }
 
     /// Returns the rows of some of those.
     pub async fn compared_products(
         &self,
-        selection: &ComparisonSelection,
+        columns: &Arc<Columns>,
         positions: Vec<Position>,
     ) -> Result<Vec<ComparedProduct>, DatabaseError> {
-        let ids = self.with_offers(selection, move |table, selection| table.item_ids(selection, &positions)).await?;
-        self.products(selection, ids).await
+        let ids = self.with_offers(columns, move |table, columns| table.item_ids(columns, &positions)).await?;
+        self.products(columns, ids).await
     }
 
     /// Frees the memory of the offers, unless they are in use. The next comparison reads them again.
@@ -101,13 +117,13 @@ impl Store {
     /// Reads the items themselves, so that a row never shows what only the memory has.
     async fn products(
         &self,
-        selection: &ComparisonSelection,
+        columns: &Arc<Columns>,
         ids: Vec<Vec<String>>,
     ) -> Result<Vec<ComparedProduct>, DatabaseError> {
         let items = self.listed_items(&ids.concat()).await?;
         let mut items: HashMap<_, _> = items.into_iter().map(|item| (item.stored.item.id.clone(), item)).collect();
         let product = |ids: &Vec<String>| {
-            ComparedProduct::new(&ids.iter().filter_map(|id| items.remove(id)).collect::<Vec<_>>(), selection)
+            ComparedProduct::new(&ids.iter().filter_map(|id| items.remove(id)).collect::<Vec<_>>(), columns)
         };
         Ok(ids.iter().filter_map(product).collect())
     }
@@ -115,15 +131,15 @@ impl Store {
     /// Runs `work` on a thread that may block, with the current offers of the selected sources.
     async fn with_offers<T: Send + 'static>(
         &self,
-        selection: &ComparisonSelection,
-        work: impl FnOnce(&mut OfferTable, &ComparisonSelection) -> T + Send + 'static,
+        columns: &Arc<Columns>,
+        work: impl FnOnce(&mut OfferTable, &Columns) -> T + Send + 'static,
     ) -> Result<T, DatabaseError> {
         let mut place = self.offers.clone().lock_owned().await;
         // If this future is dropped, no half-updated table stays behind.
-        let mut held = self.current_offers(place.take(), &selection.sources).await?;
-        let selection = selection.clone();
+        let mut held = self.current_offers(place.take(), &columns.sites()).await?;
+        let columns = Arc::clone(columns);
         let work = move || {
-            let result = work(&mut held.table, &selection);
+            let result = work(&mut held.table, &columns);
             *place = Some(held);
             result
         };
@@ -139,16 +155,31 @@ impl Store {
         };
         let mut held = match held.filter(is_of_use) {
             Some(held) => self.follow_changes(held, last).await?,
-            None => HeldOffers { table: self.linking_offers(sources).await?, sites: Vec::new(), last, regrouped },
+            None => HeldOffers { table: self.linking_offers(sources).await?, sites: HashSet::new(), last, regrouped },
         };
-        for site in sources {
-            if !held.sites.contains(site) {
-                let add = |id, columns| add(&mut held.table, CandidateRow::from_columns(id, columns));
-                present::visit(self, site, UNNAMED, add).await?;
-                held.sites.push(site.clone());
+        let missing: Vec<_> = sources.iter().filter(|site| !held.sites.contains(*site)).cloned().collect();
+        for sites in missing.chunks(SITES_AT_ONCE) {
+            self.add_sites(&mut held.table, sites).await?;
+        }
+        held.sites.extend(missing);
+        Ok(held)
+    }
+
+    /// Adds the offers of some sites: with one query if they are many and small, and else site by site.
+    async fn add_sites(&self, table: &mut OfferTable, sites: &[String]) -> Result<(), DatabaseError> {
+        if sites.len() > SOURCES_MAX {
+            let select = format!("SELECT {} {OF_SITES}", matching::COLUMNS);
+            let values = Values::new(&[&value::keys(sites.iter())?, &PAGE_LEN])?;
+            let rows: Vec<CandidateRow> = self.session().await?.run_composed(select, values).await?.all()?;
+            if rows.len() < PAGE_LEN {
+                return rows.into_iter().try_for_each(|row| add(table, row));
             }
         }
-        Ok(held)
+        for site in sites {
+            present::visit(self, site, UNNAMED, |id, columns| add(table, CandidateRow::from_columns(id, columns)))
+                .await?;
+        }
+        Ok(())
     }
 
     async fn follow_changes(&self, mut held: HeldOffers, last: i64) -> Result<HeldOffers, DatabaseError> {

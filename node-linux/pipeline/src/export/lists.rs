@@ -9,7 +9,8 @@ use symphony_model::{
     item::Money,
     listing::{
         ItemSelection, ListedItem, SiteState,
-        comparison::{ComparedProduct, ComparisonSelection},
+        comparison::{ComparedProduct, ComparisonSelection, Grouping},
+        sources::Staleness,
     },
     records::{Page, StoredFile},
     stock::Stock,
@@ -194,25 +195,31 @@ impl List for ComparisonSelection {
 
     fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let client = output.client();
-        let selection = client.wait_for(database.checked_comparison(self))?;
-        let positions = client.wait_for(database.compared_positions(&selection));
+        let has_staleness = self.by == Grouping::Shop;
+        let columns = client.wait_for(database.comparison_columns(self))?;
+        let sources = columns.names();
+        let positions = client.wait_for(database.compared_positions(&columns));
         let (positions, failure) = positions.map_or_else(|error| (Vec::new(), Some(Err(error))), |all| (all, None));
         let batches =
-            positions.chunks(200).map(|some| client.wait_for(database.compared_products(&selection, some.into())));
+            positions.chunks(200).map(|some| client.wait_for(database.compared_products(&columns, some.into())));
         let own = words("title gtin cheapest difference difference_currency difference_percent");
-        let source_headings = |source| ["price", "currency", "stock"].map(|column| format!("{source} {column}"));
+        let of_source = words(if has_staleness { "price currency stock stale" } else { "price currency stock" });
+        let source_headings = |source| of_source.iter().map(move |column| format!("{source} {column}"));
         let headings: Vec<_> =
-            own.into_iter().map(str::to_owned).chain(selection.sources.iter().flat_map(source_headings)).collect();
+            own.into_iter().map(str::to_owned).chain(sources.iter().flat_map(source_headings)).collect();
         format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |product: ComparedProduct| {
             let ComparedProduct { title, gtin, offers, difference, difference_percent } = product;
             let cheapest: Vec<_> = offers.iter().filter(|offer| offer.cheapest).map(|offer| &*offer.source).collect();
             let mut cells = vec![Cell::Text(title), text(gtin), Cell::Text(cheapest.join(", "))];
             cells.extend(Cell::money(difference.as_ref()));
             cells.push(difference_percent.map_or(Cell::Empty, number));
-            for source in &selection.sources {
+            for source in &sources {
                 let offer = offers.iter().find(|offer| offer.source == *source);
                 cells.extend(Cell::money(offer.and_then(|offer| offer.price.as_ref())));
                 cells.push(text(offer.and_then(|offer| offer.stock).map(Stock::name)));
+                if has_staleness {
+                    cells.push(text(offer.and_then(|offer| offer.stale).map(Staleness::name)));
+                }
             }
             cells
         })

@@ -78,15 +78,19 @@ pub(crate) struct ExportOptions {
 }
 
 #[derive(Debug, Args)]
+#[command(group = clap::ArgGroup::new("own_prices").multiple(true))]
 struct ComparisonOptions {
+    /// Compare sites, or shops with their remembered roles [default: site]
+    #[arg(long, value_parser = ["site", "shop"], group = "own_prices")]
+    by: Option<String>,
     /// Compare this site or feed; repeat it for each [default: all]
     #[arg(long, value_name = "NAME")]
     source: Vec<String>,
     /// Compare the prices of this site or feed with the cheapest of the others
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", group = "own_prices")]
     mine: Option<String>,
     /// Only products that another source has cheaper than --mine
-    #[arg(long, requires = "mine")]
+    #[arg(long, requires = "own_prices")]
     undercut: bool,
     /// Also products that only one source of the comparison has
     #[arg(long)]
@@ -155,6 +159,7 @@ impl ExportOptions {
             ("sort", self.sort.as_deref(), &[List::Items]),
             ("kind", self.kind.as_deref(), &[List::Changes]),
             ("item", self.item.as_deref(), &[List::Changes]),
+            ("by", self.comparison.by.as_deref(), &[List::Comparison]),
             ("mine", self.comparison.mine.as_deref(), &[List::Comparison]),
             ("undercut", self.comparison.undercut.then_some("true"), &[List::Comparison]),
             ("unmatched", self.comparison.unmatched.then_some("true"), &[List::Comparison]),

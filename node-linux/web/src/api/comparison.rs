@@ -1,4 +1,4 @@
-//! `/v1/comparison` and `/v1/matches`: who has each product cheapest, and which items are one product.
+//! `/v1/comparison` and `/v1/matches`: who has each product cheapest, who competes, and which items are one product.
 //!
 //! Managers pass these on to the leader, so that only one process holds the offers in memory.
 
@@ -10,7 +10,10 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use symphony_model::listing::comparison::{Comparison, ComparisonSelection};
+use symphony_model::listing::{
+    comparison::{Comparison, ComparisonSelection},
+    sources::{ListedSource, SourceRole},
+};
 use symphony_pipeline::{export, paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
 use symphony_service::{
@@ -22,6 +25,9 @@ use symphony_store::MatchChoice;
 
 use super::{authority, failure};
 use crate::WebState;
+
+/// The path of the shops and feeds.
+pub(crate) const SOURCES_PATH: &str = "/v1/comparison/sources";
 
 /// A selection and a page of it.
 pub(crate) struct ComparisonQuery {
@@ -37,6 +43,20 @@ pub(crate) struct MatchRequest {
     #[schemars(required, extend("type" = ["string", "null"]))]
     #[serde(deserialize_with = "Option::deserialize")]
     pub(crate) with: Option<String>,
+}
+
+/// The role of a shop or feed.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct RoleRequest {
+    /// Only a competitor undercuts.
+    pub(crate) role: SourceRole,
+}
+
+/// The shops and feeds that have items.
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub(crate) struct SourceList {
+    /// All of them, by name.
+    pub(crate) rows: Vec<ListedSource>,
 }
 
 impl ComparisonQuery {
@@ -55,6 +75,13 @@ pub(crate) fn routes() -> Routes<WebState> {
         let operation = Operation::new(method, "/v1/matches/{item}", summary).needs_token().responds(204, "Success.");
         operation.segment::<String>("item", "Id of the item.").fails(421, "This node does not lead.")
     };
+    let change_role = |method, summary| {
+        Operation::new(method, &format!("{SOURCES_PATH}/{{name}}"), summary)
+            .needs_token()
+            .responds(204, "Success.")
+            .segment::<String>("name", "Host of the shop without `www.`, or name of the feed.")
+            .fails(421, "This node does not lead.")
+    };
 
     Routes::new()
         .route(
@@ -70,6 +97,9 @@ pub(crate) fn routes() -> Routes<WebState> {
             set_match,
         )
         .route(change(HttpMethod::Delete, "Let an item's numbers decide again what it matches"), remove_match)
+        .route(Operation::get::<SourceList>(SOURCES_PATH, "List the shops and feeds with their roles"), list_sources)
+        .route(change_role(HttpMethod::Put, "Choose the role of a shop or feed").takes::<RoleRequest>(), set_role)
+        .route(change_role(HttpMethod::Delete, "Forget the role of a shop or feed"), remove_role)
         .merge(export::route::<ComparisonSelection, _>("/v1"))
 }
 
@@ -85,6 +115,38 @@ async fn compare(
         link.extend_pairs(parameters.iter().filter(|(name, _)| name != "cursor"));
     });
     Ok((headers, Json(page)))
+}
+
+async fn list_sources(State(web): State<WebState>) -> Result<Json<SourceList>, Problem> {
+    Ok(Json(SourceList { rows: sources(&web).await? }))
+}
+
+async fn set_role(
+    State(web): State<WebState>,
+    Path(name): Path<String>,
+    JsonBody(keys): JsonBody<Map<String, Value>>,
+) -> Result<StatusCode, Problem> {
+    let RoleRequest { role } =
+        RoleRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
+    choose_role(&web, &name, Some(role)).await
+}
+
+async fn remove_role(State(web): State<WebState>, Path(name): Path<String>) -> Result<StatusCode, Problem> {
+    choose_role(&web, &name, None).await
+}
+
+async fn choose_role(web: &WebState, name: &str, role: Option<SourceRole>) -> Result<StatusCode, Problem> {
+    let fence = authority::leading(&web.leadership.current())?;
+    if sources(web).await?.iter().all(|source| source.name != name) {
+        return Err(Problem::not_found("no shop or feed of this name has items"));
+    }
+    let written = Box::pin(web.database.choose_role(&fence, name, role)).await;
+    written.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::write_failed(web, &fence, &error))
+}
+
+async fn sources(web: &WebState) -> Result<Vec<ListedSource>, Problem> {
+    let sources = Box::pin(web.database.all_sources()).await.map_err(|error| read_failed(&error))?;
+    Ok(sources.list())
 }
 
 async fn set_match(

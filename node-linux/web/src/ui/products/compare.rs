@@ -1,4 +1,8 @@
-//! The page `/app/compare`: a row for each product, and a column for each source.
+//! The page `/app/compare`: a row for each product, and a column for each shop or supplier.
+
+pub(crate) mod roles;
+
+use std::{collections::HashSet, sync::Arc};
 
 use axum::{
     Extension,
@@ -6,7 +10,11 @@ use axum::{
 };
 use maud::{Markup, html};
 use symphony_model::{
-    listing::comparison::{ComparedOffer, ComparedProduct, Comparison, ComparisonSelection, SOURCES_MAX},
+    listing::{
+        columns::{Column, Columns},
+        comparison::{ComparedOffer, ComparedProduct, Comparison, ComparisonSelection, Grouping},
+        sources::{ListedSource, SourceRole, Sources},
+    },
     price::percent,
     stock::Stock,
 };
@@ -22,40 +30,38 @@ use crate::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        widgets::{
-            list,
-            overview::{MANY_SITES, Overviews},
-            value,
-        },
+        widgets::{list, value},
     },
 };
 
 const PATH: &str = "/app/compare";
 
+/// Most columns that fit on a desktop. With more, each row also names its cheapest offer.
+const COLUMNS_IN_VIEW: usize = 6;
+
 /// `GET /app/compare`.
 pub(crate) async fn page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
-    Extension(overviews): Extension<Overviews>,
     Query(parameters): Query<Vec<(String, String)>>,
 ) -> Page {
     let content = async {
-        let ComparisonQuery { mut selection, cursor, .. } =
+        let ComparisonQuery { selection, cursor, .. } =
             ComparisonQuery::new(&parameters).map_err(DatabaseError::Invalid)?;
-        let sites = &overviews.latest(&web.database).await?.sites;
-        selection.undercut &= selection.mine.is_some();
-        if selection.sources.is_empty() && sites.len() <= SOURCES_MAX {
-            selection.sources.clone_from(sites);
-        }
-        let outcome = match selection.clone().checked() {
-            Ok(checked) if checked.sources.len() < 2 => Ok(None),
-            _ => web.database.compare(selection.clone(), cursor.as_deref(), None).await.map(Some),
+        let sources = Arc::new(web.database.all_sources().await?);
+        let listed = sources.list();
+        let columns = Arc::new(columns(selection, sources, &listed).map_err(DatabaseError::Invalid)?);
+        let has_choice = listed.len() > 1 || columns.list.len() > 1;
+
+        let outcome = match columns.list.len() {
+            0 | 1 => Ok(None),
+            _ => web.database.compare_columns(&columns, cursor.as_deref(), None).await.map(Some),
         };
         let (count, result) = match outcome {
             Ok(Some(comparison)) => {
-                (Some(count(&selection, &comparison)), result(&selection, &comparison, cursor.is_none()))
+                (Some(count(&columns, &comparison)), result(&columns, &comparison, cursor.is_none()))
             }
-            Ok(None) => (None, too_few(sites)),
+            Ok(None) => (None, too_few(has_choice)),
             Err(DatabaseError::Invalid(reason)) => {
                 (None, html! { p.banner.bad role="alert" { (value::capitalized(&reason)) "." } })
             }
@@ -63,7 +69,7 @@ pub(crate) async fn page(
         };
         Ok(html! {
             div.heading { h1 { "Compare" } @if let Some(count) = count { p.muted { (count) } } }
-            @if sites.len() > 1 { (form(&selection, sites)) }
+            @if has_choice { (form(&columns, &listed)) }
             (result)
         })
     };
@@ -74,21 +80,38 @@ pub(crate) async fn page(
     }
 }
 
-fn count(selection: &ComparisonSelection, comparison: &Comparison) -> String {
-    match &selection.mine {
-        Some(mine) => format!(
-            "{}; {mine} is undercut at {}",
-            many(comparison.total, "product"),
-            value::count(comparison.undercut)
-        ),
-        None => many(comparison.total, "product"),
+/// Returns a column for each shop. Only a link that names sites or feeds, such as `?mine=my-site`, gets one for each site.
+fn columns(
+    mut selection: ComparisonSelection,
+    sources: Arc<Sources>,
+    listed: &[ListedSource],
+) -> Result<Columns, String> {
+    if selection.by == Grouping::Site
+        && selection.sources.iter().chain(&selection.mine).any(|name| sources.is_site_name(name))
+        && let Ok(by_site) = Columns::new(selection.clone(), Arc::clone(&sources))
+    {
+        return Ok(by_site);
+    }
+    selection.by = Grouping::Shop;
+    selection.undercut &= selection.mine.is_some() || listed.iter().any(|source| source.role == SourceRole::Mine);
+    Columns::new(selection, sources)
+}
+
+fn count(columns: &Columns, comparison: &Comparison) -> String {
+    let products = many(comparison.total, "product");
+    let undercut = value::count(comparison.undercut);
+    let mine: Vec<_> = columns.list.iter().filter(|column| column.role == SourceRole::Mine).collect();
+    match mine.as_slice() {
+        [] => products,
+        [only] => format!("{products}; {} is undercut at {undercut}", only.name),
+        _ => format!("{products}; you are undercut at {undercut}"),
     }
 }
 
-fn too_few(sites: &[String]) -> Markup {
+fn too_few(has_choice: bool) -> Markup {
     html! {
         div.notice {
-            @if sites.len() > 1 {
+            @if has_choice {
                 h2 { "Choose at least two sources" }
             } @else {
                 h2 { "There is nothing to compare yet" }
@@ -99,27 +122,30 @@ fn too_few(sites: &[String]) -> Markup {
     }
 }
 
-fn form(selection: &ComparisonSelection, sites: &[String]) -> Markup {
+fn form(columns: &Columns, listed: &[ListedSource]) -> Markup {
+    let selection = &columns.selection;
     let check = |name: &str, value: &str, is_set: bool, label: &str| {
         html! { label.check { input type="checkbox" name=(name) value=(value) checked[is_set]; (label) } }
     };
-    let is_long = sites.len() > MANY_SITES;
-    let listed = if is_long { &selection.sources } else { sites };
+    let names = match selection.by {
+        Grouping::Site => columns.names(),
+        Grouping::Shop => listed.iter().map(|source| source.name.clone()).collect(),
+    };
     html! {
         form method="get" action=(PATH) {
-            fieldset.sources {
-                legend { "Sources" }
-                @for site in listed { (check("source", site, selection.sources.contains(site), site)) }
-            }
-            div.search {
-                @if is_long { div.field { label for="source" { "Another source" } input #source type="text" name="source"; } }
-                div.field {
-                    label for="mine" { "Mine" }
-                    select #mine name="mine" {
-                        option value="" { "None" }
-                        @for site in listed { option value=(site) selected[selection.mine.as_ref() == Some(site)] { (site) } }
+            @if selection.by == Grouping::Shop { input type="hidden" name="by" value="shop"; }
+            @if let Some(mine) = &selection.mine { input type="hidden" name="mine" value=(mine); }
+            div.choices {
+                details open[!selection.sources.is_empty()] {
+                    summary { (columns.list.len()) " of " (names.len()) " shops and suppliers" }
+                    fieldset.sources {
+                        legend { "Compare only these" }
+                        @for name in &names { (check("source", name, selection.sources.contains(name), name)) }
                     }
                 }
+                a href=(roles::PATH) { "Mine, competitor or supplier?" }
+            }
+            div.search {
                 div.field {
                     label for="ascending" { "Order" }
                     select #ascending name="ascending" {
@@ -127,7 +153,7 @@ fn form(selection: &ComparisonSelection, sites: &[String]) -> Markup {
                         option value="true" selected[selection.ascending] { "Lowest difference first" }
                     }
                 }
-                (check("undercut", "true", selection.undercut, "Only where mine is undercut"))
+                @if columns.has_mine() { (check("undercut", "true", selection.undercut, "Only where mine is undercut")) }
                 (check("unmatched", "true", selection.unmatched, "Also unmatched"))
                 button { "Compare" }
             }
@@ -135,8 +161,12 @@ fn form(selection: &ComparisonSelection, sites: &[String]) -> Markup {
     }
 }
 
-fn result(selection: &ComparisonSelection, comparison: &Comparison, is_first: bool) -> Markup {
-    let Comparison { sources, rows, next, .. } = comparison;
+fn result(columns: &Columns, comparison: &Comparison, is_first: bool) -> Markup {
+    let Comparison { rows, next, .. } = comparison;
+    let with_offers: HashSet<_> = rows.iter().flat_map(|row| &row.offers).map(|offer| &offer.source).collect();
+    let all_fit = columns.list.len() <= COLUMNS_IN_VIEW;
+    let shown: Vec<_> = columns.list.iter().filter(|column| all_fit || with_offers.contains(&column.name)).collect();
+    let selection = &columns.selection;
     let parameters = selection.parameters();
     html! {
         @if rows.is_empty() && is_first {
@@ -152,22 +182,29 @@ fn result(selection: &ComparisonSelection, comparison: &Comparison, is_first: bo
                     thead {
                         tr {
                             th scope="col" { "Product" }
-                            th scope="col" { @if selection.mine.is_some() { "Mine against the cheapest" } @else { "Dearest against cheapest" } }
-                            @for source in sources { th scope="col" { (source) @if selection.mine.as_ref() == Some(source) { " (mine)" } } }
+                            th scope="col" { @if columns.has_mine() { "Mine against competitors" } @else { "Dearest against cheapest" } }
+                            @for column in &shown { th scope="col" { (heading(column)) } }
                         }
                     }
-                    tbody { @for product in rows { (row(product, sources, selection.mine.is_some())) } }
+                    tbody { @for product in rows { (row(product, &shown, columns.has_mine())) } }
                 }
             }
-            div.remarks { p { "Only an offer in stock can be the cheapest. Currencies are never compared." } (list::exports("comparison", &parameters)) }
+            div.remarks { p { "Only a current offer in stock can be the cheapest. Currencies are never compared." } (list::exports("comparison", &parameters)) }
             @if !is_first || next.is_some() { (list::pages(PATH, &parameters, is_first, next.as_deref())) }
         }
     }
 }
 
+fn heading(Column { name, role }: &Column) -> String {
+    match role {
+        SourceRole::Competitor => name.clone(),
+        SourceRole::Mine | SourceRole::Supplier => format!("{name} ({})", role.name()),
+    }
+}
+
 fn row(
     ComparedProduct { title, offers, difference, difference_percent, .. }: &ComparedProduct,
-    sources: &[String],
+    columns: &[&Column],
     has_mine: bool,
 ) -> Markup {
     let hundredths = difference_percent.map_or(0, |percent| (percent * 100.0).round() as i64);
@@ -176,27 +213,37 @@ fn row(
         -1 => "good",
         _ => "plain",
     };
+    let best = offers.iter().find(|offer| offer.cheapest).filter(|_| columns.len() > COLUMNS_IN_VIEW);
     html! {
         tr {
-            th scope="row" { @if let Some(first) = offers.first() { a href=(items::item_url(&first.item_id)) { (items::title(title, &first.url)) } } }
+            th scope="row" {
+                @if let Some(first) = offers.first() { a href=(items::item_url(&first.item_id)) { (items::title(title, &first.url)) } }
+                @if let Some(ComparedOffer { price: Some(price), source, .. }) = best { small { (price) " at " (source) } }
+            }
             td {
                 @if let Some(difference) = difference {
                     span.share.(tone) { (percent(hundredths)) }
                     small { @if hundredths > 0 { "+" } (difference) }
                 }
             }
-            @for source in sources {
-                @let own = || offers.iter().filter(|offer| offer.source == *source);
-                td.cheapest[own().any(|offer| offer.cheapest)] { @for offer in own() { (cell(offer)) } }
+            @for column in columns {
+                @let own: Vec<_> = offers.iter().filter(|offer| offer.source == column.name).collect();
+                @if own.is_empty() { td {} } @else {
+                    td.cheapest[own.iter().any(|offer| offer.cheapest)] data-source=(heading(column)) {
+                        @for offer in own { (cell(offer)) }
+                    }
+                }
             }
         }
     }
 }
 
-fn cell(ComparedOffer { item_id, price, stock, cheapest, .. }: &ComparedOffer) -> Markup {
+fn cell(ComparedOffer { item_id, price, stock, cheapest, stale, .. }: &ComparedOffer) -> Markup {
     let lacking = stock.filter(|stock| *stock != Stock::InStock);
     html! {
-        a.muted[lacking.is_some()] href=(items::item_url(item_id)) { @match price { Some(price) => (price), None => "no price" } }
-        small { @if *cheapest { "cheapest" } @else if let Some(stock) = lacking { (stock.words()) } }
+        a.muted[lacking.is_some() || stale.is_some()] href=(items::item_url(item_id)) { @match price { Some(price) => (price), None => "no price" } }
+        @if let Some(stale) = stale { small.stale { "last known, " (stale.name()) } }
+        @else if *cheapest { small { "cheapest" } }
+        @else { small { @if let Some(stock) = lacking { (stock.words()) } } }
     }
 }

@@ -1,5 +1,7 @@
 //! The offers of all shops and suppliers for the product of an item, and the page that joins and parts items.
 
+use std::ops::Deref;
+
 use axum::{
     extract::{Path, Query},
     http::Method,
@@ -9,7 +11,10 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::{
     item::Item,
-    listing::{ItemSelection, ListedItem},
+    listing::{
+        ItemSelection, ListedItem,
+        sources::{Sources, Staleness},
+    },
 };
 use symphony_notify::encoded;
 use symphony_pipeline::problem::read_failed;
@@ -38,19 +43,44 @@ pub(crate) struct MatchQuery {
     search: Option<String>,
 }
 
-/// Returns the offers for an item's product, the cheapest of each currency first, and whether a user has chosen them.
-pub(crate) async fn read(database: &Store, own: &Item) -> Result<(Vec<ListedItem>, bool), DatabaseError> {
-    let (mut rows, is_chosen) = Box::pin(database.offers_of(&own.id)).await?;
+/// Some items, with the shops and suppliers that offer them.
+pub(crate) struct SourcedItems {
+    rows: Vec<ListedItem>,
+    pub(crate) sources: Sources,
+}
+
+impl SourcedItems {
+    async fn read(database: &Store, rows: Vec<ListedItem>) -> Result<Self, DatabaseError> {
+        let sites = rows.iter().map(|row| row.stored.item.site.clone()).collect();
+        Ok(Self { rows, sources: Box::pin(database.sources_of(sites)).await? })
+    }
+}
+
+impl Deref for SourcedItems {
+    type Target = [ListedItem];
+
+    fn deref(&self) -> &[ListedItem] {
+        &self.rows
+    }
+}
+
+/// Returns the offers for an item's product, and whether a user has chosen them. The current offers come first, and
+/// among them the cheapest of each currency.
+pub(crate) async fn read(database: &Store, own: &Item) -> Result<(SourcedItems, bool), DatabaseError> {
+    let (rows, is_chosen) = Box::pin(database.offers_of(&own.id)).await?;
+    let mut offers = SourcedItems::read(database, rows).await?;
     let own_currency = own.price().map(|(_, price)| price.currency);
-    rows.sort_by_cached_key(|row| {
-        let (micros, currency) = row.stored.item.price().map(|(_, price)| (price.micros(), price.currency)).unzip();
-        (currency.is_none(), currency != own_currency, currency, micros, row.stored.item.site.clone())
+    offers.rows.sort_by_cached_key(|row| {
+        let item = &row.stored.item;
+        let is_stale = offers.sources.staleness(&item.site, &item.id).is_some();
+        let (micros, currency) = item.price().map(|(_, price)| (price.micros(), price.currency)).unzip();
+        (is_stale, currency.is_none(), currency != own_currency, currency, micros, item.site.clone())
     });
-    Ok((rows, is_chosen))
+    Ok((offers, is_chosen))
 }
 
 /// Returns a section with the offers; only a link if there is no other.
-pub(crate) fn section(rows: &[ListedItem], own: &Item, now_ms: i64) -> Markup {
+pub(crate) fn section(rows: &SourcedItems, own: &Item, now_ms: i64) -> Markup {
     let url = format!("{}/match", items::item_url(&own.id));
     html! {
         @if rows.iter().any(|row| row.stored.item.id != own.id) {
@@ -99,11 +129,13 @@ async fn show(operator: &Operator, id: &str, search: Option<String>, refusal: Op
         found.retain(|row| {
             offers.iter().all(|offer| offer.stored.item.id != row.stored.item.id) && row.stored.item.id != id
         });
+        let found = SourcedItems::read(database, found).await?;
         let title = items::title(&own.title, &own.url);
         let url = format!("{}/match", items::item_url(id));
-        let button = |name: &str, label: &str, row: &ListedItem| {
-            let Item { id, site, title, .. } = &row.stored.item;
-            html! { button.small name=(name) value=(id) aria-label={ (label) " " (title) " of " (site) } { (label) } }
+        let button = |name: &str, label: &str, row: &ListedItem, sources: &Sources| {
+            let Item { id, title, .. } = &row.stored.item;
+            let source = sources.of_item(&row.stored.item);
+            html! { button.small name=(name) value=(id) aria-label={ (label) " " (title) " of " (source) } { (label) } }
         };
         Ok(Some(html! {
             nav.path aria-label="Breadcrumb" { a href="/app/" { "Items" } " / " a href=(items::item_url(id)) { (title) } }
@@ -111,7 +143,7 @@ async fn show(operator: &Operator, id: &str, search: Option<String>, refusal: Op
             (form::refusal(refusal, &[]))
             form method="post" action=(url) {
                 (operator.csrf)
-                (table(&offers, &own, "Another product?", |row| html! { @if offers.len() > 1 { (button("part", "Part", row)) } }))
+                (table(&offers, &own, "Another product?", |row| html! { @if offers.len() > 1 { (button("part", "Part", row, &offers.sources)) } }))
                 p.action {
                     @if is_chosen { "You have chosen what this item matches. " button.small { "Match it by its numbers again" } }
                     @else { span.muted { "Items match by their GTIN, or by brand and manufacturer's number." } }
@@ -124,7 +156,7 @@ async fn show(operator: &Operator, id: &str, search: Option<String>, refusal: Op
                     button { "Search" }
                 }
                 @if found.is_empty() { p.muted { "No other item has these words." } } @else {
-                    form method="post" action=(url) { (operator.csrf) (table(&found, &own, "The same?", |row| button("join", "Join", row))) }
+                    form method="post" action=(url) { (operator.csrf) (table(&found, &own, "The same?", |row| button("join", "Join", row, &found.sources))) }
                 }
             }
         }))
@@ -137,19 +169,23 @@ async fn show(operator: &Operator, id: &str, search: Option<String>, refusal: Op
 }
 
 /// Returns a table of offers. `last` fills the column with this `heading`.
-fn table(rows: &[ListedItem], own: &Item, heading: &str, last: impl Fn(&ListedItem) -> Markup) -> Markup {
+fn table(rows: &SourcedItems, own: &Item, heading: &str, last: impl Fn(&ListedItem) -> Markup) -> Markup {
     html! {
         table.items {
-            thead { tr { th scope="col" { "Site" } th.number scope="col" { "Price" } th.moment scope="col" { (heading) } } }
+            thead { tr { th scope="col" { "Source" } th.number scope="col" { "Price" } th.moment scope="col" { (heading) } } }
             tbody {
-                @for row in rows {
+                @for row in &rows.rows {
                     @let item = &row.stored.item;
-                    tr {
+                    @let source = rows.sources.of_item(item);
+                    @let stale = rows.sources.staleness(&item.site, &item.id).map(Staleness::name);
+                    tr.gone[stale.is_some()] {
                         td.title {
-                            @if item.id == own.id { b { (item.site) } } @else { a href=(items::item_url(&item.id)) { (item.site) } }
+                            @if item.id == own.id { b { (source) } } @else { a href=(items::item_url(&item.id)) { (source) } }
                             ul.facts {
                                 li { @if item.id == own.id { "this item" } @else { (items::title(&item.title, &item.url)) } }
-                                @if row.stock.is_some() { li { (offer::availability(row)) } }
+                                @if let Some(role) = rows.sources.chosen_role(source) { li { (role.name()) } }
+                                @if let Some(stale) = stale { li.stale { "last known, " (stale) } }
+                                @else if row.stock.is_some() { li { (offer::availability(row)) } }
                             }
                         }
                         td.number { (items::marked_price(item)) }
