@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use symphony_model::{
     alert::Rules,
     change::ChangeQuery,
-    definition::{Entry, Kind},
+    definition::{Entry, Kind, Source},
     item::{Item, Money},
     listing::{
         comparison::{ComparedProduct, ComparisonSelection},
@@ -143,8 +143,9 @@ async fn with_sources(url: &str, entries: &[Entry], offers: &[Incoming]) -> (Sto
 /// Returns a store in which the pen costs €10 in the user's shop, €8 in another, and €5 in a feed.
 async fn market(url: &str) -> (Store, Token) {
     let feed = Entry { kind: Kind::Feed, name: "acme".into(), settings: json!({"name": "acme"}) };
-    let entries = [site("own", "own.test"), site("rival", "rival.test"), feed];
+    let entries = [site("own", "own.test"), site("rival", "rival.test")];
     let (store, token) = with_sources(url, &entries, &[pen(1, "own", 10), pen(1, "rival", 8), pen(1, "acme", 5)]).await;
+    store.declare(&token, &Source::for_node(1, vec![feed]), &[]).await.unwrap();
     store.choose_role(&token, "own.test", Some(SourceRole::Mine)).await.unwrap();
     (store, token)
 }
