@@ -220,7 +220,7 @@ fn fingerprint(site: &Site) -> Hash128 {
     // Headers and the proxy can select another language or currency.
     let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
     let requests = (headers, &site.user_agent, site.proxy.as_ref().map(config::Secret::expose), site.browser);
-    Hash128::digest(&(PAGE_READER, links, items, fields, requests))
+    Hash128::digest(&(PAGE_READER, links, items, fields, &site.price_hint, requests))
 }
 
 #[cfg(test)]

@@ -23,6 +23,9 @@ pub struct Site {
     /// Whether each start page is that of a product. If one shows none, the shop is not searched for others.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub products_only: bool,
+    /// CSS selector of the amount that is the price, where the automatic choice is wrong. Needs `products_only`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub price_hint: Option<String>,
     /// Links to follow: a regular expression on the absolute URL.
     pub follow: Option<String>,
     /// Selector of the link to the next page.
@@ -110,6 +113,7 @@ impl Site {
             start,
             tags: Vec::new(),
             products_only: false,
+            price_hint: None,
             follow: None,
             next: None,
             item: None,

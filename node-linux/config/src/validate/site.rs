@@ -88,6 +88,7 @@ pub(super) fn check(check: &mut Check<'_>, site: &Site, path: &Path) {
     check.require(are_tags, &path.key("tags"), format!("a tag has 1 to {TAG_LEN_MAX} characters, and no comma"));
     requests(check, site, path);
     reading(check, site, path);
+    price_hint(check, site, &path.key("price_hint"));
     for (name, settings) in site.fields.iter().flatten() {
         let path = path.key("fields").key(name);
         let is_reserved = site.is_automatic() && name == Item::SOURCES;
@@ -140,6 +141,14 @@ fn reading(check: &mut Check<'_>, site: &Site, path: &Path) {
         let message = format!("{name:?} is not one of the fields ({})", known.join(", "));
         check.require(known.contains(&name.as_str()), &path.key(key), message);
     }
+}
+
+fn price_hint(check: &mut Check<'_>, site: &Site, path: &Path) {
+    let Some(hint) = &site.price_hint else { return };
+    check.accept(selector(hint), path);
+    check.require(!is_path(hint), path, "expected a CSS selector, such as \"span.price\"");
+    check.require(site.products_only, path, "needs `products_only = true`");
+    check.require(site.fields.is_none(), path, "is for a site without `fields`; set `fields.price` instead");
 }
 
 fn field(check: &mut Check<'_>, site: &Site, field: &Field, path: &Path) {
