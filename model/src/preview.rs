@@ -37,7 +37,7 @@ pub struct ShownAmount {
     pub price: Money,
     /// The text around it.
     pub context: String,
-    /// A value for `fields.price.selector` that matches only its element.
+    /// A value for `price_hint` or `fields.price.selector` that matches only its element.
     pub selector: String,
     /// Whether the selector counts elements, so that a small change of the page may break it.
     pub is_positional: bool,

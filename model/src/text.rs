@@ -1,11 +1,15 @@
 //! Text for searching and for people.
 
 mod phrases;
+mod words;
 
 use serde_json::Value;
 use unicode_normalization::UnicodeNormalization as _;
 
-pub use self::phrases::{Phrases, is_unspaced};
+pub use self::{
+    phrases::{Phrases, is_unspaced},
+    words::{LANGUAGES, phrases_for},
+};
 use crate::item::Item;
 
 /// Returns FNV-1a with 64 bits. Unlike the hash of the standard library, it is the same in every release.

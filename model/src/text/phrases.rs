@@ -2,11 +2,15 @@
 
 use std::{cmp::Reverse, sync::OnceLock};
 
+use super::words::phrases_for;
+
 const BUCKETS: usize = 256;
 
 /// A list of lowercase phrases, separated by `|`. A phrase matches whole words, or with a final `*` also their start.
 pub struct Phrases {
     list: &'static str,
+    /// The meanings in the table of words whose phrases stand in for the list.
+    meanings: &'static [&'static str],
     /// The phrases and whether each is a stem, by [`bucket`], the longest first.
     buckets: OnceLock<Vec<Vec<(&'static str, bool)>>>,
 }
@@ -14,12 +18,18 @@ pub struct Phrases {
 impl Phrases {
     /// Returns a list, which is indexed at its first use.
     pub const fn new(list: &'static str) -> Self {
-        Self { list, buckets: OnceLock::new() }
+        Self { list, meanings: &[], buckets: OnceLock::new() }
+    }
+
+    /// Returns the phrases of some meanings in `words.txt`. Their names may change in any release.
+    #[doc(hidden)]
+    pub const fn from_meanings(meanings: &'static [&'static str]) -> Self {
+        Self { list: "", meanings, buckets: OnceLock::new() }
     }
 
     /// Returns the phrases, without the `*` of a stem.
     pub fn all(&self) -> impl Iterator<Item = &'static str> {
-        self.list.split('|').map(|phrase| phrase.trim_end_matches('*'))
+        self.written().map(|phrase| phrase.trim_end_matches('*'))
     }
 
     /// Returns whether a lowercase text has one of the phrases.
@@ -42,13 +52,7 @@ impl Phrases {
 
     /// Returns the rest of a lowercase text that starts with a phrase.
     pub fn strip<'a>(&self, text: &'a str) -> Option<&'a str> {
-        let buckets = self.buckets.get_or_init(|| {
-            let mut phrases: Vec<_> =
-                self.list.split('|').map(|it| (it.trim_end_matches('*'), it.ends_with('*'))).collect();
-            phrases.sort_by_key(|(phrase, _)| Reverse(phrase.len()));
-            let of = |index| phrases.iter().copied().filter(|(phrase, _)| bucket(phrase) == Some(index)).collect();
-            (0..BUCKETS).map(of).collect()
-        });
+        let buckets = self.buckets.get_or_init(|| self.index());
         buckets.get(bucket(text)?)?.iter().find_map(|(phrase, is_stem)| {
             // Most phrases differ in their last byte. Comparing each as a whole took 5 % of the time of reading a page.
             if text.as_bytes().get(phrase.len().wrapping_sub(1)) != phrase.as_bytes().last() {
@@ -57,6 +61,24 @@ impl Phrases {
             let after = text.strip_prefix(phrase)?;
             (*is_stem || !phrase.ends_with(is_letter) || !after.starts_with(is_letter)).then_some(after)
         })
+    }
+
+    fn written(&self) -> impl Iterator<Item = &'static str> {
+        let listed = self.list.split('|').filter(|_| self.meanings.is_empty());
+        listed.chain(self.meanings.iter().flat_map(|meaning| phrases_for(meaning)))
+    }
+
+    fn index(&self) -> Vec<Vec<(&'static str, bool)>> {
+        let mut phrases: Vec<_> = self.written().map(|it| (it.trim_end_matches('*'), it.ends_with('*'))).collect();
+        phrases.sort_by_key(|(phrase, _)| Reverse(phrase.len()));
+
+        let mut buckets = vec![Vec::new(); BUCKETS];
+        for (phrase, is_stem) in phrases {
+            if let Some(bucket) = bucket(phrase).and_then(|index| buckets.get_mut(index)) {
+                bucket.push((phrase, is_stem));
+            }
+        }
+        buckets
     }
 }
 

@@ -34,14 +34,16 @@ fn assert_version(name: &str, version: u32, own: &[&str]) {
     assert_eq!(version, checksum, "the reader has changed: set {name} to {literal} in model/src/change/reading.rs");
 }
 
-/// Returns the Rust code in a file or below a folder, without tests, lines of comments and indentation.
+/// Returns the code and the words in a file or below a folder, without tests, lines of comments and indentation.
 fn code(path: &Path) -> String {
     if !path.exists() || path.file_stem().is_some_and(|stem| stem == "tests") {
         return String::new();
     }
     if path.is_dir() {
         let mut paths: Vec<_> = path.read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
-        paths.retain(|path| path.is_dir() || path.extension().is_some_and(|extension| extension == "rs"));
+        paths.retain(|path| {
+            path.is_dir() || path.extension().is_some_and(|extension| extension == "rs" || extension == "txt")
+        });
         paths.sort();
         return paths.iter().map(|path| code(path)).collect();
     }
