@@ -54,6 +54,20 @@ impl Deadline {
     }
 }
 
+/// Looks up attributes by comparing their names.
+///
+/// [`ElementRef::attr`] interns the name first, under a global lock unless HTML defines it.
+pub(crate) trait Attributes<'a> {
+    /// Returns the value of an attribute.
+    fn attribute(&self, name: &str) -> Option<&'a str>;
+}
+
+impl<'a> Attributes<'a> for ElementRef<'a> {
+    fn attribute(&self, name: &str) -> Option<&'a str> {
+        self.value().attrs().find(|(key, _)| *key == name).map(|(_, value)| value)
+    }
+}
+
 /// Parses a page.
 ///
 /// # Errors

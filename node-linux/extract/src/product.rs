@@ -23,7 +23,7 @@ mod visible;
 
 use std::{cell::OnceCell, collections::BTreeMap};
 
-use scraper::Html;
+use scraper::{Html, Selector};
 use serde_json::Value;
 use symphony_model::item::Doubt;
 pub use symphony_model::item::Source;
@@ -34,7 +34,7 @@ use self::{
     evidence::Evidence,
     metadata::Metadata,
     page_urls::PageUrls,
-    reconcile::{form_variants, merge, variants},
+    reconcile::{explain, form_variants, hint::Matches, listed, merge, variants},
     scripts::state,
     structured::{json_ld, microdata, schema_org::StructuredData},
     visible::{page::Page, price_candidates::PriceCandidates},
@@ -65,6 +65,21 @@ pub struct Products {
     pub translations: Vec<Url>,
     /// What a limit has left out, as sentences.
     pub omissions: Vec<String>,
+    /// The matches of [`Options::price_selector`] that are crossed out, or outside the product's box.
+    pub misplaced_prices: Vec<Value>,
+    /// The candidates and the rules that chose among them, as lines of text. See [`Options::explains`].
+    pub explanation: Vec<String>,
+}
+
+/// What a user has added to the automatic reading.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options<'a> {
+    /// Points at the price among the page's candidates. The product then has no variants.
+    pub price_hint: Option<&'a Selector>,
+    /// The selector by which the caller reads the price itself.
+    pub price_selector: Option<&'a Selector>,
+    /// Whether the decisions are explained.
+    pub explains: bool,
 }
 
 /// A product, or one of its variants.
@@ -89,6 +104,17 @@ pub struct Product {
 
 /// Reads the products of the page at `url`.
 pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> Result<Products, Unreadable> {
+    read_with(html, url, locale, Options::default(), deadline)
+}
+
+/// Reads the products of the page at `url`, with a user's options.
+pub fn read_with(
+    html: &Html,
+    url: &Url,
+    locale: &Locale<'_>,
+    options: Options<'_>,
+    deadline: Deadline,
+) -> Result<Products, Unreadable> {
     let metadata = Metadata::new(html);
     let page_urls = PageUrls::new(url, &metadata);
     let base = &page_urls.base;
@@ -106,14 +132,29 @@ pub fn read(html: &Html, url: &Url, locale: &Locale<'_>, deadline: Deadline) -> 
     };
     deadline.check()?;
 
-    let own = read_own(html, &evidence, locale, deadline, &mut omissions)?;
-    let listed = if own.is_empty() { merge::listed(&evidence) } else { Vec::new() };
+    let matches = |selector: Option<&Selector>| selector.map(|it| Matches::new(it, &evidence, deadline)).transpose();
+    let hint = matches(options.price_hint)?;
+    let OwnProduct { entries: own, declared } =
+        read_own(html, &evidence, hint.as_ref(), locale, deadline, &mut omissions)?;
+    let is_sold_out = own.first().map_or(page.is_sold_out(), Entry::is_sold_out);
+    let misplaced_prices = matches(options.price_selector)?.map(|it| it.misplaced(is_sold_out)).unwrap_or_default();
+    let explanation = if options.explains { explain::lines(own.first(), &declared, &evidence) } else { Vec::new() };
+
+    let listed = if own.is_empty() { listed::read(&evidence, deadline)? } else { Vec::new() };
     let variant_pages = if own.len() == 1 { form_variants::links(&evidence) } else { None };
     let translations = metadata.translations.iter().filter(|_| !own.is_empty());
     let translations = translations.filter_map(|link| entry::resolve_url(link, base)).collect();
     deadline.check()?;
     let finish = |entries: Vec<Entry>| entries.into_iter().map(Entry::into_product).collect();
-    Ok(Products { own: finish(own), listed: finish(listed), variant_pages, translations, omissions })
+    Ok(Products {
+        own: finish(own),
+        listed: finish(listed),
+        variant_pages,
+        translations,
+        omissions,
+        misplaced_prices,
+        explanation,
+    })
 }
 
 /// Reads the JSON-LD and the microdata of a page.
@@ -136,20 +177,29 @@ fn read_structured(
     Ok(structured)
 }
 
-/// Returns an entry for each variant of the product that the page is about; none if it is about no product.
+/// The product that a page is about.
+struct OwnProduct {
+    /// An entry for each variant; none if the page is about no product.
+    entries: Vec<Entry>,
+    /// What the data said about the first, before any decision.
+    declared: Vec<Entry>,
+}
+
 fn read_own(
     html: &Html,
     evidence: &Evidence<'_>,
+    hint: Option<&Matches<'_>>,
     locale: &Locale<'_>,
     deadline: Deadline,
     omissions: &mut Vec<String>,
-) -> Result<Vec<Entry>, Unreadable> {
-    let Evidence { page, shown, metadata, page_urls, .. } = *evidence;
-    let open_graph = metadata.entry(&page_urls.base, locale);
-    let mut guessed = guess(page, shown, page_urls);
+) -> Result<OwnProduct, Unreadable> {
+    let Evidence { page, metadata, page_urls, structured, .. } = *evidence;
+    let mut open_graph = metadata.entry(&page_urls.base, locale);
+    let mut guessed = guess(page, page_urls);
     let identifier = page.identifier(html, page_urls);
     let mut own = variants::from_offers(&evidence.own(deadline)?, evidence);
-    if own.is_empty() && evidence.shows_product(&open_graph, identifier.as_ref().is_some_and(|it| it.is_in_markup)) {
+    let has_identifier = identifier.as_ref().is_some_and(|it| it.is_in_markup);
+    if own.is_empty() && evidence.shows_product(&open_graph, has_identifier) {
         own.push(Entry::default());
     }
 
@@ -161,8 +211,20 @@ fn read_own(
         merge::add_script_data(&mut own, state.entries, &guessed, evidence);
     }
 
+    // An offer without a product comes after the scripts, because only those know the variants.
+    let loose_offers: Vec<_> = structured.offers.iter().cloned().chain(metadata.offer(locale)).collect();
+    if let Some(offer) = merge::loose_offer(&loose_offers, evidence) {
+        open_graph.complete(offer);
+    }
+    if own.is_empty()
+        && (evidence.shows_product(&open_graph, has_identifier) || hint.is_some_and(Matches::show_product))
+    {
+        own.push(Entry::default());
+    }
+
     guessed.add("sku", identifier.map(|it| it.text), Source::Url);
     guessed.add("sku", page.stated_sku(), Source::Page);
+    let declared = own.first().into_iter().chain([&open_graph]).cloned().collect();
     merge::complete(&mut own, &open_graph, &guessed, evidence);
     if let [product] = own.as_slice() {
         let mut lists = form_variants::lists(product, evidence, locale, deadline)?;
@@ -174,25 +236,25 @@ fn read_own(
     }
 
     variants::finish(&mut own, &page_urls.requested);
+    if let Some(hint) = hint {
+        own.truncate(1);
+        own.iter_mut().for_each(|entry| hint.apply(entry));
+    }
     if own.len() > VARIANTS_MAX {
         own.truncate(VARIANTS_MAX);
         omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
     }
-    Ok(own)
+    Ok(OwnProduct { entries: own, declared })
 }
 
 fn too_large(data: &str) -> String {
     format!("{data} is not read completely, because it has more than about {} values", json_ld::WEIGHT_MAX)
 }
 
-/// Returns what the visible page says about its subject.
-fn guess(page: &Page<'_>, shown: &PriceCandidates<'_>, page_urls: &PageUrls) -> Entry {
+/// Returns what the visible page says about its subject, besides price and stock.
+fn guess(page: &Page<'_>, page_urls: &PageUrls) -> Entry {
     let mut entry = Entry::default();
-    // A sold-out product often has no price, so the best amount may be that of something else.
-    let best = shown.best().filter(|best| !page.is_sold_out() || best.may_be_sold_out(page));
-    entry.set_price(best.map(|best| shown.price(best)), Source::Page);
     entry.add("name", page.name(), Source::Page);
-    entry.add("availability", page.statement.map(|it| it.stock.name()), Source::Page);
     entry.add("sku", page.sku.as_ref(), Source::Page);
     entry.add("gtin", page.gtin(), Source::Page);
     entry.add("brand", page.brand(), Source::Page);

@@ -41,6 +41,18 @@ pub(super) struct Dispute<T> {
     pub(super) other: Option<T>,
 }
 
+impl<T> Dispute<T> {
+    /// Returns a doubt that names the value that may be right.
+    pub(super) fn with(reason: Reason, other: T) -> Self {
+        Self { reason, other: Some(other) }
+    }
+
+    /// Returns a doubt without another value.
+    pub(super) fn alone(reason: Reason) -> Self {
+        Self { reason, other: None }
+    }
+}
+
 impl Price {
     pub(super) fn is_sure(&self) -> bool {
         self.doubt.is_none() && self.dispute.is_none()
@@ -93,6 +105,9 @@ pub(super) struct Entry {
     pub(super) terms: Terms,
     /// Why the stock may be wrong, and the one that may be right.
     pub(super) stock_dispute: Option<Dispute<Stock>>,
+    /// The names of the rules that decided; empty if none did.
+    pub(super) price_rule: &'static str,
+    pub(super) stock_rule: &'static str,
 }
 
 impl Entry {

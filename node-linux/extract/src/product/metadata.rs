@@ -3,15 +3,16 @@
 use std::collections::HashMap;
 
 use scraper::{ElementRef, Html};
-use symphony_model::stock::Stock;
+use symphony_model::{stock::Stock, text::Phrases};
 use url::Url;
 
 use super::{
     Source,
     entry::{Entry, availability, clean, gtin, positive, resolve_url},
     react,
+    visible::vocabulary::{PRICE, STOCK_LABEL},
 };
-use crate::{locale::Locale, money, text::prefix};
+use crate::{html::Attributes as _, locale::Locale, money, text::prefix};
 
 /// Most URLs of a page in other languages.
 const TRANSLATIONS_MAX: usize = 100;
@@ -33,7 +34,7 @@ pub(super) struct Metadata<'a> {
     pub(super) segments: Vec<ElementRef<'a>>,
     /// The links with `hreflang`.
     pub(super) translations: Vec<&'a str>,
-    /// Whether any element starts an item of microdata or RDFa.
+    /// Whether any element has microdata or RDFa.
     pub(super) has_items: bool,
     /// The first content of each meta element.
     contents: HashMap<String, &'a str>,
@@ -43,19 +44,22 @@ impl<'a> Metadata<'a> {
     pub(super) fn new(html: &'a Html) -> Self {
         let mut it = Self::default();
         for element in html.root_element().descendent_elements() {
-            let has = |name, value: &str| element.attr(name).is_some_and(|it| it.to_ascii_lowercase().contains(value));
+            let has =
+                |name, value: &str| element.attribute(name).is_some_and(|it| it.to_ascii_lowercase().contains(value));
             match element.value().name() {
                 "title" if it.title.is_none() => it.title = element.text().next().and_then(clean),
-                "base" => it.base = it.base.or(element.attr("href")),
-                "link" if has("rel", "canonical") => it.canonical = it.canonical.or(element.attr("href")),
+                "base" => it.base = it.base.or(element.attribute("href")),
+                "link" if has("rel", "canonical") => it.canonical = it.canonical.or(element.attribute("href")),
                 "script" if has("type", "ld+json") => it.scripts.push(element),
                 "script" => it.states.push(element),
-                "link" if element.attr("hreflang").is_some() && it.translations.len() < TRANSLATIONS_MAX => {
-                    it.translations.extend(element.attr("href"));
+                "link" if element.attribute("hreflang").is_some() && it.translations.len() < TRANSLATIONS_MAX => {
+                    it.translations.extend(element.attribute("href"));
                 }
                 "meta" => {
-                    let name = element.attr("property").or(element.attr("name"));
-                    if let Some((name, content)) = name.zip(element.attr("content").filter(|it| !it.trim().is_empty()))
+                    it.has_items |= element.attribute("itemprop") == Some("price");
+                    let name = element.attribute("property").or(element.attribute("name"));
+                    if let Some((name, content)) =
+                        name.zip(element.attribute("content").filter(|it| !it.trim().is_empty()))
                     {
                         it.contents.entry(name.to_ascii_lowercase()).or_insert(content.trim());
                     }
@@ -64,7 +68,7 @@ impl<'a> Metadata<'a> {
                     it.headings.extend((tag == "h1").then_some(element));
                     for (name, value) in element.value().attrs() {
                         match name {
-                            "itemtype" | "typeof" => it.has_items = true,
+                            "itemtype" | "typeof" | "itemprop" => it.has_items = true,
                             "hidden" if react::segment_number(element, "S:").is_some() => it.segments.push(element),
                             "data-product" | "data-product-json" | "data-page" | "data-props"
                                 if value.starts_with('{') =>
@@ -88,7 +92,31 @@ impl<'a> Metadata<'a> {
     /// Returns the stock that a meta element of the shop's own states.
     pub(super) fn stock(&self) -> Option<Stock> {
         let names = ["availability", "productstatus", "product-status", "product_status", "stock", "stockstatus"];
-        names.into_iter().find_map(|name| Stock::from_value(&self.get(name)?.into()))
+        let mut values = names.into_iter().filter_map(|name| self.get(name)).chain(self.card_value(&STOCK_LABEL));
+        values.find_map(|value| Stock::from_value(&value.into()))
+    }
+
+    /// Returns the offer in meta elements outside of OpenGraph, such as `price` or a labelled value of a Twitter card.
+    pub(super) fn offer(&self, locale: &Locale<'_>) -> Option<Entry> {
+        let first = |names: &[&str]| names.iter().find_map(|name| self.get(name));
+        let currency = first(&["currency", "pricecurrency", "price:currency"]);
+        let plain = first(&["price", "price:amount", "product_price", "product-price"]);
+        let plain = plain.map(|amount| money::from_data(amount, currency, locale));
+        let on_card = || Some(money::from_text(self.card_value(&PRICE)?, locale));
+
+        let mut entry = Entry::default();
+        entry.set_price(Some(positive(plain.or_else(on_card)?)?), Source::OpenGraph);
+        Some(entry)
+    }
+
+    /// Returns the value of a Twitter card that has one of these labels.
+    fn card_value(&self, labels: &Phrases) -> Option<&'a str> {
+        [("twitter:label1", "twitter:data1"), ("twitter:label2", "twitter:data2")].into_iter().find_map(
+            |(label, value)| {
+                self.get(value)
+                    .filter(|_| self.get(label).is_some_and(|it| labels.strip(&it.to_lowercase()) == Some("")))
+            },
+        )
     }
 
     /// Returns the title and `og:title` in lower case.

@@ -1,9 +1,12 @@
 //! Small pages and what [`read`] makes of them.
 
 mod choices;
+mod distractions;
 mod embedded;
+mod hints;
 mod limits;
 mod other_pages;
+mod rules;
 mod structured;
 mod visible;
 
@@ -15,10 +18,14 @@ use crate::{html::parse, locale::Settings};
 const ADDRESS: &str = "https://shop.example/p/kettle";
 
 fn read_at(url: &str, page: &str) -> Products {
+    read_with_options(url, page, Options::default())
+}
+
+fn read_with_options(url: &str, page: &str, options: Options<'_>) -> Products {
     let url = Url::parse(url).unwrap();
     let deadline = Deadline::after(Duration::from_secs(600));
     let html = parse(page, deadline).unwrap();
-    read(&html, &url, &Locale::from_page(&html, &url, Settings::default()), deadline).unwrap()
+    read_with(&html, &url, &Locale::from_page(&html, &url, Settings::default()), options, deadline).unwrap()
 }
 
 fn own(page: &str) -> Vec<Product> {

@@ -71,9 +71,11 @@ pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
         successor.texts.extend(product.texts.get_key_value("availability").map(|(name, it)| (*name, it.clone())));
         successor.inherit(product, &["gtin"]);
         successor.stock_dispute = product.stock_dispute;
+        successor.stock_rule = product.stock_rule;
     }
     successor.former = Some(product.variant.clone().unwrap_or_default());
     successor.price = product.price.clone();
+    successor.price_rule = product.price_rule;
 
     successor.old_price = successor.old_price.or_else(|| product.old_price.clone());
     for variant in &mut variants {

@@ -1,14 +1,14 @@
 //! Combines structured data with the state of scripts, OpenGraph and the visible page.
 
-use std::collections::HashSet;
-
 use super::{
-    conflicts, form_variants,
-    variants::{self, cheapest},
+    doubts, form_variants,
+    price::{PriceCase, VariantPrices},
+    stock::StockCase,
+    variants,
 };
 use crate::product::{
     Source,
-    entry::{Entry, Price},
+    entry::{Entry, is_same},
     evidence::Evidence,
     similarity::{shared, word_set},
 };
@@ -50,8 +50,6 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
         // The title in OpenGraph often includes the name of the shop.
         entry.inherit(guessed, &["name"]);
         entry.complete(open_graph);
-        conflicts::price(entry, guessed, evidence);
-        conflicts::compare_with_open_graph(entry, open_graph, evidence);
         // Customers know a product by the number that the page shows. Structured data often has an internal one.
         if let Some(shown) = &evidence.page.sku
             && entry.get("sku").is_some_and(|sku| sku != shown && !evidence.page.shows(sku))
@@ -60,17 +58,8 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
             entry.texts.insert("sku", (shown.clone(), Source::Page));
         }
         entry.inherit(guessed, &crate::product::FIELDS);
-        conflicts::stock(entry, evidence);
-    } else {
-        conflicts::prices_of_variants(entries, evidence);
-        // The words are about one of the variants, so they only contradict a stock that all have.
-        let stock = entries.first().and_then(|it| it.get("availability"));
-        if entries.iter().all(|it| it.get("availability") == stock)
-            && let Some(first) = entries.first_mut()
-        {
-            conflicts::stock(first, evidence);
-        }
     }
+    decide(entries, open_graph, evidence);
 
     // Variants that only have a barcode share the number of their product, which is that in its URL.
     let is_in_url = guessed.get("sku").is_some_and(|sku| evidence.page_urls.identifiers().iter().any(|it| it == sku));
@@ -91,15 +80,38 @@ pub(crate) fn complete(entries: &mut [Entry], open_graph: &Entry, guessed: &Entr
     }
 }
 
-/// Returns the products that a page without a product of its own describes with a name, a price and a URL.
-pub(crate) fn listed(evidence: &Evidence<'_>) -> Vec<Entry> {
-    let mut seen = HashSet::new();
-    let entries = evidence.structured.products.iter().filter_map(|product| {
-        let url = product.common.url.clone().filter(|url| !evidence.page_urls.include(url))?;
-        let entry = cheapest(product.offers.iter()).filter(|it| it.price.is_some() && it.get("name").is_some())?;
-        // The product's own page tells whether a date has merely not been renewed.
-        let price = entry.price.clone().map(|(price, source)| (Price { dispute: None, ..price }, source));
-        seen.insert(url.clone()).then(|| Entry { url: Some(url), price, ..entry.clone() })
-    });
-    entries.collect()
+/// Decides on the price and the stock of each entry, and then derives its doubts.
+fn decide(entries: &mut [Entry], open_graph: &Entry, evidence: &Evidence<'_>) {
+    let variants = VariantPrices::new(entries, evidence);
+    let open_graph = open_graph.money().filter(|_| variants.is_none());
+    // The words of the page are about one of the variants, so they only contradict a stock that all have.
+    let stock = entries.first().and_then(|it| it.get("availability"));
+    let has_one_stock =
+        variants.is_none() || (stock.is_some() && entries.iter().all(|it| it.get("availability") == stock));
+
+    for (position, entry) in entries.iter_mut().enumerate() {
+        let price_case = PriceCase::new(entry, position, variants, evidence);
+        let verdict = price_case.decide(entry);
+        let stock_case = StockCase::new(entry, evidence);
+        let stock = if position == 0 && has_one_stock { stock_case.decide(entry) } else { None };
+
+        if let Some((price, _)) = &mut entry.price {
+            price.dispute = doubts::about_price(&price_case, verdict, price, open_graph);
+        }
+        entry.stock_dispute = stock.and_then(|stock| doubts::about_stock(&stock_case, stock));
+    }
+}
+
+/// Returns the offer outside of any product that is about the page's product: the shown one, or else the only one.
+pub(crate) fn loose_offer<'a>(offers: &'a [Entry], evidence: &Evidence<'_>) -> Option<&'a Entry> {
+    let has_price = |offer: &Entry, price| offer.money().is_some_and(|money| is_same(money, price));
+    if let Some(shown) = evidence.shown.best().and_then(|best| offers.iter().find(|it| has_price(it, best.money()))) {
+        return Some(shown);
+    }
+
+    let first = offers.first()?;
+    let is_only = offers.iter().all(|it| it.money() == first.money());
+    let is_foreign = evidence.page.foreign_amounts().any(|it| has_price(first, &it.price.money));
+    let is_denied = first.money().and_then(|money| evidence.shown.find(money)).is_some_and(|it| it.is_denied);
+    (is_only && !is_foreign && !is_denied).then_some(first)
 }

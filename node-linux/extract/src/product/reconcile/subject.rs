@@ -1,7 +1,5 @@
 //! Decides whether a page is about one product, and which of the described products that is.
 
-use symphony_model::item::Reason;
-
 use crate::{
     html::{Deadline, Unreadable},
     product::{
@@ -47,6 +45,17 @@ impl<'a> Evidence<'a> {
     pub(crate) fn shows_product(&self, open_graph: &Entry, has_identifier: bool) -> bool {
         let page = self.page;
         let best = self.shown.best();
+        let is_confirmed = open_graph
+            .money()
+            .is_some_and(|declared| self.shown.all().any(|it| it.is_clear() && is_same(it.money(), declared)));
+        if is_confirmed
+            && !(page.is_notice
+                || self.page_urls.is_front_page()
+                || self.has_featured_offer()
+                || self.structured.has_article)
+        {
+            return true;
+        }
         if (page.is_notice && (best.is_none() || page.sku.is_none())) || self.is_list() {
             return false;
         }
@@ -65,13 +74,10 @@ impl<'a> Evidence<'a> {
         let count = |signs: &[bool]| signs.iter().filter(|it| **it).count();
         match best {
             Some(best) => {
-                let is_single = best.is_clear()
-                    && is_apart
-                    && page.is_brief()
-                    && self.shown.price(best).dispute.is_none_or(|it| it.reason != Reason::Rival);
-                let signs = [is_declared, page.statement.is_some(), has_identifier, best.is_clear(), is_single];
+                let is_single = best.is_clear() && is_apart && page.is_brief() && self.shown.rival(best).is_none();
+                let signs = [is_declared, page.statement().is_some(), has_identifier, best.is_clear(), is_single];
                 let is_stocked =
-                    page.statement.is_some_and(|it| it.is_field && it.piece.abs_diff(best.amount.piece) <= 2);
+                    page.statement().is_some_and(|it| it.is_field && it.piece.abs_diff(best.amount.piece) <= 2);
                 // Without a button or a number, the amount may be that of a filter or a banner above a list.
                 let is_placed =
                     best.distance <= NEAR / 3 && (is_apart || ((has_identifier || is_stocked) && best.is_clear()));
@@ -80,7 +86,7 @@ impl<'a> Evidence<'a> {
             None if page.layout.has_stray_heading => has_sku && has_button && page.is_sold_out(),
             None if page.is_sold_out() => {
                 let is_named = page.outline.ancestors(heading.index).take(3).any(|it| it.names.starts_with("product "));
-                let is_placed = page.statement.is_some_and(|it| {
+                let is_placed = page.statement().is_some_and(|it| {
                     let distance = page.distance(it.piece);
                     (is_named || (it.is_field && distance <= NEAR / 3)) && (is_apart || distance == 0)
                 });
@@ -92,11 +98,11 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether the page may be that of a product whose price only its scripts have.
     pub(crate) fn may_hide_product(&self, own: &[Entry]) -> bool {
-        let is_shown = self.shown.best().is_some_and(|best| best.is_clear() || best.is_at_button());
+        let is_shown = self.shown.best().is_some_and(|best| best.is_firm());
         if own.is_empty() {
             return !(self.page.is_notice || self.is_list() || self.is_article() || self.page_urls.is_front_page());
         }
-        !is_shown && !self.page.is_sold_out() && !own.iter().all(Entry::is_sold_out)
+        !is_shown && !own.iter().all(Entry::is_sold_out)
     }
 
     /// Returns how well a description fits the page, unless it is that of another product.
@@ -159,7 +165,7 @@ impl<'a> Evidence<'a> {
             Some(best) => (best.amount.piece > *first && !is_bought(best.amount.piece)) || self.has_featured_offer(),
             None => {
                 page.distance(*first) <= NEAR
-                    && page.statement.is_none()
+                    && page.statement().is_none()
                     && page.sku.is_none()
                     && !page.buttons.iter().any(|it| (start..*first).contains(it))
             }

@@ -3,9 +3,9 @@
 use scraper::{ElementRef, Html};
 use serde_json::{Map, Value, json};
 
-use super::json_ld::term;
+use super::json_ld::{list, term};
 use crate::{
-    html::{Deadline, Unreadable},
+    html::{Attributes as _, Deadline, Unreadable},
     locale::{Currency, Locale},
     money::{self, Doubt, is_crossed_out},
     text::{prefix, text_of},
@@ -28,7 +28,13 @@ const TEXTS: &str = "name sku productid mpn gtin gtin8 gtin12 gtin13 gtin14 isbn
 /// Returns the outermost items of a page.
 pub(crate) fn read(html: &Html, locale: &Locale<'_>, deadline: Deadline) -> Result<Vec<Value>, Unreadable> {
     let mut reader = ItemReader { items: Vec::new(), budget: VALUES_MAX, locale, deadline };
-    reader.visit(html.root_element(), &mut Map::new(), 0)?;
+    let mut unscoped = Map::new();
+    reader.visit(html.root_element(), &mut unscoped, 0)?;
+    // Templates often lose the item around the properties of an offer.
+    if list(unscoped.get("price")).len() == 1 {
+        unscoped.insert("@type".into(), "Offer".into());
+        reader.items.push(unscoped.into());
+    }
     Ok(reader.items)
 }
 
@@ -45,10 +51,16 @@ impl ItemReader<'_, '_> {
         let mut open: Vec<_> = vec![root];
         while let Some(element) = open.pop().filter(|_| self.budget > 0) {
             let is_read = element == root && depth > 0;
-            let names = element.attr("itemprop").or(element.attr("property")).filter(|_| depth > 0 && !is_read);
+            let names = element
+                .attribute("itemprop")
+                .or(element.attribute("property").filter(|_| depth > 0))
+                .filter(|_| !is_read);
             let mut names = prefix(names.unwrap_or_default(), 100).split_whitespace().map(term);
-            if let Some(types) =
-                element.attr("itemtype").or(element.attr("typeof")).or(element.attr("itemscope")).filter(|_| !is_read)
+            if let Some(types) = element
+                .attribute("itemtype")
+                .or(element.attribute("typeof"))
+                .or(element.attribute("itemscope"))
+                .filter(|_| !is_read)
             {
                 self.budget -= 1;
                 let mut inner = Map::new();
@@ -57,7 +69,7 @@ impl ItemReader<'_, '_> {
                     self.visit(element, &mut inner, depth + 1)?;
                 }
                 let is_offer = types.ends_with("Offer") && item.contains_key("@type");
-                match names.next().or_else(|| is_offer.then(|| "offers".to_owned())) {
+                match names.next().filter(|_| depth > 0).or_else(|| is_offer.then(|| "offers".to_owned())) {
                     Some(name) => push(item, name, inner.into()),
                     None => self.items.push(inner.into()),
                 }
@@ -83,7 +95,7 @@ impl ItemReader<'_, '_> {
 
         let is_link = matches!(name, "url" | "image" | "contenturl" | "availability" | "pricetype" | "itemcondition");
         let links = ["href", "data-src", "src", "resource"].into_iter().filter(|_| is_link);
-        if let Some(text) = ["content", "value"].into_iter().chain(links).find_map(|it| element.attr(it)) {
+        if let Some(text) = ["content", "value"].into_iter().chain(links).find_map(|it| element.attribute(it)) {
             return Some(prefix(text, 4096).into());
         }
         // Properties nested in each other would read the same large content again and again.

@@ -33,6 +33,9 @@ const PRODUCT_TYPES: &[&str] =
 /// Types that count as products if they have an offer.
 const WORK_TYPES: &[&str] = &["book", "softwareapplication", "videogame", "musicalbum", "movie"];
 
+/// Types whose offers are repeated on every page of a site.
+const SITE_TYPES: &[&str] = &["organization", "localbusiness", "store", "onlinestore", "website", "mobileapplication"];
+
 /// Properties that lead to other products than that of the page.
 const ASIDE: &[&str] =
     &["isrelatedto", "issimilarto", "isaccessoryorsparepartfor", "isconsumablefor", "itemreviewed", "mentions"];
@@ -54,6 +57,8 @@ pub(crate) struct DeclaredProduct {
 #[derive(Default)]
 pub(crate) struct StructuredData {
     pub(crate) products: Vec<DeclaredProduct>,
+    /// Price and stock of the offers outside of any product: alone, or in a type such as `Course`.
+    pub(crate) offers: Vec<Entry>,
     /// Whether the page declares an article.
     pub(crate) has_article: bool,
 }
@@ -68,7 +73,15 @@ impl StructuredData {
         locale: &Locale<'_>,
         deadline: Deadline,
     ) -> Result<(), Unreadable> {
-        let mut graph = Graph { ids: HashMap::new(), found: Vec::new(), has_article: false, source, base, locale };
+        let mut graph = Graph {
+            ids: HashMap::new(),
+            found: Vec::new(),
+            loose_offers: Vec::new(),
+            has_article: false,
+            source,
+            base,
+            locale,
+        };
         values.iter().for_each(|value| graph.index(value));
         values.iter().for_each(|value| graph.search(value, false, None));
         self.has_article |= graph.has_article;
@@ -94,6 +107,21 @@ impl StructuredData {
             let variants = members.remove(&std::ptr::from_ref(found.node)).unwrap_or_default();
             self.products.push(graph.describe(found, &variants, &mut budget, deadline)?);
         }
+
+        // A product may refer to an offer that stands beside it.
+        let owned: HashSet<_> = graph
+            .found
+            .iter()
+            .flat_map(|it| graph.all(it.node, "offers").take(PRODUCTS_MAX).chain(it.holder))
+            .map(std::ptr::from_ref)
+            .collect();
+        let loose = graph.loose_offers.iter().copied().filter(|it| !owned.contains(&std::ptr::from_ref(it)));
+        for mut offer in graph.offers(loose, &Entry::default(), &mut budget, deadline)? {
+            offer.texts.retain(|field, _| *field == "availability");
+            if offer.price.is_some() || !offer.texts.is_empty() {
+                self.offers.push(offer);
+            }
+        }
         Ok(())
     }
 }
@@ -108,6 +136,7 @@ struct Found<'a> {
 struct Graph<'a, 'b> {
     ids: HashMap<&'a str, &'a Value>,
     found: Vec<Found<'a>>,
+    loose_offers: Vec<&'a Value>,
     has_article: bool,
     source: Source,
     base: &'a Url,
@@ -145,9 +174,18 @@ impl<'a> Graph<'a, '_> {
                     }
                     return;
                 }
+                if !is_listed && !is(SITE_TYPES) {
+                    let is_offer = is(&["offer", "aggregateoffer"]);
+                    let untyped = list(map.get("offers")).iter().filter(|it| !is_offer && it.get("@type").is_none());
+                    self.loose_offers.extend(is_offer.then_some(value).into_iter().chain(untyped));
+                }
+                let known_offers = self.loose_offers.len();
                 for (key, inner) in map.iter().filter(|(key, _)| !ASIDE.contains(&key.as_str())) {
                     let holder = matches!(key.as_str(), "item" | "itemoffered").then_some(value);
                     self.search(inner, is_listed || key == "itemlistelement", holder);
+                }
+                if is(SITE_TYPES) || map.contains_key("makesoffer") {
+                    self.loose_offers.truncate(known_offers);
                 }
             }
             _ => {}

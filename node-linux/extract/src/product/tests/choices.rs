@@ -33,6 +33,8 @@ fn amounts_on_other_terms_are_not_the_price() {
         "<p>Used from <b class=price>€20</b></p>",
         "<div><h3>Add a protection plan</h3><p class=price>€20</p></div>",
         "<div><h2>Kettle and cup bundle</h2><p class=price>€20</p></div>",
+        "<p class=price>3 cuotas de €20</p>",
+        "<label><input type=checkbox>Express <b class=price>€20</b></label>",
         "<div class=upsell><p class=price>€20</p></div>",
     ];
     let price = "<p>Steel</p><p>Price: €30</p><button>Buy</button>";
@@ -58,6 +60,7 @@ fn the_words_about_the_product_tell_its_stock() {
         ("<p class=availability>Available</p>", "in_stock"),
         ("<p>Unavailable</p><button>Notify me</button>", "out_of_stock"),
         ("<table><tr><th>Availability<td>In stock (4 available)</table>", "in_stock"),
+        ("<button class=add-to-cart disabled>Temporarily not available</button>", "out_of_stock"),
         ("<p>3 items in stock</p>", "in_stock"),
         ("<p><b>0</b> in stock</p>", "out_of_stock"),
         ("<p>In stock: <b>no</b></p>", "out_of_stock"),

@@ -84,7 +84,7 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
             (piece..piece + 2, money::from_text(outline.text(&(piece..piece + 2)), locale))
         }
         None => {
-            let is_number = |pieces| {
+            let is_number = |pieces: &Range<usize>| {
                 is_short(outline.text(pieces))
                     && letters(outline.text(pieces)) <= 3
                     && !outline.text(pieces).contains(['%', '('])
@@ -93,6 +93,18 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
                 .around(piece)
                 .take(2)
                 .find(|part| is_number(&part.pieces) && PRICE_NAME.occur_in(&part.names))?;
+            let has_cents = |outer: &&Part<'_>| {
+                let last = outer.pieces.end - 1;
+                let between = outline.text(&(piece..last));
+                outer.pieces.start == part.pieces.start
+                    && is_number(&outer.pieces)
+                    && digits(between) == digits(text)
+                    && digits(outline.text(&only(last))) == 2
+                    && (between.ends_with(['.', ','])
+                        || outline.text(&only(last)).starts_with(['.', ','])
+                        || is_cents(outline, last))
+            };
+            let part = outline.ancestors(part.index).take(3).find(has_cents).unwrap_or(part);
             (part.pieces.clone(), money::from_element(part.element, locale))
         }
     };
@@ -108,10 +120,7 @@ fn enclosing_part<'o, 'a>(outline: &'o Outline<'a>, piece: usize) -> Option<&'o 
     // After `899 €`, a number is a discount or a rating unless it is raised.
     let takes_cents = |inner: &str, outer: &Part<'_>| {
         inner.ends_with(|char: char| char.is_numeric() || ".,".contains(char))
-            || outline
-                .around(outer.pieces.end - 1)
-                .next()
-                .is_some_and(|it| it.tag() == "sup" || CENTS_NAME.occur_in(&it.names))
+            || is_cents(outline, outer.pieces.end - 1)
     };
     let mut whole: Option<(_, &str)> = None;
     for part in outline.around(piece).take(4) {
@@ -128,6 +137,11 @@ fn enclosing_part<'o, 'a>(outline: &'o Outline<'a>, piece: usize) -> Option<&'o 
         }
     }
     whole.map(|(part, _)| part)
+}
+
+/// Returns whether a piece is raised, or in an element for the cents.
+fn is_cents(outline: &Outline<'_>, piece: usize) -> bool {
+    outline.around(piece).next().is_some_and(|it| it.tag() == "sup" || CENTS_NAME.occur_in(&it.names))
 }
 
 fn is_short(text: &str) -> bool {

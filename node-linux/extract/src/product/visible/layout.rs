@@ -10,7 +10,7 @@ use super::{
     vocabulary::{BUY, CARD_NAME, FOREIGN_NAME, OTHER_OFFERS, UPSELL_NAME},
 };
 use crate::{
-    html::{Deadline, Unreadable},
+    html::{Attributes as _, Deadline, Unreadable},
     product::{
         metadata::Metadata,
         page_urls::PageUrls,
@@ -69,7 +69,7 @@ impl Layout {
                 deadline.check()?;
             }
             let leaves =
-                || part.tag() == "a" && part.element.attr("href").is_some_and(|it| page_urls.leads_elsewhere(it));
+                || part.tag() == "a" && part.element.attribute("href").is_some_and(|it| page_urls.leads_elsewhere(it));
             linked.push(is_set(&linked, part.parent) || leaves());
             marked.push(matches!(part.tag(), "nav" | "footer" | "dialog") || FOREIGN_NAME.occur_in(&part.names));
         }

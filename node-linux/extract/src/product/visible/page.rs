@@ -6,17 +6,18 @@ mod stock;
 use scraper::Html;
 use symphony_model::stock::Stock;
 
-use self::stock::Statement;
+pub(crate) use self::stock::Statement;
 use super::{
     amounts::{self, VisibleAmount},
     hidden_content::Revealed,
     layout::Layout,
     outline::{Outline, Part, only},
-    vocabulary::{BUY, BUY_NAME, CART, NOTICE},
+    vocabulary::{BUY, BUY_NAME, CART, NOTICE, PRICE, PRICE_NAME},
 };
 use crate::{
-    html::{Deadline, Unreadable},
+    html::{Attributes as _, Deadline, Unreadable},
     locale::Locale,
+    money::is_crossed_out,
     product::{entry::clean, metadata::Metadata, page_urls::PageUrls},
     text::{prefix, text_of},
 };
@@ -39,8 +40,8 @@ pub(crate) struct Page<'a> {
     pub(crate) sku: Option<String>,
     /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
     pub(crate) is_notice: bool,
-    /// The nearest statement about the stock.
-    pub(crate) statement: Option<Statement>,
+    /// The statements about the stock, the likeliest first.
+    pub(crate) statements: Vec<Statement>,
     /// The pieces that are not foreign, the nearest to the heading first.
     pub(crate) own: Vec<usize>,
 }
@@ -59,7 +60,7 @@ impl<'a> Page<'a> {
         let buttons = outline.parts.iter().filter(|part| !layout.is_foreign(part.index) && buys(&outline, part));
         let buttons: Vec<_> = buttons.take(100).collect();
         let has_own_button = buttons.iter().any(|part| !layout.is_linked(part.index));
-        let can_buy = buttons.iter().any(|part| !outline.ancestors(part.index).take(3).any(is_disabled));
+        let can_buy = buttons.iter().any(|part| works(&outline, part));
         let buttons = buttons.iter().map(|part| part.pieces.start).collect();
         let own = outline.pieces.iter().enumerate().filter(|(_, piece)| !layout.is_foreign(piece.owner));
         let mut own: Vec<_> = own.map(|(index, _)| index).collect();
@@ -72,7 +73,7 @@ impl<'a> Page<'a> {
             can_buy,
             is_notice: false,
             sku: None,
-            statement: None,
+            statements: Vec::new(),
             own: Vec::new(),
         };
         own.sort_by_key(|piece| page.distance(*piece));
@@ -82,7 +83,7 @@ impl<'a> Page<'a> {
         let identifiers = page_urls.identifiers();
         let skus = page.find_skus().take(10).collect::<Vec<_>>();
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
-        page.statement = page.find_statement();
+        page.statements = page.find_statements();
         page.is_notice = page.has_notice_heading();
         Ok(page)
     }
@@ -118,12 +119,33 @@ impl<'a> Page<'a> {
     }
 
     pub(crate) fn is_sold_out(&self) -> bool {
-        self.statement.is_some_and(|it| it.stock == Stock::OutOfStock)
+        self.statement().is_some_and(|it| it.stock == Stock::OutOfStock)
     }
 
     /// Returns whether the text about the subject is too short for an article.
     pub(crate) fn is_brief(&self) -> bool {
         self.own.iter().map(|piece| self.outline.text(&only(*piece)).len()).sum::<usize>() < 1500
+    }
+
+    /// Returns whether an amount stands apart from the offer of a product that cannot be bought: far from the heading, or
+    /// in a box of its own that starts with a title.
+    pub(crate) fn is_of_neighbour(&self, amount: &VisibleAmount) -> bool {
+        let notice = self.statement().map(|it| it.piece).or(self.heading().map(|it| it.pieces.start)).unwrap_or(0);
+        let is_apart = |it: &&Part<'_>| !self.layout.holds_heading(it) && it.pieces.start > notice;
+        let has_title = |part: &Part<'_>| {
+            let first = self.amounts.get(self.amounts.partition_point(|it| it.piece < part.pieces.start));
+            let before = part.pieces.start..first.unwrap_or(amount).pieces.start;
+            let is_title = |it: &Part<'_>| it.is_heading() || self.layout.is_linked(it.index);
+            let starts_with_title = self.outline.around(before.start).take(2).any(is_title);
+            let is_label = PRICE.occur_in(self.outline.lower(&before)) || PRICE_NAME.occur_in(&part.names);
+            !is_label && before.len() >= if starts_with_title { 1 } else { 2 }
+        };
+        let is_far = self.distance(amount.piece) > NEAR && amount.piece.abs_diff(notice) > NEAR / 3;
+        is_far || self.outline.around(amount.piece).take_while(is_apart).any(has_title)
+    }
+
+    pub(crate) fn is_crossed_out(&self, amount: &VisibleAmount) -> bool {
+        self.outline.around(amount.piece).take(3).any(|it| is_crossed_out(it.element))
     }
 
     /// Returns the amounts in teasers and navigation.
@@ -134,9 +156,16 @@ impl<'a> Page<'a> {
     }
 }
 
+/// Returns whether a button is enabled. It may be a box around the real one.
+fn works(outline: &Outline<'_>, button: &Part<'_>) -> bool {
+    let inside = outline.parts.iter().take(button.end).skip(button.index).take(10);
+    let is_same_button = |it: &&Part<'_>| it.pieces == button.pieces && it.tag() == "button";
+    !outline.ancestors(button.index).take(3).chain(inside.filter(is_same_button)).any(is_disabled)
+}
+
 fn is_disabled(part: &Part<'_>) -> bool {
-    part.element.attr("disabled").is_some()
-        || part.element.attr("aria-disabled") == Some("true")
+    part.element.attribute("disabled").is_some()
+        || part.element.attribute("aria-disabled") == Some("true")
         || part.names.contains("disabled")
 }
 
@@ -149,18 +178,21 @@ fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     let says_buy = BUY.find(text);
     let is_button =
         matches!(part.tag(), "button" | "input") || part.names.contains("btn") || part.names.contains("button");
-    let is_labelled = |name| part.element.attr(name).is_some_and(|it| BUY.occur_in(&prefix(it, 60).to_lowercase()));
+    let is_labelled =
+        |name| part.element.attribute(name).is_some_and(|it| BUY.occur_in(&prefix(it, 60).to_lowercase()));
     let is_named = || BUY_NAME.occur_in(&part.names);
     let buys = match says_buy {
         // A plain link such as "How to buy" or "Buy gift cards" leads elsewhere.
         Some((before, after)) => {
             is_button
                 || is_named()
-                || part.element.attr("role") == Some("button")
+                || part.element.attribute("role") == Some("button")
                 || (part.tag() == "a" && before.len() + after.len() <= 5)
+                // Scripts make a button of any box: `<div>Buy now</div>`.
+                || (part.tag() == "div" && part.end == part.index + 1 && before.is_empty() && after.is_empty() && text.contains(' '))
         }
         None if is_button => is_named() || ["value", "aria-label", "alt"].into_iter().any(is_labelled),
         None => part.tag() == "a" && text.is_empty() && is_named(),
     };
-    buys && part.element.attr("type") != Some("hidden") && Stock::from_statement(text) != Some(Stock::OutOfStock)
+    buys && part.element.attribute("type") != Some("hidden") && Stock::from_statement(text) != Some(Stock::OutOfStock)
 }

@@ -5,6 +5,7 @@ use symphony_model::text::Phrases;
 
 use super::Page;
 use crate::{
+    html::Attributes as _,
     product::{
         entry::{clean, gtin, resolve_url},
         page_urls::PageUrls,
@@ -28,7 +29,7 @@ impl Page<'_> {
     pub(crate) fn stated_sku(&self) -> Option<String> {
         let parts = self.outline.parts.iter().filter(|part| !self.layout.is_foreign(part.index));
         let mut values = parts.filter_map(|part| {
-            let get = |name| part.element.attr(name);
+            let get = |name| part.element.attribute(name);
             let is_named = get("name").or(get("itemprop")) == Some("sku");
             get("data-sku").or(get("data-product-sku")).or(get("value").or(get("content")).filter(|_| is_named))
         });
@@ -76,9 +77,9 @@ impl Page<'_> {
     pub(crate) fn image(&self, page_urls: &PageUrls) -> Option<url::Url> {
         let name = prefix(self.outline.text(&self.heading()?.pieces), 30);
         let images = self.outline.parts.iter().filter(|it| it.tag() == "img" && !self.layout.is_foreign(it.index));
-        let mut images = images.filter(|it| it.element.attr("alt").is_some_and(|alt| alt.contains(name)));
+        let mut images = images.filter(|it| it.element.attribute("alt").is_some_and(|alt| alt.contains(name)));
         images.find_map(|it| {
-            ["data-src", "src"].into_iter().find_map(|name| resolve_url(it.element.attr(name)?, &page_urls.base))
+            ["data-src", "src"].into_iter().find_map(|name| resolve_url(it.element.attribute(name)?, &page_urls.base))
         })
     }
 

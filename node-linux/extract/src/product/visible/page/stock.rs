@@ -1,12 +1,25 @@
-//! Reads the stock from the visible words about the page's subject.
+//! Scores each visible statement about the stock by how likely it is about the page's product.
 
-use symphony_model::{stock::Stock, text::Phrases};
+use symphony_model::{
+    stock::Stock,
+    text::{Phrases, is_unspaced},
+};
 
 use super::{NEAR, Page};
 use crate::product::visible::{
     outline::{Part, only},
-    vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, STOCK_LABEL},
+    score::Score,
+    vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, OTHER_SUBJECT, STOCK_LABEL},
 };
+
+/// The least score of a statement that tells the stock: "In stock" anywhere near the heading has it.
+const SCORE_MIN: f64 = -2.0;
+
+/// The least score of a statement that may contradict declared data: "Sold out" below the heading has it.
+const SCORE_FIRM: f64 = 0.3;
+
+/// Most words of a plain statement, such as "Currently not in stock".
+const WORDS_MAX: usize = 4;
 
 /// Longest text that states the stock, in characters.
 const CHARS_MAX: usize = 70;
@@ -17,10 +30,15 @@ const BESIDE: usize = 10;
 static STOCK_NAME: Phrases = Phrases::new("stock|instock|outofstock|availability|inventory|sold out|soldout");
 
 /// The name of an element that stands for one of several variants.
-static CHOICE_NAME: Phrases = Phrases::new("swatch*|size|sizes|option|badge");
+static CHOICE_NAME: Phrases = Phrases::new("swatch*|sizes|option|size item|size selector|size list");
+
+/// The name of a mark that themes always write, and hide by a style sheet.
+static BADGE_NAME: Phrases = Phrases::new("badge");
+
+/// Most elements between a statement and the link that selects its variant.
+const CHOICE_DEPTH: usize = 8;
 
 /// What the page says about the stock of its subject.
-#[derive(Clone, Copy)]
 pub(crate) struct Statement {
     pub(crate) stock: Stock,
     pub(crate) piece: usize,
@@ -28,42 +46,83 @@ pub(crate) struct Statement {
     pub(crate) is_field: bool,
     /// Whether it is the text of a button.
     pub(crate) is_button: bool,
+    pub(crate) score: Score,
+}
+
+impl Statement {
+    /// Returns whether it is likely about the product.
+    pub(crate) fn counts(&self) -> bool {
+        self.score.value >= SCORE_MIN
+    }
+
+    /// Returns whether it is clearly about the product.
+    pub(crate) fn is_firm(&self) -> bool {
+        self.score.value >= SCORE_FIRM
+    }
 }
 
 impl Page<'_> {
-    /// Returns the nearest statement about the stock.
-    pub(crate) fn find_statement(&self) -> Option<Statement> {
-        let button = self.buttons.iter().min_by_key(|it| self.distance(**it));
+    /// Returns the likeliest statement about the stock of the product.
+    pub(crate) fn statement(&self) -> Option<&Statement> {
+        self.statements.first().filter(|it| it.counts())
+    }
+
+    /// Returns whether the page offers a notice for when the product is back, right after a piece.
+    pub(crate) fn offers_notice(&self, piece: usize) -> bool {
+        (piece..=piece + BESIDE / 2).any(|it| NOTIFY.occur_in(self.outline.lower(&only(it))))
+    }
+
+    /// Returns the statements near the heading or the buy button, the likeliest first.
+    pub(super) fn find_statements(&self) -> Vec<Statement> {
+        let button = self.buttons.iter().copied().min_by_key(|it| self.distance(*it));
         let is_near =
             |piece: &usize| self.distance(*piece) <= NEAR || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE);
-        let mut statements = self.own.iter().copied().filter(is_near).filter_map(|piece| self.statement_at(piece));
-        statements.find(|it| {
-            let distance = self.distance(it.piece);
-            let lead = button.map_or(usize::MAX, |button| self.distance(*button).saturating_sub(distance));
-            let is_link = self.outline.around(it.piece).next().is_some_and(|part| self.layout.is_linked(part.index));
-            match it.stock {
-                // Beside a button that works, "sold out" is mostly about another size or another store.
-                Stock::OutOfStock if self.can_buy => {
-                    (it.is_field && self.is_plain(it.piece))
-                        || (lead > 2 * BESIDE && (it.is_button || self.is_plain(it.piece)))
-                }
-                // A link may announce another model.
-                Stock::Preorder if is_link => {
-                    distance <= NEAR && button.is_none_or(|button| self.distance(*button) >= distance)
-                }
-                _ => true,
-            }
-        })
+        let found = self.own.iter().copied().filter(is_near).filter_map(|piece| self.statement_at(piece));
+        let mut statements: Vec<_> = found.map(|it| Statement { score: self.score(&it, button), ..it }).collect();
+        statements.sort_by(|a, b| b.score.value.total_cmp(&a.score.value));
+        statements
+    }
+
+    /// Scores a statement by its place, by its subject, and by the nearest buy button.
+    fn score(&self, statement: &Statement, button: Option<usize>) -> Score {
+        let Statement { stock, piece, is_field, is_button, .. } = *statement;
+        let text = self.outline.lower(&only(piece));
+        let distance = self.distance(piece);
+        let is_at_button = button.is_some_and(|it| it.abs_diff(piece) <= BESIDE);
+        let is_choice = self.is_choice(piece);
+        let is_link = self.outline.around(piece).next().is_some_and(|part| self.layout.is_linked(part.index));
+        let is_brief = count_words(text) <= WORDS_MAX;
+        let is_negative = stock != Stock::InStock;
+
+        // A button far below "sold out" buys a substitute.
+        let is_placed = is_field || self.heading().is_none_or(|it| it.pieces.start <= piece);
+        let buys_substitute = is_placed && button.is_some_and(|it| it > piece + 2 * BESIDE);
+        let has_button = self.can_buy && !buys_substitute;
+        let is_contradicted = match stock {
+            Stock::OutOfStock => has_button,
+            Stock::Preorder => has_button && button != Some(piece) && (is_link || !is_brief),
+            Stock::InStock => false,
+        };
+
+        let mut score = Score::from_distance(distance.min(NEAR));
+        score.add("in a field for the stock", 2.5, is_field);
+        score.add("on a button", 0.5, is_button && !is_choice);
+        score.add("few other words", 1.0, is_brief);
+        score.add("at the heading or the buy button", 1.0, distance <= NEAR / 3 || is_at_button);
+        score.add("a buy button works", -4.6, is_contradicted);
+        score.add("a buy button agrees", 1.0, stock == Stock::InStock && self.can_buy);
+        score.add("one of several choices", -4.6, is_negative && is_choice);
+        score.add("in a link", -1.0, is_link);
+        score.add("another subject", -8.0, has_other_subject(text, stock));
+        score.add("another product", -8.0, self.outline.around(piece).take(6).any(|it| self.is_other_card(it)));
+        score
     }
 
     fn statement_at(&self, piece: usize) -> Option<Statement> {
         let outline = &self.outline;
         let text = outline.text(&only(piece));
         let lower = outline.lower(&only(piece));
-        if text.chars().nth(CHARS_MAX).is_some()
-            || text.ends_with('?')
-            || (ELSEWHERE.occur_in(lower) && !lower.contains("online"))
-        {
+        if text.chars().nth(CHARS_MAX).is_some() || text.ends_with('?') {
             return None;
         }
 
@@ -80,18 +139,14 @@ impl Page<'_> {
             Some(stock) => stock,
             None if is_label(lower) => return None,
             None if is_field => as_field()?,
+            None if is_button && self.buttons.contains(&piece) => as_field().filter(|it| *it == Stock::OutOfStock)?,
             None if !self.can_buy && !text.contains(' ') && text.len() > 5 && self.stands_for_offer(piece) => {
                 as_field().filter(|it| *it == Stock::OutOfStock)?
             }
             None => return None,
         };
         let stock = if stock == Stock::InStock { self.confirm_in_stock(piece)? } else { stock };
-        (!outline.around(piece).take(6).any(|it| self.is_other_card(it))).then_some(Statement {
-            stock,
-            piece,
-            is_field,
-            is_button,
-        })
+        Some(Statement { stock, piece, is_field, is_button, score: Score::default() })
     }
 
     /// Reads "in stock" together with the rest of its line, because a denial or a count may be in another element.
@@ -112,16 +167,18 @@ impl Page<'_> {
     /// disabled or asks for a notice.
     fn stands_for_offer(&self, piece: usize) -> bool {
         let follows_heading = self.heading().is_some_and(|it| it.pieces.end == piece);
-        let has_notice = || (piece..piece + 6).any(|it| NOTIFY.occur_in(self.outline.lower(&only(it))));
-        follows_heading || self.buttons.iter().any(|it| it.abs_diff(piece) <= 3) || has_notice()
+        follows_heading || self.buttons.iter().any(|it| it.abs_diff(piece) <= 3) || self.offers_notice(piece)
     }
 
-    /// Returns whether a piece is close to the heading or a button, and no part of a choice between variants.
-    fn is_plain(&self, piece: usize) -> bool {
-        let is_choice =
-            |it: &Part<'_>| matches!(it.tag(), "label" | "li" | "button" | "a") || CHOICE_NAME.occur_in(&it.names);
-        (self.distance(piece) <= NEAR / 3 || self.buttons.iter().any(|it| it.abs_diff(piece) <= BESIDE / 2))
-            && !self.outline.around(piece).take(3).any(|it| !self.layout.holds_heading(it) && is_choice(it))
+    /// Returns whether a piece belongs to one of several variants, as in `<a><b>XL</b> Sold out</a>`.
+    fn is_choice(&self, piece: usize) -> bool {
+        let small = |it: &&Part<'_>| it.pieces.len() <= BESIDE && !self.layout.holds_heading(it);
+        self.outline.around(piece).take(CHOICE_DEPTH).take_while(small).enumerate().any(|(depth, part)| {
+            let is_control = matches!(part.tag(), "a" | "button") && part.pieces.start < piece;
+            let is_likely = part.tag() == "li" || BADGE_NAME.occur_in(&part.names);
+            let is_named = CHOICE_NAME.occur_in(&part.names) || (is_likely && self.can_buy);
+            is_control || part.tag() == "label" || (is_named && depth < 3)
+        })
     }
 
     /// Returns whether a part presents another product: it is a small box with a title and a link to another page.
@@ -134,4 +191,20 @@ impl Page<'_> {
             && inside.clone().any(|it| self.layout.is_linked(it.index))
             && inside.any(|it| it.is_heading() || (it.tag() == "img" && self.layout.is_linked(it.index)))
     }
+}
+
+/// Returns whether a statement is about a store, a picture or a service. "Sold out, delivery in May" is not.
+fn has_other_subject(text: &str, stock: Stock) -> bool {
+    let mut clauses = text.split([',', '.', ';', '!', '–', '|', '(']).flat_map(|it| it.split(" - "));
+    let clause = clauses.find(|it| Stock::from_statement(it).is_some()).unwrap_or(text);
+    // "Out of stock for delivery" is about the product.
+    let is_subject = |(before, _): (&str, &str)| Stock::from_statement(before).is_none() && !clause.contains(':');
+    (ELSEWHERE.occur_in(text) && !text.contains("online"))
+        || (stock == Stock::OutOfStock && OTHER_SUBJECT.find(clause).is_some_and(is_subject))
+}
+
+/// Counts the words of a text. In scripts without spaces, three signs count as one.
+fn count_words(text: &str) -> usize {
+    let spaced = text.split(' ').filter(|it| it.contains(char::is_alphabetic)).count();
+    spaced.max(text.chars().filter(|it| is_unspaced(*it)).count() / 3)
 }

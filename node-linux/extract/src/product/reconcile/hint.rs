@@ -1,0 +1,96 @@
+//! Applies a user's selector to the candidates for the price.
+
+use scraper::Selector;
+use serde_json::Value;
+use symphony_model::item::Reason;
+
+use super::price;
+use crate::{
+    html::{Deadline, Unreadable},
+    product::{
+        Source,
+        entry::{Entry, is_same},
+        evidence::Evidence,
+        visible::{
+            amounts::VisibleAmount,
+            price_candidates::{Candidate, likeliest},
+        },
+    },
+};
+
+/// Most elements between a matched one and the text of its amount.
+const DEPTH_MAX: usize = 6;
+
+/// The amounts that a selector matches.
+pub(crate) struct Matches<'a> {
+    evidence: &'a Evidence<'a>,
+    /// In the order of the page.
+    amounts: Vec<&'a VisibleAmount>,
+}
+
+impl<'a> Matches<'a> {
+    pub(crate) fn new(selector: &Selector, evidence: &'a Evidence<'a>, deadline: Deadline) -> Result<Self, Unreadable> {
+        let mut amounts = Vec::new();
+        for amount in &evidence.page.amounts {
+            deadline.check()?;
+            let mut around = evidence.page.outline.around(amount.piece).take(DEPTH_MAX);
+            amounts.extend(around.any(|part| selector.matches(&part.element)).then_some(amount));
+        }
+        Ok(Self { evidence, amounts })
+    }
+
+    /// Returns whether the page still shows a product: it has the hinted amount, or says that it is sold out.
+    pub(crate) fn show_product(&self) -> bool {
+        let page = self.evidence.page;
+        self.own(false).next().is_some() || (page.is_sold_out() && page.heading().is_some() && !page.is_notice)
+    }
+
+    /// Gives an entry the hinted price. Without one, its automatic price is in doubt.
+    pub(crate) fn apply(&self, entry: &mut Entry) {
+        let shown = self.evidence.shown;
+        let follow_sale = |it: &'a Candidate<'a>| if it.is_former { shown.reduced(it) } else { Some(it) };
+        let current: Vec<_> = self.own(entry.is_sold_out()).filter_map(follow_sale).collect();
+        let Some(chosen) = likeliest(current.iter().copied()) else {
+            if entry.price.as_ref().is_some_and(|(price, _)| price.dispute.is_none()) {
+                entry.dispute_price(Reason::Unclear, None);
+            }
+            return;
+        };
+
+        let automatic = entry.money().filter(|money| !is_same(money, chosen.money())).cloned();
+        let declared_old_price = entry.old_price.take().filter(|_| automatic.is_none());
+        entry.old_price = declared_old_price.or_else(|| Some((shown.old_price(chosen)?, Source::Page)));
+        price::take(entry, chosen, Source::Selector);
+        entry.price_rule =
+            if self.include(chosen) { "the hint points at it" } else { "the hinted price is reduced to it" };
+
+        // After a change of the page, the selector may match a second price, or only the postage.
+        let second = current.iter().find(|it| !is_same(it.money(), chosen.money()) && !chosen.outweighs(it));
+        // A style sheet may cross out the hinted amount.
+        let sale = shown.reduced(chosen).filter(|it| it.is_current && !it.is_net() && !chosen.is_current);
+        let rival =
+            second.copied().or(sale).map(|it| it.money().clone()).or(automatic.filter(|_| chosen.has_other_subject));
+        if rival.is_some() {
+            entry.dispute_price(Reason::Rival, rival);
+        }
+    }
+
+    /// Returns the matched prices that are only shown as former ones, or outside the product's box.
+    pub(crate) fn misplaced(&self, is_sold_out: bool) -> Vec<Value> {
+        let sound: Vec<_> = self.own(is_sold_out).filter(|it| !it.is_former).map(Candidate::money).collect();
+        let prices = self.amounts.iter().map(|it| &it.price.money);
+        prices.filter(|money| !sound.contains(money)).map(|money| money.to_json()).collect()
+    }
+
+    /// Returns the matches in the product's own box.
+    fn own(&self, is_sold_out: bool) -> impl Iterator<Item = &'a Candidate<'a>> {
+        let page = self.evidence.page;
+        let is_stray =
+            move |it: &Candidate<'_>| is_sold_out && (it.has_other_subject || page.is_of_neighbour(it.amount));
+        self.evidence.shown.all().filter(move |it| self.include(it) && !is_stray(it))
+    }
+
+    fn include(&self, candidate: &Candidate<'_>) -> bool {
+        self.amounts.binary_search_by_key(&candidate.amount.piece, |it| it.piece).is_ok()
+    }
+}
