@@ -64,7 +64,7 @@ pub(crate) trait Attributes<'a> {
 
 impl<'a> Attributes<'a> for ElementRef<'a> {
     fn attribute(&self, name: &str) -> Option<&'a str> {
-        self.value().attrs().find(|(key, _)| *key == name).map(|(_, value)| value)
+        self.value().attrs.iter().find(|(key, _)| &*key.local == name).map(|(_, value)| &**value)
     }
 }
 

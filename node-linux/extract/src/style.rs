@@ -4,6 +4,8 @@
 
 use scraper::ElementRef;
 
+use crate::html::Attributes as _;
+
 /// Most bytes of a `class` or `style` attribute that are read.
 const ATTRIBUTE_MAX: usize = 1024;
 
@@ -76,7 +78,7 @@ pub fn is_hidden(element: ElementRef<'_>) -> bool {
 
 /// Returns whether the `hidden` or `style` attribute hides the element.
 pub(crate) fn is_hidden_inline(element: ElementRef<'_>) -> bool {
-    element.value().attrs().any(|(name, value)| name == "hidden" && value != "until-found")
+    element.attribute("hidden").is_some_and(|value| value != "until-found")
         || has_style(element, "display", &["none"])
         || has_style(element, "visibility", &["hidden", "collapse"])
 }
@@ -261,6 +263,6 @@ fn has_style(element: ElementRef<'_>, property: &str, values: &[&str]) -> bool {
 }
 
 fn attribute<'a>(element: ElementRef<'a>, name: &str) -> &'a str {
-    let value = element.value().attrs().find(|it| it.0 == name).map_or("", |it| it.1);
+    let value = element.attribute(name).unwrap_or_default();
     value.get(..value.floor_char_boundary(ATTRIBUTE_MAX)).unwrap_or_default()
 }

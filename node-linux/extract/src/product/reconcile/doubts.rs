@@ -107,20 +107,13 @@ fn about_words(case: &StockCase<'_>, chosen: &Statement) -> Option<Dispute<Stock
         return Some(Dispute::with(Reason::Rival, rival.stock));
     }
 
-    let is_marked_up = chosen.is_field || chosen.is_button;
-    let has_disabled_button = !page.buttons.is_empty() && !page.can_buy;
     let is_borne_out = match chosen.stock {
         Stock::InStock => true,
-        Stock::Preorder => is_marked_up,
+        Stock::Preorder => chosen.is_field || chosen.is_button,
         Stock::OutOfStock if page.can_buy && case.has_price => {
             return Some(Dispute::with(Reason::Rival, Stock::InStock));
         }
-        Stock::OutOfStock => {
-            is_marked_up
-                || has_disabled_button
-                || page.offers_notice(chosen.piece)
-                || case.evidence.shown.best().is_none()
-        }
+        Stock::OutOfStock => case.bears_out(chosen),
     };
     (!is_borne_out).then_some(Dispute::alone(Reason::Unclear))
 }

@@ -7,6 +7,7 @@ use symphony_model::item::Reason;
 use super::price;
 use crate::{
     html::{Deadline, Unreadable},
+    money::StatedPrice,
     product::{
         Source,
         entry::{Entry, is_same},
@@ -79,7 +80,7 @@ impl<'a> Matches<'a> {
     pub(crate) fn misplaced(&self, is_sold_out: bool) -> Vec<Value> {
         let sound: Vec<_> = self.own(is_sold_out).filter(|it| !it.is_former).map(Candidate::money).collect();
         let prices = self.amounts.iter().map(|it| &it.price.money);
-        prices.filter(|money| !sound.contains(money)).map(|money| money.to_json()).collect()
+        prices.filter(|money| !sound.contains(money)).map(StatedPrice::to_json).collect()
     }
 
     /// Returns the matches in the product's own box.

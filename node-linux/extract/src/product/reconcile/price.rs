@@ -267,7 +267,8 @@ fn outdated<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
     let best = case.readable_challenger()?;
     let ratio = case.declared.as_ref()?.value() / best.money().value();
     let is_net = best.is_net() && TAX.contains(&ratio);
-    (best.is_clear() && OUTDATED.contains(&ratio) && !is_net).then_some(Verdict::Shown(best))
+    ((best.is_clear() || best.follows_heading()) && OUTDATED.contains(&ratio) && !is_net)
+        .then_some(Verdict::Shown(best))
 }
 
 /// Declared €30, and "€36" on the buy button, or "€7" beside "$30": the shown euros.

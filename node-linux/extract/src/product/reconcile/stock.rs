@@ -42,6 +42,11 @@ impl<'a> StockCase<'a> {
         }
     }
 
+    /// Returns whether the markup, or the lack of a price, supports the words "sold out".
+    pub(super) fn bears_out(&self, sold_out: &Statement) -> bool {
+        self.evidence.page.bears_out(sold_out) || self.evidence.shown.best().is_none()
+    }
+
     /// Gives the entry the stock of the first rule that applies.
     pub(super) fn decide(&self, entry: &mut Entry) -> Option<Stock> {
         let (name, stock) = RULES.iter().find_map(|rule| Some((rule.name, (rule.apply)(self)?)))?;
@@ -53,11 +58,11 @@ impl<'a> StockCase<'a> {
     }
 }
 
-/// Declared in stock, but "Sold out" below the heading and no buy button: sold out. Words on a button do not count,
+/// Declared in stock, but "Availability: sold out" and no buy button: sold out. Words on a button do not count,
 /// because scripts replace many of them.
 fn clearly_sold_out(case: &StockCase<'_>) -> Option<Stock> {
     let best = case.best.filter(|it| it.stock == Stock::OutOfStock && it.is_firm() && !it.is_button)?;
-    (!case.evidence.page.can_buy).then_some(best.stock)
+    (!case.evidence.page.can_buy && case.bears_out(best)).then_some(best.stock)
 }
 
 /// Declared in stock, but `<p itemprop=availability content=BackOrder>On backorder</p>`: pre-order.

@@ -10,6 +10,7 @@ use crate::{
         visible::{
             outline::Part,
             page::NEAR,
+            price_candidates::Candidate,
             vocabulary::{FEATURED_NAME, RESULTS},
         },
     },
@@ -98,7 +99,7 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether the page may be that of a product whose price only its scripts have.
     pub(crate) fn may_hide_product(&self, own: &[Entry]) -> bool {
-        let is_shown = self.shown.best().is_some_and(|best| best.is_firm());
+        let is_shown = self.shown.best().is_some_and(Candidate::is_firm);
         if own.is_empty() {
             return !(self.page.is_notice || self.is_list() || self.is_article() || self.page_urls.is_front_page());
         }

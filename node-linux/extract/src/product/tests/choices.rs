@@ -61,6 +61,8 @@ fn the_words_about_the_product_tell_its_stock() {
         ("<p>Unavailable</p><button>Notify me</button>", "out_of_stock"),
         ("<table><tr><th>Availability<td>In stock (4 available)</table>", "in_stock"),
         ("<button class=add-to-cart disabled>Temporarily not available</button>", "out_of_stock"),
+        ("<p><b class=badge>Sale</b><b class=badge>Sold out</b>", "-"),
+        ("<p class=sold-out><b class=badge>Sale</b><b class=badge>Sold out</b>", "out_of_stock"),
         ("<p>3 items in stock</p>", "in_stock"),
         ("<p><b>0</b> in stock</p>", "out_of_stock"),
         ("<p>In stock: <b>no</b></p>", "out_of_stock"),

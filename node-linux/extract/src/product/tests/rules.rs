@@ -27,6 +27,7 @@ fn the_first_rule_that_applies_decides_the_price() {
         ("3000", "<p>€30", "scale"),
         ("40", "<p>Was €40, now €30", "crossed out"),
         ("33", "<p>Price: €30", "clearly shows"),
+        ("33", "<p>€30</p><button>Buy</button>", "clearly shows"),
         ("130", "<p class=price>€30<p>$130", "currency"),
         ("30", "<p class=price>€25 excl. VAT", "no amount beats"),
     ] {
@@ -42,7 +43,8 @@ fn the_first_rule_that_applies_decides_the_stock() {
         (&declared, "<p itemprop=availability content=BackOrder>On backorder", "preorder", "field"),
         (&declared, "<meta name=productstatus content=discontinued>", "out_of_stock", "corrects"),
         (&declared, "<p>€30<p><a href=/p/xl><b>XL</b> Sold out</a>", "in_stock", "declared"),
-        (&declared, "<p>€30<p>Sold out<div>Buy now</div>", "in_stock", "declared"),
+        (&declared, "<p>€30<p>Sold out", "in_stock", "declared"),
+        (&declared, "<p>€30<p class=stock>Sold out<div>Buy now</div>", "in_stock", "declared"),
         ("", "<p>Bild nicht verfügbar<p class=price>€30<p>Auf Lager", "in_stock", "likeliest"),
         ("", "<p class=price>€30<meta name=availability content='in stock'>", "in_stock", "only a meta"),
     ] {
@@ -105,4 +107,22 @@ fn the_prices_of_a_list_are_compared_with_its_cards() {
         assert_eq!(field(&listed[0], "price"), price);
         assert_eq!(listed[0].doubts.contains_key("price"), is_doubted, "{declared}");
     }
+}
+
+#[test]
+fn words_that_advertise_the_offer_do_not_erase_its_price() {
+    let offers = [
+        "<div><p>Ships in 2 days<p class=price>€30</div>",
+        "<div><p>Lifetime warranty<p class=price>€30</div>",
+        "<p>Price incl. installation: €30",
+        "<p class=price><b>30 €</b> <i>Livraison gratuite</i>",
+        "<p class=price>30 € ou 3x de 10 €",
+    ];
+    check("price", &offers.map(|it| (page("", &format!("{it}</p>{BUY}")), "30.00 EUR")));
+}
+
+#[test]
+fn an_amount_among_unknown_words_is_in_doubt_beside_a_plain_one() {
+    let main = format!("<p>Kaina su kodu <b class=price>24 €</b><p>30 €</p>{BUY}");
+    assert_eq!(doubt(&page("", &main), "price"), "Rival: 24.00 or 30.00");
 }

@@ -20,6 +20,7 @@ fn a_heading_a_price_and_a_button_are_a_product() {
             ("<title>Kettle</title><h2>Kettle</h2><p>€30</p><button>Buy</button>", "30.00 EUR"),
             ("<title>Hearth</title><h2>Kettle</h2><p>€30</p><button>Buy</button>", "30.00 EUR"),
             ("<p>Cart <b class=price>€12</b></p><h1>Kettle</h1><p>€30</p><button>Buy</button>", "30.00 EUR"),
+            ("<h1>Kettle</h1><h3>From €30 <a href=/store>Buy</a></h3>", "30.00 EUR"),
             ("<h1>Maintenance kit</h1><p>€30</p><button>Buy</button>", "30.00 EUR"),
             ("<h1>Kettle</h1><span class=price>€30</span>", "30.00 EUR"),
         ],
@@ -29,6 +30,7 @@ fn a_heading_a_price_and_a_button_are_a_product() {
 #[test]
 fn other_amounts_are_not_the_price() {
     let details = [
+        "<p>11G-P4-2384-KR</p><p>€30</p>",
         "<p>Save €10</p><p>€30</p>",
         "<p><i>Free delivery</i> <b>€30</b></p>",
         "<p>€30</p><p class=price>or 4 payments of <b>€7.50</b></p>",

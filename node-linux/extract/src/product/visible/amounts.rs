@@ -63,7 +63,9 @@ fn read(outline: &Outline<'_>, piece: usize, follows_amount: bool, locale: &Loca
     let is_bare = letters(text) == 0;
     // Some currencies are single letters, which count only beside a number. Among words they name models: `Audi Q5`.
     let is_plain = || has_currency(&text.replace(char::is_numeric, "")) || PRICE.occur_in(outline.lower(&only(piece)));
-    if letters(text) > 3 && !(has_currency(text) && is_plain()) {
+    // A part number may end like a currency: `11G-P4-2384-KR`.
+    let is_code = || !text.contains(' ') && text.matches('-').count() > 1;
+    if letters(text) > 3 && (!(has_currency(text) && is_plain()) || is_code()) {
         return None;
     }
 

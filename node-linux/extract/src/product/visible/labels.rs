@@ -13,7 +13,8 @@ use super::{
 };
 use crate::{
     money::has_currency,
-    words::{CONDITION_START, EACH, MEASURE, PER, first_word},
+    text::is_block,
+    words::{CONDITION_START, EACH, FREE, MEASURE, PER, first_word, words},
 };
 
 /// Longest label, and longest condition, in characters. A longer text is a sentence about something else.
@@ -34,6 +35,8 @@ pub(crate) enum Tax {
 pub(super) struct Labels<'a> {
     /// The text before it that belongs to it.
     label: &'a str,
+    /// Whether the label is a line of its own, without a colon.
+    is_label_above: bool,
     /// Its own text, before and from its number.
     before: &'a str,
     rest: &'a str,
@@ -65,8 +68,15 @@ impl<'a> Labels<'a> {
         };
         let start = (start..pieces.start).rfind(has_amount).map_or(start, |piece| piece + 1);
         let label = outline.lower(&(start..pieces.start));
-        let is_badge = label.ends_with('%') || BADGE.find(label).is_some_and(|(_, rest)| rest.len() <= 1);
-        let label = if is_badge || label.chars().count() > LABEL_MAX { "" } else { label };
+        let line = |piece| {
+            outline
+                .around(piece)
+                .find(|it| is_block(*it.element) && !matches!(it.tag(), "td" | "th" | "dt" | "dd"))
+                .map(|it| it.index)
+        };
+        let is_label_above = !label.is_empty() && !label.ends_with([':', '：']) && line(previous) != line(amount.piece);
+        let label =
+            if label.ends_with('%') || is_badge(label) || label.chars().count() > LABEL_MAX { "" } else { label };
 
         let text = outline.lower(pieces);
         let (before, rest) = text.split_at(start_of_number(text, amount));
@@ -78,7 +88,7 @@ impl<'a> Labels<'a> {
             .is_some_and(|it| it.pieces.end == pieces.end + 1 && it.pieces.len() <= pieces.len() + 2);
         let is_amount = page.amounts.get(position + 1).is_some_and(|it| it.pieces.start == pieces.end);
         let has_next = !is_amount && (is_in_line || next.starts_with('/'));
-        Self { label, before, rest, next: if has_next { next } else { "" } }
+        Self { label, is_label_above, before, rest, next: if has_next { next } else { "" } }
     }
 
     /// Returns whether one of the phrases stands before the amount.
@@ -119,22 +129,32 @@ impl<'a> Labels<'a> {
     pub(super) fn name_other_subject(&self) -> bool {
         let after = self.trailer();
         let follows = |words: &Phrases| words.find(&after).is_some_and(|(gap, _)| is_currency(gap));
-        let is_instalment = [self.label, self.before, self.rest].iter().any(|text| {
+        let is_multiplied = |text: &str| {
             text.split_once(['x', '×']).is_some_and(|(count, rest)| {
-                count.trim_end().ends_with(char::is_numeric) && !rest.trim_start().starts_with(char::is_numeric)
+                count.trim_end().ends_with(char::is_numeric)
+                    && !has_currency(count)
+                    && !rest.trim_start().starts_with(char::is_numeric)
             })
-        });
-        // "2 years warranty" may also be a badge above the price.
-        let is_service =
-            SERVICE.occur_in(self.before) || (SERVICE.occur_in(self.label) && !self.label.contains(char::is_numeric));
+        };
         (follows(&AFTER_OTHER_AMOUNT) && !follows(&BADGE))
             || follows(&THRESHOLD)
-            || is_instalment
-            || is_service
+            || [self.label, self.before, self.rest].into_iter().any(is_multiplied)
             || self.before.starts_with(['+', '-'])
             || (self.before.starts_with('(') && self.tax() != Some(Tax::Gross))
             || CART.strip(self.label).is_some()
-            || self.have(&BEFORE_OTHER_AMOUNT)
+            || is_other_subject(self.before)
+            || (!self.is_label_above && is_other_subject(self.label))
+    }
+
+    /// Returns whether the line above names another subject. "Fast delivery" may also be a badge above the price.
+    pub(super) fn suggest_other_subject(&self) -> bool {
+        self.is_label_above && is_other_subject(self.label)
+    }
+
+    /// Counts the words before the amount in its line.
+    pub(super) fn count_words(&self) -> usize {
+        let label = if self.is_label_above { "" } else { self.label };
+        label.split(' ').chain(self.before.split(' ')).filter(|it| it.contains(char::is_alphabetic)).count()
     }
 
     /// Returns what the nearest words say about the tax.
@@ -168,6 +188,17 @@ fn start_of_number(text: &str, amount: &VisibleAmount) -> usize {
         && !has_currency(text.get(..first).unwrap_or_default())
         && number.chars().next() == amount.price.money.amount.chars().next();
     if is_count { text.len() - number.len() } else { first }
+}
+
+/// Returns whether a label names postage, a saving or a service that is not included in the amount.
+fn is_other_subject(label: &str) -> bool {
+    let is_included = |(before, _): (&str, &str)| words(before).next_back().is_some_and(|word| FREE.has(&word));
+    (BEFORE_OTHER_AMOUNT.occur_in(label) || SERVICE.find(label).is_some_and(|it| !is_included(it))) && !is_badge(label)
+}
+
+/// Returns whether a label ends in words such as "Free delivery".
+fn is_badge(label: &str) -> bool {
+    BADGE.find(label).is_some_and(|(_, rest)| rest.trim().len() <= 1)
 }
 
 fn is_currency(gap: &str) -> bool {

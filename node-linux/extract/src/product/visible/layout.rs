@@ -295,8 +295,10 @@ impl Layout {
             it.linked_text |= link && !part.pieces.is_empty();
             it.heading |= part.is_heading();
             it.linked_image |= link && it.image;
+            // In `<h3>From €30 <a>Buy</a></h3>`, the link is no title.
+            let is_title = part.is_heading() && (!it.amount || self.starts_with_link(outline, part));
             it.linked_title |=
-                it.link && !part.pieces.is_empty() && (part.is_heading() || (link && TITLE_NAME.occur_in(&part.names)));
+                it.link && !part.pieces.is_empty() && (is_title || (link && TITLE_NAME.occur_in(&part.names)));
 
             let inner = *it;
             if let Some(outer) = part.parent.and_then(|parent| contents.get_mut(parent)) {

@@ -13,7 +13,7 @@ use super::{
     score::Score,
     vocabulary::{
         CART_NAME, CONDITIONAL, CONDITIONAL_NAME, CURRENT_NAME, FORMER, FORMER_NAME, OTHER_AMOUNT_NAME, PRICE,
-        PRICE_NAME, REGULAR, SERVICE, UNCONDITIONAL, UPSELL_NAME,
+        PRICE_NAME, REGULAR, UNCONDITIONAL, UPSELL_NAME,
     },
 };
 use crate::{
@@ -30,11 +30,15 @@ const RIVAL_MARGIN: f64 = 0.25;
 /// Most rivals that are examined.
 const RIVALS_MAX: usize = 20;
 
-/// Most letters beside an amount that are a label, such as "Our price", and no sentence.
+/// Most letters and words beside an amount that are a label, such as "Our price", and no sentence.
 const LABEL_LETTERS_MAX: usize = 15;
+const LABEL_WORDS_MAX: usize = 2;
 
 /// The least score of a price.
 const SCORE_MIN: f64 = -1.5;
+
+/// The least score of a clear price: `<p class=price>€30</p>` has it up to 17 pieces below the heading.
+const SCORE_CLEAR: f64 = 0.5;
 
 /// Most pieces between a price and its former price.
 const BESIDE: usize = 6;
@@ -62,6 +66,8 @@ pub(crate) struct Candidate<'a> {
     pub(crate) is_current: bool,
     /// Whether it has no words besides its currency.
     is_bare: bool,
+    /// The number of words before it in its line.
+    words: usize,
     pub(crate) score: Score,
 }
 
@@ -79,7 +85,7 @@ impl Candidate<'_> {
 
     /// Returns whether it is called a price, stands close to the heading, and nothing speaks against it.
     pub(crate) fn is_clear(&self) -> bool {
-        self.is_named && self.distance <= NEAR / 3 && self.score.value >= 0.5
+        self.is_named && self.distance <= NEAR / 3 && self.score.value >= SCORE_CLEAR
     }
 
     /// Returns whether it is called a price, and stands in or next to the nearest button that buys.
@@ -90,6 +96,11 @@ impl Candidate<'_> {
     /// Returns whether it stands where the price belongs.
     pub(crate) fn is_firm(&self) -> bool {
         self.is_clear() || self.is_at_button()
+    }
+
+    /// Returns whether it stands alone right below the heading, near a buy button. Generated names call nothing a price.
+    pub(crate) fn follows_heading(&self) -> bool {
+        self.is_plain() && self.distance <= BESIDE / 2 && self.score.value >= SCORE_CLEAR
     }
 
     pub(crate) fn is_net(&self) -> bool {
@@ -161,7 +172,11 @@ impl<'a> PriceCandidates<'a> {
     /// Returns another amount that is about as likely as the chosen one.
     pub(crate) fn rival(&self, chosen: &Candidate<'_>) -> Option<&Candidate<'a>> {
         let is_net = |it: &Candidate<'_>| self.gross(it).is_some_and(|gross| is_same(gross.money(), chosen.money()));
-        let close = self.current().filter(|it| it.score.value > chosen.score.value - RIVAL_MARGIN);
+        // Words that are not understood may set a condition, which the amount beside them lacks.
+        let is_plainer = |it: &Candidate<'_>| {
+            chosen.words > LABEL_WORDS_MAX && it.words == 0 && it.is_plain() && it.is_beside(chosen)
+        };
+        let close = self.current().filter(|it| it.score.value > chosen.score.value - RIVAL_MARGIN || is_plainer(it));
         likeliest(close.filter(|it| !is_same(it.money(), chosen.money())).take(RIVALS_MAX).filter(|it| !is_net(it)))
     }
 
@@ -261,7 +276,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
         && !page.heading().is_some_and(|it| CONDITIONAL.occur_in(outline.lower(&it.pieces)));
     let is_current = is_called(&CURRENT_NAME);
     let has_unit = labels.name_unit();
-    let may_be_service = labels.have(&SERVICE) || close.iter().any(|it| labels_checkbox(it));
+    let may_be_extra = labels.suggest_other_subject() || close.iter().any(|it| labels_checkbox(it));
 
     let mut score = Score::from_distance(distance);
     score.add("called a price", 2.0, is_named);
@@ -276,7 +291,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
     score.add("another subject", -5.0, has_other_subject);
     score.add("a condition", -2.5, has_condition);
     score.add("a unit price", -2.5, has_unit);
-    score.add("a service", -2.5, may_be_service);
+    score.add("may be an extra", -2.5, may_be_extra);
     score.add("an upsell", -1.0, close.iter().any(|it| UPSELL_NAME.occur_in(&it.names)));
 
     let is_regular = is_called(&REGULAR) || labels.have(&REGULAR);
@@ -286,13 +301,14 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
         amount,
         is_named,
         distance,
-        is_denied: has_other_subject || has_condition || has_unit || may_be_service,
+        is_denied: has_other_subject || has_condition || has_unit || may_be_extra,
         has_other_subject,
         is_in_sentence: !is_named && letters > LABEL_LETTERS_MAX,
         tax: labels.tax(),
         is_beside_button,
         is_former,
         is_regular,
+        words: labels.count_words(),
         is_current,
         is_bare: letters <= 3,
         score,

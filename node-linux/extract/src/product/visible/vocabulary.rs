@@ -54,6 +54,9 @@ pub(crate) static GROSS: Phrases = Phrases::from_meanings(&["gross"]);
 /// Other things than the product that may be "not available".
 pub(crate) static OTHER_SUBJECT: Phrases = Phrases::from_meanings(&["media", "shipping", "service", "instalment"]);
 
+/// Words with which a stock is that of the online shop.
+pub(crate) static ONLINE: Phrases = Phrases::from_meanings(&["online"]);
+
 /// The label of the stock.
 pub(crate) static STOCK_LABEL: Phrases = Phrases::from_meanings(&["stock label"]);
 

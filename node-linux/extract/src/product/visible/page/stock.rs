@@ -9,7 +9,7 @@ use super::{NEAR, Page};
 use crate::product::visible::{
     outline::{Part, only},
     score::Score,
-    vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, OTHER_SUBJECT, STOCK_LABEL},
+    vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
 };
 
 /// The least score of a statement that tells the stock: "In stock" anywhere near the heading has it.
@@ -28,6 +28,9 @@ const CHARS_MAX: usize = 70;
 const BESIDE: usize = 10;
 
 static STOCK_NAME: Phrases = Phrases::new("stock|instock|outofstock|availability|inventory|sold out|soldout");
+
+/// The name of an element that can only say "sold out", so that a style sheet must hide it at other times.
+static SOLD_OUT_NAME: Phrases = Phrases::new("sold out|soldout");
 
 /// The name of an element that stands for one of several variants.
 static CHOICE_NAME: Phrases = Phrases::new("swatch*|sizes|option|size item|size selector|size list");
@@ -67,8 +70,19 @@ impl Page<'_> {
         self.statements.first().filter(|it| it.counts())
     }
 
+    /// Returns whether more than words say "sold out": a field for the stock, a button, or the offer of a notice.
+    /// A missing buy button does not, because scripts add many.
+    pub(crate) fn bears_out(&self, sold_out: &Statement) -> bool {
+        let is_fixed = self.outline.around(sold_out.piece).take(1).any(|it| SOLD_OUT_NAME.occur_in(&it.names));
+        let has_disabled_button = !self.buttons.is_empty() && !self.can_buy;
+        (sold_out.is_field && !is_fixed)
+            || sold_out.is_button
+            || has_disabled_button
+            || self.offers_notice(sold_out.piece)
+    }
+
     /// Returns whether the page offers a notice for when the product is back, right after a piece.
-    pub(crate) fn offers_notice(&self, piece: usize) -> bool {
+    fn offers_notice(&self, piece: usize) -> bool {
         (piece..=piece + BESIDE / 2).any(|it| NOTIFY.occur_in(self.outline.lower(&only(it))))
     }
 
@@ -89,10 +103,12 @@ impl Page<'_> {
         let text = self.outline.lower(&only(piece));
         let distance = self.distance(piece);
         let is_at_button = button.is_some_and(|it| it.abs_diff(piece) <= BESIDE);
-        let is_choice = self.is_choice(piece);
+        let is_choice = self.is_choice(piece, stock);
         let is_link = self.outline.around(piece).next().is_some_and(|part| self.layout.is_linked(part.index));
         let is_brief = count_words(text) <= WORDS_MAX;
         let is_negative = stock != Stock::InStock;
+
+        let opens_text = || text.split(' ').next().and_then(Stock::from_statement).is_some();
 
         // A button far below "sold out" buys a substitute.
         let is_placed = is_field || self.heading().is_none_or(|it| it.pieces.start <= piece);
@@ -100,7 +116,7 @@ impl Page<'_> {
         let has_button = self.can_buy && !buys_substitute;
         let is_contradicted = match stock {
             Stock::OutOfStock => has_button,
-            Stock::Preorder => has_button && button != Some(piece) && (is_link || !is_brief),
+            Stock::Preorder => has_button && button != Some(piece) && (is_link || !(is_brief || opens_text())),
             Stock::InStock => false,
         };
 
@@ -112,6 +128,7 @@ impl Page<'_> {
         score.add("a buy button works", -4.6, is_contradicted);
         score.add("a buy button agrees", 1.0, stock == Stock::InStock && self.can_buy);
         score.add("one of several choices", -4.6, is_negative && is_choice);
+        score.add("a badge that is always written", -8.0, is_negative && self.is_dormant_badge(piece));
         score.add("in a link", -1.0, is_link);
         score.add("another subject", -8.0, has_other_subject(text, stock));
         score.add("another product", -8.0, self.outline.around(piece).take(6).any(|it| self.is_other_card(it)));
@@ -171,14 +188,24 @@ impl Page<'_> {
     }
 
     /// Returns whether a piece belongs to one of several variants, as in `<a><b>XL</b> Sold out</a>`.
-    fn is_choice(&self, piece: usize) -> bool {
+    fn is_choice(&self, piece: usize, stock: Stock) -> bool {
         let small = |it: &&Part<'_>| it.pieces.len() <= BESIDE && !self.layout.holds_heading(it);
         self.outline.around(piece).take(CHOICE_DEPTH).take_while(small).enumerate().any(|(depth, part)| {
             let is_control = matches!(part.tag(), "a" | "button") && part.pieces.start < piece;
-            let is_likely = part.tag() == "li" || BADGE_NAME.occur_in(&part.names);
+            let is_likely = part.tag() == "li" || (stock == Stock::OutOfStock && BADGE_NAME.occur_in(&part.names));
             let is_named = CHOICE_NAME.occur_in(&part.names) || (is_likely && self.can_buy);
             is_control || part.tag() == "label" || (is_named && depth < 3)
         })
+    }
+
+    /// Returns whether a piece is in a row of badges, such as "Sale" and "Sold out", of which a style sheet shows the
+    /// one that the name of their box selects.
+    fn is_dormant_badge(&self, piece: usize) -> bool {
+        let badge = |piece| self.outline.around(piece).next().filter(|it| BADGE_NAME.occur_in(&it.names));
+        let Some(own) = badge(piece) else { return false };
+        let mut neighbours = [piece.wrapping_sub(1), piece + 1].into_iter().filter_map(badge);
+        let is_selected = self.outline.around(piece).skip(1).take(3).any(|it| SOLD_OUT_NAME.occur_in(&it.names));
+        !is_selected && neighbours.any(|it| it.parent == own.parent && it.index != own.index)
     }
 
     /// Returns whether a part presents another product: it is a small box with a title and a link to another page.
@@ -199,7 +226,7 @@ fn has_other_subject(text: &str, stock: Stock) -> bool {
     let clause = clauses.find(|it| Stock::from_statement(it).is_some()).unwrap_or(text);
     // "Out of stock for delivery" is about the product.
     let is_subject = |(before, _): (&str, &str)| Stock::from_statement(before).is_none() && !clause.contains(':');
-    (ELSEWHERE.occur_in(text) && !text.contains("online"))
+    (ELSEWHERE.occur_in(text) && !ONLINE.occur_in(text))
         || (stock == Stock::OutOfStock && OTHER_SUBJECT.find(clause).is_some_and(is_subject))
 }
 
