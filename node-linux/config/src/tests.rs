@@ -270,6 +270,20 @@ fn no_error_repeats_a_secret_under_the_wrong_key() {
 }
 
 #[test]
+fn a_price_hint_is_a_css_selector_for_product_pages_without_fields() {
+    let load = |settings| load_text(&format!("[[scraper.sites]]\nname='a'\nstart=['http://a']\n{settings}"));
+    load("products_only=true\nprice_hint='b'").unwrap();
+    for settings in [
+        "price_hint='b'",
+        "products_only=true\nprice_hint='..'",
+        "products_only=true\nprice_hint='$.a'",
+        "products_only=true\nprice_hint='b'\nfields={}",
+    ] {
+        assert!(load(settings).unwrap_err().contains("sites[0].price_hint"), "{settings}");
+    }
+}
+
+#[test]
 fn a_site_must_make_sense() {
     let text = "[[scraper.sites]]\nname = \"a\"\nstart = [\"http://a\"]\nfollow = \"(\"\nitem = \"..\"\nkey = \"x\"\n\
                 fields = {}\npages_max = 0\n";

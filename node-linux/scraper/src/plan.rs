@@ -2,7 +2,10 @@
 
 pub(crate) mod json_path;
 
+use std::sync::mpsc::Sender;
+
 use regex::Regex;
+use scraper::Selector;
 use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
 use symphony_model::{change::reading::PAGE_READER, definition::file_name};
@@ -30,6 +33,9 @@ pub(crate) struct SitePlan {
     pub(crate) mode: Mode,
     /// Whether each start page is that of a product.
     pub(crate) products_only: bool,
+    pub(crate) price_hint: Option<Query>,
+    /// Receives the lines that explain the reading of each page, if a preview wants them.
+    pub(crate) explanations: Option<Sender<Vec<String>>>,
     /// Whether the amounts of a page are listed for a user to choose from.
     pub(crate) lists_amounts: bool,
     /// Whether the scripts of its pages run.
@@ -91,7 +97,7 @@ impl SitePlan {
 
     /// Returns whether the crawl follows the links to the variants of a product.
     pub(crate) fn finds_variants(&self) -> bool {
-        self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none()
+        self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none() && self.price_hint.is_none()
     }
 
     /// Returns whether JSONPath reads whole responses, instead of a script element.
@@ -103,6 +109,16 @@ impl SitePlan {
     /// Returns the field that a selector reads.
     pub(crate) fn field(&self, name: &str) -> Option<&FieldPlan> {
         self.fields.iter().find(|field| field.name == name)
+    }
+
+    /// Returns what the settings add to the automatic reading.
+    pub(crate) fn product_options(&self) -> product::Options<'_> {
+        let price = self.field("price").filter(|_| self.products_only && self.item.is_none());
+        product::Options {
+            price_hint: self.price_hint.as_ref().and_then(Query::css),
+            price_selector: price.and_then(|field| field.selector.as_ref()?.css()),
+            explains: self.explanations.is_some(),
+        }
     }
 
     fn try_compile(site: &Site) -> Result<Self, String> {
@@ -137,6 +153,8 @@ impl SitePlan {
             fields: fields.collect::<Result<_, _>>()?,
             mode,
             products_only: site.products_only,
+            price_hint: query("price_hint", site.price_hint.as_deref())?,
+            explanations: None,
             lists_amounts: false,
             has_browser: site.browser,
             only_named_variants: site.variants.as_deref() == Some("named"),
@@ -178,6 +196,15 @@ impl FieldPlan {
             required: field.required,
             optional: field.optional,
         })
+    }
+}
+
+impl Query {
+    fn css(&self) -> Option<&Selector> {
+        match &self.matcher {
+            Matcher::Css(selector) => Some(selector),
+            Matcher::Json(_) => None,
+        }
     }
 }
 

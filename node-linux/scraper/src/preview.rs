@@ -5,7 +5,7 @@ mod picture;
 
 use std::{
     collections::HashSet,
-    sync::{Arc, atomic::AtomicBool},
+    sync::{Arc, atomic::AtomicBool, mpsc},
     time::Duration,
 };
 
@@ -82,6 +82,8 @@ pub struct Preview {
     pub failure: Option<String>,
     /// Whether the URL has answered with a file, or with a page that has neither items nor links.
     pub may_be_list: bool,
+    /// For each page that was read automatically, lines with its candidates and the rules that chose among them.
+    pub explanations: Vec<Vec<String>>,
     is_file: bool,
     is_unreachable: bool,
     obstacle: Option<Obstacle>,
@@ -98,7 +100,10 @@ pub async fn run(
     pages_max: usize,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
-    crawl_site(site, SitePlan::compile(site)?, tls, browser, PreviewLimits { pages_max, deadline: None }, saved).await
+    let (sender, explanations) = mpsc::channel();
+    let plan = SitePlan { explanations: Some(sender), ..SitePlan::compile(site)? };
+    let preview = crawl_site(site, plan, tls, browser, PreviewLimits { pages_max, deadline: None }, saved).await?;
+    Ok(Preview { explanations: explanations.try_iter().collect(), ..preview })
 }
 
 /// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture.
@@ -207,7 +212,20 @@ fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, is_late: bool) -
     let mut findings = crawl.findings.into_list();
     // The failure repeats these.
     findings.retain(|finding| !is_unreachable || finding.severity != Severity::Warning);
-    Preview { items, sitemap, links, idle, findings, failure, may_be_list, is_file, is_unreachable, obstacle, amounts }
+    Preview {
+        items,
+        sitemap,
+        links,
+        idle,
+        findings,
+        failure,
+        may_be_list,
+        explanations: Vec::new(),
+        is_file,
+        is_unreachable,
+        obstacle,
+        amounts,
+    }
 }
 
 fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<PageItems> {

@@ -41,6 +41,14 @@ async fn the_block_of_a_preview_is_a_configuration_that_gives_the_same_item() {
 }
 
 #[tokio::test]
+async fn an_explanation_has_the_candidates_that_lost() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("saved.html"), product("Mug", "10") + "<p>€10<p>Shipping: €4.90").unwrap();
+    let (_, text, _) = symphony(folder.path(), &["preview", "saved.html", "--explain"]).await;
+    assert!(text.contains("price: 10.00 EUR, by the rule") && text.contains("  4.90 EUR"), "{text}");
+}
+
+#[tokio::test]
 async fn a_doubt_is_shown_with_both_values() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("saved.html"), product("Mug", "10") + "<p class=price>€12</p>").unwrap();

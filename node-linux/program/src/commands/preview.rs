@@ -25,6 +25,7 @@ Examples:
   symphony preview https://shop.example/oak-table       one product
   symphony preview https://shop.example/ --pages 20     the first products of a shop
   symphony preview saved.html --url https://shop.example/oak-table
+  symphony preview saved.html --explain                 why this price, and not another
   symphony preview --site shop                          a site of the configuration
   symphony preview prices.xlsx                          a supplier's price list
   symphony preview https://acme.example/prices.csv      the same behind a link
@@ -65,6 +66,9 @@ pub(crate) struct PreviewOptions {
     /// Print one item on each line, in the format of the queue
     #[arg(long)]
     json: bool,
+    /// Also print the candidates for price and stock, and why one won
+    #[arg(long, conflicts_with_all = ["json", "list"])]
+    explain: bool,
 }
 
 pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
@@ -96,7 +100,8 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
 
     let is_configured = config.scraper.sites.iter().any(|other| other.name == site.name) && options.site.is_some();
     let text = if options.json { lines(&preview.items) } else { describe(&site, &preview, is_configured) };
-    let printed = output::print(&text);
+    let explanation = if options.explain { explain(&preview) } else { String::new() };
+    let printed = output::print(&(explanation + &text));
     for warning in preview.idle.iter().cloned().chain(preview.findings.iter().map(ToString::to_string)) {
         output::complain(format_args!("warning: {}", one_line(&warning)));
     }
@@ -186,6 +191,16 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
 
 fn lines(items: &[Item]) -> String {
     items.iter().filter_map(|item| serde_json::to_string(item).ok()).map(|line| line + "\n").collect()
+}
+
+/// Returns a paragraph for each page that was read automatically.
+fn explain(preview: &Preview) -> String {
+    if preview.explanations.is_empty() {
+        return "No page was read automatically, so there are no candidates.\n\n".to_owned();
+    }
+    // The lines quote the page, which must not control the terminal.
+    let printable = |line: &String| line.replace(char::is_control, " ") + "\n";
+    preview.explanations.iter().map(|lines| lines.iter().map(printable).collect::<String>() + "\n").collect()
 }
 
 /// Returns the items, the links, and the settings to paste.

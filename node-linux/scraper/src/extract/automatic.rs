@@ -7,7 +7,7 @@ use symphony_extract::{
     money::Doubt,
     product::{Product, Products},
 };
-use symphony_model::item::{Item, Reason, Source};
+use symphony_model::item::{self, Item, Reason, Source};
 use url::Url;
 
 use super::{Request, draft::Draft, fields::url_value};
@@ -64,6 +64,14 @@ pub(super) fn drafts(request: &Request<'_>, products: Products) -> Vec<Draft> {
         let suffix = |variant: &str| if variant.is_empty() { String::new() } else { format!("#{variant}") };
         let former =
             product.former.as_deref().into_iter().chain((!is_variant || product.former.is_some()).then_some(""));
+        if request.plan.price_hint.is_some() {
+            // The page is one item, as with a selector for the price. It continues the variant that the page shows.
+            let variants = [&product.variant, &product.refined, &product.former].into_iter().flatten();
+            return Draft {
+                former_suffixes: variants.map(|it| suffix(it)).collect(),
+                ..draft_of(request.plan, product)
+            };
+        }
         Draft {
             suffix: suffix(product.variant.as_deref().unwrap_or_default()),
             former_suffixes: former.map(suffix).collect(),
@@ -90,6 +98,25 @@ pub(super) fn complete(plan: &SitePlan, draft: &mut Draft, products: &Products, 
     let product = with_same("sku").or(products.own.first().filter(|_| is_alone)).or_else(|| with_same("name"));
     if let Some(product) = product {
         add(plan, draft, product);
+    }
+    doubt_misplaced_price(plan, draft, products);
+}
+
+/// Doubts a selected price that is crossed out or outside the product's box, unless it is also the automatic one.
+fn doubt_misplaced_price(plan: &SitePlan, draft: &mut Draft, products: &Products) {
+    let automatic = products.own.first().and_then(|product| product.fields.get("price")).map(|(price, _)| price);
+    let is_misplaced = |price: &&Value| products.misplaced_prices.contains(price) && Some(*price) != automatic;
+    let Some(price) = draft.fields.get("price").filter(is_misplaced) else { return };
+    let reason = if automatic.is_some() { Reason::Rival } else { Reason::Unclear };
+    let doubt = item::Doubt::new(reason, price.clone(), automatic.cloned());
+
+    draft
+        .doubts
+        .push("price: the selected amount is crossed out or belongs to another product; pick it again".to_owned());
+    if plan.field(Item::DOUBTS).is_none()
+        && let Value::Object(doubts) = draft.fields.entry(Item::DOUBTS.to_owned()).or_insert_with(|| json!({}))
+    {
+        doubts.insert("price".to_owned(), json!(doubt));
     }
 }
 
@@ -118,7 +145,7 @@ fn add(plan: &SitePlan, draft: &mut Draft, product: &Product) {
     let mut doubts = Map::new();
     for (&name, doubt) in product.doubts.iter().filter(|(name, _)| plan.field(name).is_none()) {
         doubts.insert(name.to_owned(), json!(doubt));
-        draft.doubts.push(warning(name, doubt.reason));
+        draft.doubts.push(warning(plan, name, doubt.reason));
     }
     if !doubts.is_empty() && plan.field(Item::DOUBTS).is_none() {
         draft.fields.insert(Item::DOUBTS.to_owned(), Value::Object(doubts));
@@ -126,10 +153,13 @@ fn add(plan: &SitePlan, draft: &mut Draft, product: &Product) {
 }
 
 /// Returns a sentence without the values, so that a run can count the pages that it is about.
-fn warning(name: &str, reason: Reason) -> String {
+fn warning(plan: &SitePlan, name: &str, reason: Reason) -> String {
     let what = match reason {
         Reason::Currency => return format!("{name}: {}", Doubt::Currency),
         Reason::Separator => return format!("{name}: {}", Doubt::Separator),
+        _ if name == "price" && plan.price_hint.is_some() => {
+            return "price: `price_hint` does not point at one current price of the product; pick it again".to_owned();
+        }
         Reason::Declared | Reason::Shown => "the page and its data disagree",
         Reason::Rival if name == "price" => "several amounts could be the price",
         Reason::Rival => "the page contradicts itself",

@@ -38,10 +38,17 @@ pub(super) fn collect(request: &Request<'_>, document: &Document, content: &mut 
     let plan = request.plan;
     let locale = document.locale(request);
     let products = match &document.html {
-        Some(html) if plan.is_automatic() => product::read(html, request.url, &locale, document.deadline)?,
+        Some(html) if plan.is_automatic() => {
+            product::read_with(html, request.url, &locale, plan.product_options(), document.deadline)?
+        }
         _ => Products::default(),
     };
 
+    if let Some(explanations) = plan.explanations.as_ref().filter(|_| !products.explanation.is_empty()) {
+        let title = format!("Candidates on {}", request.page_url);
+        // The preview may have ended.
+        let _ = explanations.send([title].into_iter().chain(products.explanation.iter().cloned()).collect());
+    }
     if let Some(html) = document.html.as_ref().filter(|_| plan.lists_amounts) {
         content.amounts = product::shown_amounts(html, request.url, &locale, document.deadline)?;
     }

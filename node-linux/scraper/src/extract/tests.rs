@@ -250,3 +250,33 @@ fn a_product_page_leads_only_to_pages_like_itself() {
     let page = content("", "http://h.example/kitchen/mug", body);
     assert_eq!(urls(&page.links), ["http://h.example/kitchen/cup", "http://h.example/product/jug"]);
 }
+
+const PICKED: &str = "products_only=true\nauto=true\nfields.price={selector='.pick',type='money'}";
+
+#[test]
+fn a_hint_keeps_the_id_of_the_item() {
+    for offers in [json!({"price": 40}), json!([{"sku": "A", "price": 40}, {"sku": "B", "price": 50}])] {
+        let data = json!({"@type": "Product", "name": "Lamp", "offers": offers});
+        let page = format!("<script type=application/ld+json>{data}</script><h1>Lamp</h1><p>€40<p class=pick>€45");
+        let read = |toml| content(toml, "http://h.example/lamp", &page).items;
+        let [hinted] = &read("products_only=true\nprice_hint='.pick'")[..] else { panic!("{page}") };
+        let automatic = read("products_only=true")[0].id;
+
+        assert_eq!(hinted.item.fields["price"]["amount"], "45.00");
+        assert_eq!(hinted.id, read(PICKED)[0].id);
+        assert!(hinted.id == automatic || hinted.aliases.contains(&automatic));
+    }
+}
+
+#[test]
+fn a_selected_price_that_is_crossed_out_or_of_another_product_is_in_doubt() {
+    for (main, is_doubted) in [
+        ("<p class=price>€30<p class=pick>€40", false),
+        ("<s><b class=pick>€40</b></s> <b class=price>€30</b>", true),
+        ("<p>Sold out<div class=related><b class=pick>€40</b></div>", true),
+    ] {
+        let item = &fields(PICKED, &format!("<h1>Lamp</h1>{main}"))[0];
+        assert_eq!(item["price"]["amount"], "40.00");
+        assert_eq!(item["_doubts"]["price"].is_object(), is_doubted, "{main}");
+    }
+}
