@@ -113,6 +113,7 @@ fn the_prices_of_a_list_are_compared_with_its_cards() {
 fn words_that_advertise_the_offer_do_not_erase_its_price() {
     let offers = [
         "<div><p>Ships in 2 days<p class=price>€30</div>",
+        "<div><p>Model 13 XL<p class=price>€30</div>",
         "<div><p>Lifetime warranty<p class=price>€30</div>",
         "<p>Price incl. installation: €30",
         "<p class=price><b>30 €</b> <i>Livraison gratuite</i>",

@@ -133,6 +133,7 @@ impl<'a> Labels<'a> {
             text.split_once(['x', '×']).is_some_and(|(count, rest)| {
                 count.trim_end().ends_with(char::is_numeric)
                     && !has_currency(count)
+                    && !rest.starts_with(|it: char| it.is_ascii_alphabetic())
                     && !rest.trim_start().starts_with(char::is_numeric)
             })
         };
