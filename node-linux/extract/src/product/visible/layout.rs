@@ -10,7 +10,7 @@ use super::{
     vocabulary::{BUY, CARD_NAME, FOREIGN_NAME, OTHER_OFFERS, UPSELL_NAME},
 };
 use crate::{
-    html::{Deadline, Unreadable},
+    html::{Attributes as _, Deadline, Unreadable},
     product::{
         metadata::Metadata,
         page_urls::PageUrls,
@@ -69,7 +69,7 @@ impl Layout {
                 deadline.check()?;
             }
             let leaves =
-                || part.tag() == "a" && part.element.attr("href").is_some_and(|it| page_urls.leads_elsewhere(it));
+                || part.tag() == "a" && part.element.attribute("href").is_some_and(|it| page_urls.leads_elsewhere(it));
             linked.push(is_set(&linked, part.parent) || leaves());
             marked.push(matches!(part.tag(), "nav" | "footer" | "dialog") || FOREIGN_NAME.occur_in(&part.names));
         }
@@ -295,8 +295,10 @@ impl Layout {
             it.linked_text |= link && !part.pieces.is_empty();
             it.heading |= part.is_heading();
             it.linked_image |= link && it.image;
+            // In `<h3>From €30 <a>Buy</a></h3>`, the link is no title.
+            let is_title = part.is_heading() && (!it.amount || self.starts_with_link(outline, part));
             it.linked_title |=
-                it.link && !part.pieces.is_empty() && (part.is_heading() || (link && TITLE_NAME.occur_in(&part.names)));
+                it.link && !part.pieces.is_empty() && (is_title || (link && TITLE_NAME.occur_in(&part.names)));
 
             let inner = *it;
             if let Some(outer) = part.parent.and_then(|parent| contents.get_mut(parent)) {
