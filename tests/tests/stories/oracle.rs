@@ -1,0 +1,244 @@
+//! What the user must see and be told, derived from the pages that the shops have served.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    notices::{Expected, Notice},
+    page::{Currency, Fault, Page, Price, Style},
+    series::{Series, Wishes},
+};
+
+/// Checks in a row after which a failure is told.
+const FAILURES_TOLD: usize = 2;
+
+/// Why a check has not read the product.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    Blocked,
+    Failed,
+    Missing,
+    NoProduct,
+    OtherProduct,
+}
+
+/// What the user has done with a product.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tracking {
+    Active,
+    Paused,
+    Removed,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Offer {
+    /// None on a sold-out page that shows no price.
+    pub(crate) price: Option<Price>,
+    pub(crate) is_in_stock: bool,
+}
+
+/// A product that the user has added.
+#[derive(Clone)]
+pub(crate) struct Tracked {
+    /// The name that the program has given it.
+    pub(crate) name: String,
+    pub(crate) shop: usize,
+    pub(crate) title: String,
+    pub(crate) variant: Option<usize>,
+    pub(crate) wishes: Wishes,
+    pub(crate) tracking: Tracking,
+    pub(crate) history: History,
+}
+
+/// What the checks of a product have found.
+#[derive(Clone, Default)]
+pub(crate) struct History {
+    /// The offers of all good checks.
+    pub(crate) offers: Vec<Offer>,
+    /// The causes of the checks since the last good one.
+    pub(crate) failures: Vec<Cause>,
+    pub(crate) is_gone: bool,
+    /// The prices since the last change of the currency.
+    pub(crate) series: Series,
+    /// All prices. Whether those from before a time in another currency still count is left to the program.
+    by_currency: BTreeMap<Currency, Series>,
+}
+
+/// A failure at a shop of which the user has been told.
+#[derive(Clone)]
+struct Outage {
+    shop: usize,
+    cause: Cause,
+    /// The products that have had a good check since.
+    read_since: BTreeSet<usize>,
+}
+
+/// The tracked products of a story, by their numbers. A clone is a backup.
+#[derive(Clone, Default)]
+pub(crate) struct Oracle {
+    pub(crate) products: BTreeMap<usize, Tracked>,
+    outages: Vec<Outage>,
+    /// The shops at which a failing product has been paused or removed, or has changed its cause. Which mail covers
+    /// such a product is left to the program.
+    tangled_shops: BTreeSet<usize>,
+}
+
+impl Oracle {
+    pub(crate) fn product(&mut self, product: usize) -> &mut Tracked {
+        self.products.get_mut(&product).expect("the product was added")
+    }
+
+    /// Returns the notices that a check of this page causes.
+    pub(crate) fn check(&mut self, product: usize, page: &Page) -> Vec<Expected> {
+        let tracked = self.product(product);
+        if let Some(cause) = tracked.cause(page) {
+            return self.fail(product, cause).into_iter().collect();
+        }
+        let mut notices = match offer(page, tracked.variant) {
+            Some(offer) => tracked.read(product, offer),
+            None => tracked.vanish(product).into_iter().collect(),
+        };
+        notices.extend(self.recover(product));
+        notices
+    }
+
+    /// Pauses, resumes or removes a product.
+    pub(crate) fn set_tracking(&mut self, product: usize, tracking: Tracking) {
+        self.product(product).tracking = tracking;
+        self.tangle(product);
+    }
+
+    /// Takes the product on a page as the successor. That may end an outage, of which the user need not hear.
+    pub(crate) fn accept(&mut self, product: usize, page: &Page) -> Option<Expected> {
+        let notice = self.recover(product).map(|expected| expected.notice.optional());
+        let tracked = self.product(product);
+        tracked.title = page.title().to_owned();
+        tracked.history = History::default();
+        notice
+    }
+
+    fn fail(&mut self, product: usize, cause: Cause) -> Option<Expected> {
+        if self.product(product).history.failures.last() != Some(&cause) {
+            self.tangle(product);
+        }
+        let tracked = self.product(product);
+        let shop = tracked.shop;
+        tracked.history.failures.push(cause);
+        if tracked.history.failures.ends_with(&[Cause::Missing; FAILURES_TOLD]) {
+            return tracked.vanish(product);
+        }
+        if tracked.history.failures.len() < FAILURES_TOLD {
+            return None;
+        }
+
+        if self.tangled_shops.contains(&shop) {
+            return Some(Notice::Unreadable { shop }.optional());
+        }
+        if self.outages.iter().any(|outage| self.covers(outage, product)) {
+            return None;
+        }
+        self.outages.push(Outage { shop, cause, read_since: BTreeSet::new() });
+        Some(Notice::Unreadable { shop }.required())
+    }
+
+    fn recover(&mut self, product: usize) -> Option<Expected> {
+        let tracked = self.product(product);
+        let shop = tracked.shop;
+        let has_failed = !std::mem::take(&mut tracked.history.failures).is_empty();
+        if self.tangled_shops.contains(&shop) {
+            return has_failed.then(|| Notice::Readable { shop }.optional());
+        }
+
+        for outage in &mut self.outages {
+            outage.read_since.insert(product);
+        }
+        let has_ended =
+            |outage: &Outage| outage.shop == shop && !self.products.keys().any(|it| self.covers(outage, *it));
+        let ended = self.outages.iter().position(has_ended)?;
+        self.outages.remove(ended);
+        Some(Notice::Readable { shop }.required())
+    }
+
+    fn covers(&self, outage: &Outage, product: usize) -> bool {
+        let tracked = &self.products[&product];
+        tracked.shop == outage.shop
+            && tracked.history.failures.last() == Some(&outage.cause)
+            && !outage.read_since.contains(&product)
+    }
+
+    fn tangle(&mut self, product: usize) {
+        let tracked = &self.products[&product];
+        if !tracked.history.failures.is_empty() {
+            self.tangled_shops.insert(tracked.shop);
+        }
+    }
+}
+
+impl Tracked {
+    /// Returns why a page does not show this product.
+    pub(crate) fn cause(&self, page: &Page) -> Option<Cause> {
+        match page.fault {
+            Some(Fault::Status(404 | 410)) => Some(Cause::Missing),
+            Some(Fault::Status(403 | 429)) => Some(Cause::Blocked),
+            Some(Fault::Status(_)) => Some(Cause::Failed),
+            Some(Fault::RedirectToCategory) => Some(Cause::NoProduct),
+            None => (page.title() != self.title).then_some(Cause::OtherProduct),
+        }
+    }
+
+    /// Returns the last known price.
+    pub(crate) fn price(&self) -> Option<Price> {
+        self.history.offers.iter().rev().find_map(|offer| offer.price)
+    }
+
+    /// Returns whether the target is in another currency than the price.
+    pub(crate) fn is_target_muted(&self) -> bool {
+        self.wishes.target.zip(self.price()).is_some_and(|(target, price)| target.currency != price.currency)
+    }
+
+    pub(crate) fn set_wishes(&mut self, wishes: Wishes) {
+        if wishes.target != self.wishes.target {
+            self.history.series.note_new_target();
+            self.history.by_currency.values_mut().for_each(Series::note_new_target);
+        }
+        self.wishes = wishes;
+    }
+
+    /// Returns the notices that a good check causes.
+    pub(crate) fn read(&mut self, product: usize, offer: Offer) -> Vec<Expected> {
+        let was_muted = self.is_target_muted();
+        let was_sold_out = self.history.offers.last().is_some_and(|last| !last.is_in_stock);
+        if self.price().zip(offer.price).is_some_and(|(old, new)| old.currency != new.currency) {
+            self.history.series = Series::default();
+        }
+        self.history.offers.push(offer);
+
+        let mut alert = offer.price.filter(|_| offer.is_in_stock).and_then(|price| {
+            let is_back = was_sold_out && self.wishes.back;
+            let by_recent = self.history.series.push(price, self.wishes);
+            let by_all = self.history.by_currency.entry(price.currency).or_default().push(price, self.wishes);
+            let notice = Notice::Offer { product, price };
+            (is_back || by_recent || by_all)
+                .then_some(Expected { notice, is_required: is_back || (by_recent && by_all) })
+        });
+        if std::mem::take(&mut self.history.is_gone) {
+            alert = Some(Notice::Returned { product }.required());
+        }
+
+        let muted = (self.is_target_muted() && !was_muted).then(|| Notice::Currency { shop: self.shop }.required());
+        alert.into_iter().chain(muted).collect()
+    }
+
+    fn vanish(&mut self, product: usize) -> Option<Expected> {
+        let was_gone = std::mem::replace(&mut self.history.is_gone, true);
+        (!was_gone).then(|| Notice::Gone { product }.required())
+    }
+}
+
+/// Returns the chosen variant if the page lists it. Without a choice: the cheapest in stock, else the cheapest.
+pub(crate) fn offer(page: &Page, chosen: Option<usize>) -> Option<Offer> {
+    let variants = chosen.map_or(&page.variants[..], |place| &page.variants[place..=place]);
+    let listed = variants.iter().filter(|variant| variant.is_listed);
+    let best = listed.min_by_key(|variant| (!variant.is_in_stock, variant.cents))?;
+    let shows_price = best.is_in_stock || page.style != Style::Plain;
+    Some(Offer { price: shows_price.then(|| page.price(best.cents)), is_in_stock: best.is_in_stock })
+}
