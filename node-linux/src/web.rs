@@ -45,10 +45,10 @@ pub async fn serve(
     others: Router,
     shutdown: CancellationToken,
 ) -> std::io::Result<()> {
-    live::serve([listener.into()], web.into(), None, others, shutdown).await
+    live::serve([listener.into()], web.into(), others, shutdown).await
 }
 
 /// Returns the routes of the web role.
 pub fn router(web: WebState) -> Router {
-    live::router(web.into(), None)
+    live::router(web.into())
 }

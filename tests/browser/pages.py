@@ -76,7 +76,7 @@ def test_a_page_outlives_a_node_that_is_killed_or_frozen(browser):
             expect(page.locator("#connection")).to_have_text("Live, through the manager")
             expect(page.locator("#timeline")).to_contain_text("was silent for")
             expect(page.locator(f"#node-{old['node']} .alarm")).to_contain_text("No answer")
-            expect(page.get_by_role("link", name="Files")).to_have_attribute("href", f"{roles.manager}/app/files")
+            expect(page.get_by_role("link", name="Files", include_hidden=True)).to_have_attribute("href", f"{roles.manager}/app/files")
 
             roles.start(old["node"])
             expect(page.locator(".members .bad, .alarm")).to_have_count(0)
@@ -192,6 +192,7 @@ def test_pages_work_without_javascript(browser):
         page.get_by_role("button", name=f"Stop node {old}").click()
         expect(page.locator(f"#node-{old} .badge")).to_have_text("stopped")
         reload_until(page, ".summary.good", 1)
+        page.locator("nav summary").click()
         page.get_by_role("link", name="Pipeline").click()
         expect(page.locator(".flow li")).to_have_count(8)
         dev.leader()

@@ -340,7 +340,12 @@ def press(page, name):
 
 
 def follow(page, name):
-    page.locator("body > header").get_by_role("link", name=name).first.click()
+    header = page.locator("body > header")
+    link = header.get_by_role("link", name=name, include_hidden=True).first
+    link.wait_for(state="attached")
+    if not link.is_visible():
+        header.get_by_text("More").click()
+    link.click()
 
 
 def upload(page, label, name, content):

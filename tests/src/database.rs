@@ -15,6 +15,7 @@ mod mails;
 mod migrations;
 mod pages;
 mod prices;
+mod problems;
 mod products;
 mod races;
 mod retention;
@@ -61,6 +62,7 @@ pub fn cases() -> Vec<Case> {
         dead_files::cases(),
         dead_letters::cases(),
         mails::cases(),
+        problems::cases(),
         traces::cases(),
     ]
     .concat()

@@ -42,6 +42,7 @@ mod mails {
     mod claims;
     pub(crate) mod outbox;
     mod settled;
+    pub(crate) mod stuck;
 }
 
 /// Who may write, and the proof that writes work.
@@ -178,10 +179,12 @@ pub use self::{
         queue::{FetchedFile, NextList},
         steps::ListStep,
     },
+    mails::stuck::StuckNotices,
     products::matches::MatchChoice,
     schema::check::check,
     search::scan::ItemScan,
     sites::summary::RunSummary,
+    status::DeadCounts,
     store::Store,
     transfer::{
         backup::{BackupInfo, backup, backup_has_items, prepare_restore},

@@ -1,9 +1,15 @@
-//! Numbers of rows, in constant time.
+//! Numbers of rows, in constant time, and the sites that need a person.
+
+use std::collections::{HashMap, HashSet};
 
 use serde::Deserialize;
-use symphony_model::records::{Counts, Rates};
+use symphony_model::{
+    records::{Counts, Rates},
+    run::{Condition, RunResult},
+};
 use symphony_protocols::sql::DatabaseError;
 
+use crate::query::value;
 use crate::store::Store;
 
 /// Most rows that are counted. More are estimated.
@@ -39,6 +45,37 @@ const PROBLEMS: &str = "
         SELECT 1 FROM dead_letters UNION ALL SELECT 1 FROM dead_files UNION ALL SELECT 1 FROM mails WHERE state = 'dead'
         UNION ALL SELECT 1 FROM list_links WHERE error IS NOT NULL
         UNION ALL SELECT 1 FROM price_lists WHERE state IN ('held', 'refused') LIMIT $1) AS problems";
+
+const DEAD: &str = "SELECT
+    (SELECT COUNT(*) FROM (SELECT 1 FROM dead_letters LIMIT $1) AS first) AS letters,
+    (SELECT COUNT(*) FROM (SELECT 1 FROM dead_files LIMIT $1) AS first) AS files,
+    (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'dead' LIMIT $1) AS first) AS mails";
+
+const BROKEN_OR_OVERDUE: &str = "
+    SELECT name, result FROM sites
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND (
+        condition = $2 OR overdue_at_ms < (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)))";
+
+const WITHOUT_ITEMS: &str = "
+    SELECT value ->> 0 AS site FROM jsonb_array_elements($1::jsonb)
+    WHERE NOT EXISTS (SELECT 1 FROM items WHERE gone_at_ms IS NULL AND items.site = value ->> 0)";
+
+/// The numbers of what the pipeline has given up.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+pub struct DeadCounts {
+    /// Messages that cannot be stored.
+    pub letters: u64,
+    /// Files that cannot be fetched or stored.
+    pub files: u64,
+    /// Mails and requests that cannot be sent.
+    pub mails: u64,
+}
+
+#[derive(Deserialize)]
+struct LastRunRow {
+    name: String,
+    result: Option<RunResult>,
+}
 
 #[derive(Default, Deserialize)]
 struct EstimatesRow {
@@ -82,6 +119,29 @@ impl Store {
     /// Returns the number of dead letters, mails and files, and of price lists that need an operator, up to `limit`.
     pub async fn problem_count(&self, limit: u64) -> Result<u64, DatabaseError> {
         Ok(self.read(PROBLEMS, &[&limit]).await?.value()?.unwrap_or_default())
+    }
+
+    /// Returns the numbers of dead letters, files and mails, each up to 10,000.
+    pub async fn dead_counts(&self) -> Result<DeadCounts, DatabaseError> {
+        Ok(self.read(DEAD, &[&COUNTED_MAX]).await?.first()?.unwrap_or_default())
+    }
+
+    /// Returns those of some sites that are broken or overdue, each with its last run.
+    pub async fn broken_or_overdue_sites(
+        &self,
+        names: &[&str],
+    ) -> Result<HashMap<String, Option<RunResult>>, DatabaseError> {
+        let names = value::keys(names.iter())?;
+        let rows: Vec<LastRunRow> =
+            self.read(BROKEN_OR_OVERDUE, &[&names, &(Condition::Broken as i64)]).await?.all()?;
+        Ok(rows.into_iter().map(|row| (row.name, row.result)).collect())
+    }
+
+    /// Returns those of some sites that have no item on offer.
+    pub async fn sites_without_items(&self, names: &[&str]) -> Result<HashSet<String>, DatabaseError> {
+        let names = value::keys(names.iter())?;
+        let found: Vec<String> = self.read(WITHOUT_ITEMS, &[&names]).await?.column()?;
+        Ok(found.into_iter().collect())
     }
 }
 

@@ -6,7 +6,8 @@
 //! - `ui`: the pages under `/app`. Their forms call the API.
 //! - `api`: the routes under `/v1`.
 //! - `leader`: the tasks of the leader, such as reading price lists. `background`: the tasks of every node.
-//! - `managers`: requests from this node to the managers. `watchlist`: puts the tracked products together.
+//! - `managers`: requests from this node to the managers. `problems`: everything that needs a person.
+//! - `watchlist`: puts the tracked products together.
 //! - `state`: the handles that all handlers and tasks share.
 //! - `schedule`: which scraper runs which site. `alerting`: the links in alerts.
 //! - `definitions`: this node's copy of the sites, feeds and rules.
@@ -25,6 +26,7 @@ pub mod leadership;
 mod managers;
 pub mod metric_help;
 mod node;
+mod problems;
 mod schedule;
 mod server;
 mod state;

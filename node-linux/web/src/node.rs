@@ -175,6 +175,7 @@ impl WebNode {
         let mut state =
             WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health, manager_openapi);
         state.lists_read = lists_read;
+        state.own_queue = own_queue;
         if let Some(front) = &front {
             prepare_only_node(&commander, &database).await;
             state = state.standalone(format!("{scheme}://{}", config::reachable(listen::address(front)?)));
@@ -188,7 +189,7 @@ impl WebNode {
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
         let comparison = stop.run_until_cancelled(Box::pin(comparison));
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
-        let frames = Frames { web: state.clone(), own_queue: own_queue.clone() };
+        let frames = Frames { web: state.clone() };
         let previews = managers::preview_routes().into_router().with_state(managers.clone());
         let previews = require_token(previews, state.bearer.clone());
         let api = api::router(&state).with_state(state.clone()).merge(previews.clone());
@@ -205,7 +206,7 @@ impl WebNode {
 
         // Run until `shutdown`. The server stops only after the leadership is handed over.
         let server = async {
-            let served = serve([listener].into_iter().chain(front), state, own_queue, routes, stop.clone()).await;
+            let served = serve([listener].into_iter().chain(front), state, routes, stop.clone()).await;
             // If the server fails, stop the node.
             shutdown.cancel();
             served

@@ -3,13 +3,12 @@
 //! Every node answers reads. Only the promoted leader accepts writes. The others answer 421 with the leader that they
 //! know.
 
-use std::{io, sync::Arc};
+use std::io;
 
 use axum::{Router, middleware};
 use futures_util::future::try_join_all;
 use symphony_pipeline::access;
 use symphony_protocols::{
-    broker::Broker,
     http::{self, Listener},
     task,
 };
@@ -28,7 +27,6 @@ use crate::{
 pub async fn serve(
     listeners: impl IntoIterator<Item = Listener>,
     web: WebState,
-    own_queue: Option<Arc<dyn Broker>>,
     others: Router,
     shutdown: CancellationToken,
 ) -> io::Result<()> {
@@ -46,9 +44,7 @@ pub async fn serve(
         task::spawn(watchlist::run(web.clone())),
         task::spawn(general_settings::run(web.clone())),
     ];
-    let routes = router(web.clone(), own_queue)
-        .merge(others)
-        .layer(middleware::from_fn_with_state(web.clone(), ui::in_own_zone));
+    let routes = router(web.clone()).merge(others).layer(middleware::from_fn_with_state(web.clone(), ui::in_own_zone));
     let routes = access::protect(routes, &web.config, web.database.clone(), web.bearer.clone());
     let serve =
         |listener| http::serve(access::with_host_policy(listener, &web.config), routes.clone(), shutdown.clone());
@@ -58,8 +54,8 @@ pub async fn serve(
     served
 }
 
-/// Returns the routes of the web role. The menu of the pages counts the dead letters of `own_queue`.
-pub fn router(web: WebState, own_queue: Option<Arc<dyn Broker>>) -> Router {
+/// Returns the routes of the web role.
+pub fn router(web: WebState) -> Router {
     let operations = http::operations(&web.health);
-    api::router(&web).merge(ui::routes(Frames { web: web.clone(), own_queue })).with_state(web).merge(operations)
+    api::router(&web).merge(ui::routes(Frames { web: web.clone() })).with_state(web).merge(operations)
 }

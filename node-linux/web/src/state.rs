@@ -11,12 +11,15 @@ use std::{
 use axum::extract::FromRef;
 use symphony_config::Config;
 use symphony_pipeline::{access::password::Passwords, leader_api::LeaderApi, preferences::General};
-use symphony_protocols::http::{Bearer, Health};
+use symphony_protocols::{
+    broker::Broker,
+    http::{Bearer, Health},
+};
 use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle};
-use crate::{alerting::Alerting, definitions::Defined, schedule::Scheduler};
+use crate::{alerting::Alerting, definitions::Defined, problems::RecentProblems, schedule::Scheduler};
 
 /// Most disagreements in the log and in the status.
 const DISAGREEMENTS_MAX: usize = 20;
@@ -50,6 +53,9 @@ pub struct WebState {
     /// This node's copy of the general settings.
     pub(crate) general: watch::Sender<General>,
     pub(crate) passwords: Passwords,
+    /// A queue of this process. Its dead letters are not in the database.
+    pub(crate) own_queue: Option<Arc<dyn Broker>>,
+    pub(crate) recent_problems: RecentProblems,
     pub(crate) lists_read: ListsRead,
     /// Whether this is the only node of `symphony serve`.
     pub(crate) is_standalone: bool,
@@ -88,6 +94,8 @@ impl WebState {
             clock_steps: Arc::default(),
             general,
             passwords: Passwords::default(),
+            own_queue: None,
+            recent_problems: RecentProblems::default(),
             lists_read: ListsRead::default(),
             is_standalone: false,
         }

@@ -5,6 +5,7 @@ mod backup;
 mod clock;
 mod data;
 mod mail;
+mod problems;
 mod retention;
 mod start;
 
@@ -35,6 +36,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         clock::trials(),
         data::trials(),
         mail::trials(),
+        problems::trials(),
         retention::trials(),
         start::trials(),
     ]

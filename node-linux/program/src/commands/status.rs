@@ -1,4 +1,4 @@
-//! `symphony status`: leader, members and pipeline on one screen.
+//! `symphony status`: leader, members, pipeline and problems on one screen.
 
 use std::{
     fmt::Write as _,
@@ -47,6 +47,8 @@ struct StatusReport {
     pipeline_error: Option<String>,
     /// Where the files of nodes or scrapers disagree about a site, a feed or a rule.
     disagreements: Vec<String>,
+    /// None unless a web node has read them from the database.
+    problems: Option<ProblemList>,
 }
 
 /// A part of a web node's answer to `GET /v1/status`.
@@ -56,6 +58,24 @@ struct WebStatus {
     promoted: bool,
     leader_url: Option<String>,
     disagreements: Vec<String>,
+    problems: Option<ProblemList>,
+}
+
+/// The number on the Problems page, and its first entries.
+#[derive(Deserialize, Serialize)]
+struct ProblemList {
+    total: u64,
+    entries: Vec<ProblemEntry>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct ProblemEntry {
+    kind: String,
+    title: String,
+    cause: String,
+    remedy: String,
+    page: String,
+    count: u64,
 }
 
 pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> ExitCode {
@@ -79,19 +99,25 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
 
 async fn fetch(client: &WebClient, url: &str) -> Result<StatusReport, ClientError> {
     let cluster = client.get_json(url, "/v1/cluster", TIMEOUT);
-    let (cluster, pipeline, disagreements) = tokio::join!(cluster, client.pipeline(url), disagreements(client, url));
+    let (cluster, pipeline, web) = tokio::join!(cluster, client.pipeline(url), web_status(client, url));
     let error = pipeline.as_ref().err().filter(|error| !matches!(error, ClientError::Refused { status: 404, .. }));
-    Ok(StatusReport { cluster: cluster?, pipeline_error: error.map(explain), pipeline: pipeline.ok(), disagreements })
+    Ok(StatusReport {
+        cluster: cluster?,
+        pipeline_error: error.map(explain),
+        pipeline: pipeline.ok(),
+        disagreements: web.disagreements,
+        problems: web.problems,
+    })
 }
 
-/// Returns where files disagree. Only the leader knows which scrapers are away, so its answer is preferred.
-async fn disagreements(client: &WebClient, url: &str) -> Vec<String> {
+/// Returns the status of a web node. If files disagree, it asks the leader, which alone knows which scrapers are away.
+async fn web_status(client: &WebClient, url: &str) -> WebStatus {
     let client = client.for_reading();
     let ask = async |url: &str| client.get_json::<WebStatus>(url, "/v1/status", WEB_TIMEOUT).await;
     let own = ask(url).await.unwrap_or_default();
-    match own.leader_url.filter(|_| !own.promoted && !own.disagreements.is_empty()) {
-        Some(leader) => ask(&leader).await.map_or(own.disagreements, |status| status.disagreements),
-        None => own.disagreements,
+    match own.leader_url.clone().filter(|_| !own.promoted && !own.disagreements.is_empty()) {
+        Some(leader) => ask(&leader).await.unwrap_or(own),
+        None => own,
     }
 }
 
@@ -167,6 +193,21 @@ fn text(report: &StatusReport) -> String {
     }
     if let Some(error) = &report.pipeline_error {
         let _ = writeln!(text, "\nPipeline {}", Cell::styled(error, BAD));
+    }
+    text.extend(report.problems.as_ref().map(problems_text));
+    text
+}
+
+fn problems_text(ProblemList { total, entries }: &ProblemList) -> String {
+    let number = if *total == 0 { Cell::plain("none") } else { Cell::styled(total, BAD) };
+    let mut text = format!("Problems {number}\n");
+    for ProblemEntry { title, cause, remedy, .. } in entries {
+        let _ = writeln!(text, "  {}: {}\n    {}", Cell::styled(title, BAD), Cell::plain(cause), Cell::plain(remedy));
+    }
+
+    let unlisted = total.saturating_sub(entries.iter().map(|entry| entry.count).sum());
+    if unlisted > 0 {
+        let _ = writeln!(text, "  And {unlisted} more on the Problems page.");
     }
     text
 }

@@ -11,14 +11,23 @@ use symphony_model::records::Counts;
 use symphony_protocols::http::health::Readiness;
 use symphony_service::{Routes, openapi::Operation};
 
-use crate::WebState;
+use crate::{
+    WebState,
+    problems::{self, ProblemEntry, ProblemSummary},
+};
+
+/// Most problems that the status lists.
+const PROBLEMS_LISTED_MAX: usize = 20;
 
 /// Responses must not be cached, because the next election changes them.
 const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "no-store")];
 
 pub(crate) fn routes() -> Routes<WebState> {
     Routes::new().route(
-        Operation::get::<Status>("/v1/status", "Get the leader that this node knows, and the numbers of rows"),
+        Operation::get::<Status>(
+            "/v1/status",
+            "Get the leader that this node knows, the numbers of rows, and the problems",
+        ),
         status,
     )
 }
@@ -40,12 +49,32 @@ struct Status {
     pulse: Option<String>,
     /// Where the files of nodes or scrapers disagree about a site, a feed or a rule: the first 20, in words.
     disagreements: Vec<String>,
+    /// None while the database is unavailable.
+    problems: Option<ProblemList>,
+}
+
+/// Everything that needs a person, as on the Problems page.
+#[derive(Debug, Serialize, schemars::JsonSchema)]
+struct ProblemList {
+    /// The number in the menu.
+    total: u64,
+    /// The first 20, the gravest first.
+    entries: Vec<ProblemEntry>,
+}
+
+impl ProblemList {
+    fn new(mut entries: Vec<ProblemEntry>) -> Self {
+        let total = ProblemSummary::new(&entries).total;
+        entries.truncate(PROBLEMS_LISTED_MAX);
+        Self { total, entries }
+    }
 }
 
 /// `GET /v1/status`: the cluster as this node sees it.
 async fn status(State(web): State<WebState>) -> Response {
     let leadership = web.leadership.current();
-    let (counts, pulse, defined) = tokio::join!(web.database.counts(), web.database.pulse(), web.definitions.current());
+    let (counts, pulse, defined, problems) =
+        tokio::join!(web.database.counts(), web.database.pulse(), web.definitions.current(), problems::read(&web));
     let status = Status {
         node: leadership.me,
         term: leadership.term,
@@ -56,6 +85,7 @@ async fn status(State(web): State<WebState>) -> Response {
         counts: counts.ok(),
         pulse: pulse.ok(),
         disagreements: defined.map(|defined| web.disagreements(&defined)).unwrap_or_default(),
+        problems: problems.ok().map(ProblemList::new),
     };
     (NO_STORE, Json(status)).into_response()
 }

@@ -158,6 +158,11 @@ impl Defined {
         self.faults.values().flatten().cloned().chain(of_files)
     }
 
+    /// Says which feeds or rules cannot be used, and why.
+    pub(crate) fn faults_of(&self, kind: Kind) -> impl Iterator<Item = &String> {
+        self.faults.get(&kind).into_iter().flatten()
+    }
+
     /// Takes a row that has changed. [`Defined::finish`] must follow.
     pub(crate) fn apply(&mut self, row: Definition) {
         let is_site = row.kind == Kind::Site;
@@ -250,7 +255,7 @@ impl Defined {
         (rule.declarations.is_empty() && self.present_name(&rule.name) == site).then_some(site)
     }
 
-    fn rows_of(&self, kind: Kind) -> impl Iterator<Item = &Definition> {
+    pub(crate) fn rows_of(&self, kind: Kind) -> impl Iterator<Item = &Definition> {
         self.rows.range((kind, String::new())..).map(|(_, row)| &**row).take_while(move |row| row.kind == kind)
     }
 

@@ -1,8 +1,8 @@
 //! The pages about the system itself: Cluster, Pipeline and Problems.
 
 mod cluster;
-mod list_problems;
 pub(crate) mod live;
 mod pipeline;
+mod problem_list;
 pub(crate) mod problems;
 mod timeline;

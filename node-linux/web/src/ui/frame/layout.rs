@@ -1,23 +1,24 @@
-//! The frame of every page: HTML head, and a header with the state of the cluster.
-
-use std::{sync::Arc, time::Duration};
+//! The frame of every page: HTML head, and a header with the menu and the state of the cluster.
 
 use maud::{DOCTYPE, Markup, html};
-use symphony_protocols::{broker::Broker, direction::is_mark};
+use symphony_protocols::direction::is_mark;
 use tokio::time::timeout;
 
 use super::assets::STYLE_URL;
-use crate::{WebState, leadership::Leadership};
+use crate::{
+    WebState,
+    leadership::Leadership,
+    problems::{self, ProblemSummary},
+};
 
 /// Highest number of problems in the menu.
 const PROBLEMS_MAX: u64 = 999;
 
-/// Longest wait for that number. The pages for operators must work without the database.
-const PROBLEMS_WAIT_MAX: Duration = Duration::from_millis(300);
-
 /// Entry of the main menu that a page belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Section {
+    /// Without tracked products, its pages belong to `Items`.
+    Watchlist,
     Items,
     Changes,
     Compare,
@@ -33,6 +34,38 @@ pub(crate) enum Section {
     Other,
 }
 
+/// A link of the menu.
+struct MenuEntry {
+    section: Section,
+    path: &'static str,
+    label: &'static str,
+}
+
+impl MenuEntry {
+    const fn new(section: Section, path: &'static str, label: &'static str) -> Self {
+        Self { section, path, label }
+    }
+}
+
+/// The entries between the start page and "More".
+const MAIN_ENTRIES: [MenuEntry; 4] = [
+    MenuEntry::new(Section::Changes, "/app/changes", "Changes"),
+    MenuEntry::new(Section::Compare, "/app/compare", "Compare"),
+    MenuEntry::new(Section::Problems, "/app/problems", "Problems"),
+    MenuEntry::new(Section::Settings, "/app/settings", "Settings"),
+];
+
+const MORE_ENTRIES: [MenuEntry; 8] = [
+    MenuEntry::new(Section::Items, "/app/items", "Items"),
+    MenuEntry::new(Section::Sites, "/app/sites", "Sites"),
+    MenuEntry::new(Section::Lists, "/app/lists", "Lists"),
+    MenuEntry::new(Section::Rules, "/app/rules", "Rules"),
+    MenuEntry::new(Section::Files, "/app/files", "Files"),
+    MenuEntry::new(Section::Cluster, "/app/cluster", "Cluster"),
+    MenuEntry::new(Section::Pipeline, "/app/pipeline", "Pipeline"),
+    MenuEntry::new(Section::Api, "/app/api", "API"),
+];
+
 /// Content of the header.
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
@@ -40,28 +73,27 @@ pub(crate) struct Frame {
     section: Option<Section>,
     /// None if there is no cluster to tell of.
     leadership: Option<Leadership>,
-    /// Entries of the Problems page, as far as they are known.
-    problems: u64,
+    problems: ProblemSummary,
+    /// Whether the start page is the watchlist.
+    has_products: bool,
 }
 
 /// Reads the header of each page. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Frames {
     pub(crate) web: WebState,
-    /// A queue of this process. Its dead letters are not in the database.
-    pub(crate) own_queue: Option<Arc<dyn Broker>>,
 }
 
 impl Frames {
     /// Returns the header with the number of problems.
     pub(crate) async fn read(&self, section: Section) -> Frame {
-        let stored = timeout(PROBLEMS_WAIT_MAX, Box::pin(self.web.database.problem_count(PROBLEMS_MAX + 1)));
-        let in_queue = async { timeout(PROBLEMS_WAIT_MAX, self.own_queue.as_ref()?.depth()).await.ok()?.ok() };
-        let (stored, in_queue) = tokio::join!(stored, in_queue);
-        let damaged = u64::from(self.web.database.damage().is_some());
+        let defined = timeout(problems::PAGE_WAIT_MAX, self.web.definitions.current());
+        let (problems, defined) = tokio::join!(problems::summary(&self.web), defined);
+        let has_products = matches!(defined, Ok(Ok(defined)) if defined.has_products());
         Frame {
-            problems: damaged + stored.map_or(0, Result::unwrap_or_default) + in_queue.map_or(0, |depth| depth.dead),
-            section: Some(section),
+            problems,
+            has_products,
+            section: Some(if section == Section::Watchlist && !has_products { Section::Items } else { section }),
             leadership: Some(self.web.leadership.current()).filter(|_| !self.web.is_standalone),
         }
     }
@@ -70,7 +102,24 @@ impl Frames {
 impl Frame {
     /// Returns a header that tells nothing.
     pub(crate) fn without_menu() -> Self {
-        Self { section: None, leadership: None, problems: 0 }
+        Self { section: None, leadership: None, problems: ProblemSummary::default(), has_products: false }
+    }
+
+    /// Returns the first entry of the menu.
+    fn start(&self) -> MenuEntry {
+        match self.has_products {
+            true => MenuEntry::new(Section::Watchlist, "/app/", "Watchlist"),
+            false => MenuEntry::new(Section::Items, "/app/", "Items"),
+        }
+    }
+
+    /// Returns whether an entry belongs under "More".
+    fn offers(&self, entry: &MenuEntry) -> bool {
+        match entry.section {
+            Section::Items => self.has_products,
+            Section::Cluster => self.leadership.is_some(),
+            _ => true,
+        }
     }
 }
 
@@ -96,27 +145,33 @@ pub(crate) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
                         @if let Some(leadership) = &frame.leadership { (cluster(leadership)) }
                     }
                 }
-                main #main { (main) }
+                main #main { (headline(frame)) (main) }
             }
         }
     }
 }
 
 fn menu(frame: &Frame) -> Markup {
+    let more: Vec<_> = MORE_ENTRIES.iter().filter(|entry| frame.offers(entry)).collect();
+    let is_under_more = more.iter().any(|entry| frame.section == Some(entry.section));
     html! {
         nav aria-label="Main" {
-            (link(frame, Section::Items, "/app/", "Items"))
-            (link(frame, Section::Changes, "/app/changes", "Changes"))
-            (link(frame, Section::Compare, "/app/compare", "Compare"))
-            (link(frame, Section::Sites, "/app/sites", "Sites"))
-            (link(frame, Section::Lists, "/app/lists", "Lists"))
-            (link(frame, Section::Rules, "/app/rules", "Rules"))
-            (link(frame, Section::Files, "/app/files", "Files"))
-            @if frame.leadership.is_some() { (link(frame, Section::Cluster, "/app/cluster", "Cluster")) }
-            (link(frame, Section::Pipeline, "/app/pipeline", "Pipeline"))
-            (link(frame, Section::Problems, "/app/problems", "Problems"))
-            (link(frame, Section::Settings, "/app/settings", "Settings"))
-            (link(frame, Section::Api, "/app/api", "API"))
+            (link(frame, &frame.start()))
+            @for entry in &MAIN_ENTRIES { (link(frame, entry)) }
+            details {
+                summary.current[is_under_more] { "More" }
+                div { @for entry in more { (link(frame, entry)) } }
+            }
+        }
+    }
+}
+
+/// Returns one line with the gravest problem, on the start page and the pages below it.
+fn headline(frame: &Frame) -> Markup {
+    let problem = frame.problems.headline.as_ref().filter(|_| frame.section == Some(frame.start().section));
+    html! {
+        @if let Some(problem) = problem {
+            a #headline href="/app/problems" { span { b { (problem.title) ":" } " " (problem.cause) } " " u { "What to do" } }
         }
     }
 }
@@ -133,13 +188,14 @@ pub(crate) fn without_marks(markup: Markup) -> String {
     html
 }
 
-fn link(frame: &Frame, section: Section, target: &str, text: &str) -> Markup {
-    let current = (frame.section == Some(section)).then_some("page");
+fn link(frame: &Frame, entry: &MenuEntry) -> Markup {
+    let current = (frame.section == Some(entry.section)).then_some("page");
+    let problems = frame.problems.total;
     html! {
-        a href=(target) aria-current=[current] {
-            (text)
-            @if section == Section::Problems && frame.problems > 0 {
-                " " span.count { (frame.problems.min(PROBLEMS_MAX)) @if frame.problems > PROBLEMS_MAX { "+" } }
+        a href=(entry.path) aria-current=[current] {
+            (entry.label)
+            @if entry.section == Section::Problems && problems > 0 {
+                " " span.count { (problems.min(PROBLEMS_MAX)) @if problems > PROBLEMS_MAX { "+" } }
             }
         }
     }

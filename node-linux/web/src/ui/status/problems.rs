@@ -1,7 +1,7 @@
-//! The page `/app/problems`: damage of the database, and dead letters, mails and files.
+//! The page `/app/problems`: everything that needs a person, and the dead letters, mails and files one by one.
 //!
-//! Everybody sees their numbers. The entries need a login, as they need the token in the API: a reason can quote a
-//! message or a mail address.
+//! Everybody sees the numbers of the dead. Their entries need a login, as they need the token in the API: a reason can
+//! quote a message or a mail address.
 
 use axum::{
     Form,
@@ -19,9 +19,10 @@ use symphony_model::{
 use symphony_pipeline::access::session::Session;
 use symphony_protocols::http::{ClientError, Problem};
 
-use super::list_problems;
+use super::problem_list;
 use crate::{
     api::held_lists::{self, Decision},
+    problems,
     ui::{
         account::login,
         forms::{console::Console, form, operator},
@@ -146,19 +147,19 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         Some(session) => lists(console, session).await,
         None => numbers_and_login(console).await,
     };
-    let price_lists = list_problems::sections(&console.web, session.as_ref()).await;
+    let entries = problems::read(&console.web).await;
     let main = html! {
         div.heading {
             h1 { "Problems" }
-            @if let Some(session) = session {
+            @if let Some(session) = &session {
                 form method="post" action="/app/logout" { (session.csrf_field()) button.small { "Log out" } }
             }
         }
         (banner)
-        @if let Some(damage) = console.web.database.damage() {
-            p.banner.bad id="damage" role="alert" { (value::capitalized(&damage)) "." }
+        @match entries {
+            Ok(entries) => (problem_list::sections(&entries, session.as_ref())),
+            Err(error) => p.banner.bad { "The problems cannot be read: " (error) },
         }
-        (price_lists)
         (content)
     };
     Page::ok(layout::page(&console.frames.read(Section::Problems).await, "Problems", &main))
@@ -167,7 +168,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
 async fn numbers_and_login(console: &Console) -> Markup {
     let report = console.managers.pipeline().await;
     html! {
-        ul.members {
+        ul.members.part {
             @for category in CATEGORIES {
                 @let dead = report.stage(category.stage).and_then(|stage| stage.dead);
                 li.card.bad[dead > Some(0)] id=(category.name) {
@@ -212,7 +213,8 @@ async fn lists(console: &Console, session: &Session<'_>) -> Markup {
             at_ms: Some(dead.given_up_at_ms)
         }),
     );
-    html! {
+    let are_empty = [&letters, &mails, &files].iter().all(|list| list.as_ref().is_ok_and(|list| list.total == 0));
+    let sections = html! {
         @for (category, entries) in [(LETTERS, letters), (MAILS, mails), (FILES, files)] {
             section.part id=(category.name) {
                 h2 { "Dead " (category.name) }
@@ -222,6 +224,9 @@ async fn lists(console: &Console, session: &Session<'_>) -> Markup {
                 }
             }
         }
+    };
+    html! {
+        @if are_empty { details.part { summary.muted { "For operators" } (sections) } } @else { (sections) }
     }
 }
 

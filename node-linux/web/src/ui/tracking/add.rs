@@ -114,7 +114,7 @@ async fn first_step(operator: &Operator, data: &FormData, refusal: Option<&Probl
             ", or " a href="/app/lists" { "add a supplier’s price list" } "."
         }
     };
-    operator.page(Section::Items, "Add a product", main, refusal).await
+    operator.page(Section::Watchlist, "Add a product", main, refusal).await
 }
 
 async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SitePreview, Problem> {

@@ -62,7 +62,7 @@ async fn show(operator: &Operator, data: &FormData, refusal: Option<&Problem>) -
             div.toolbar { button { "Import" } }
         }
     };
-    operator.page(Section::Items, "Import", main, refusal).await
+    operator.page(Section::Watchlist, "Import", main, refusal).await
 }
 
 /// Returns the page that tells what was added, and what was left out.
@@ -98,5 +98,5 @@ pub(crate) async fn report(operator: &Operator, ImportReport { added, left_out }
             }
         }
     };
-    operator.page(Section::Items, &title, main, None).await
+    operator.page(Section::Watchlist, &title, main, None).await
 }

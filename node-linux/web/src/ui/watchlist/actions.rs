@@ -127,5 +127,5 @@ async fn question(operator: &Operator, names: &[String], next: &str) -> Result<R
             div.toolbar { button name="action" value="remove" { "Remove" } a.button.quiet href=(next) { "Cancel" } }
         }
     };
-    Ok(operator.page(Section::Items, &title, main, None).await.into_response())
+    Ok(operator.page(Section::Watchlist, &title, main, None).await.into_response())
 }

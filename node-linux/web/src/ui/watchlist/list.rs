@@ -63,7 +63,7 @@ pub(crate) async fn page(
     let csrf = Session::from_headers(&web.bearer, &headers).map(|session| session.csrf_field());
 
     let (frame, content) =
-        tokio::join!(frames.read(Section::Items), Box::pin(content(&web, &query, csrf.as_ref(), done)));
+        tokio::join!(frames.read(Section::Watchlist), Box::pin(content(&web, &query, csrf.as_ref(), done)));
     match content {
         Ok(Content { main, reloads }) => {
             Page { reloads, is_personal: csrf.is_some(), ..Page::ok(layout::page(&frame, "Watchlist", &main)) }

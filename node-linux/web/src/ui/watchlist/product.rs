@@ -101,7 +101,7 @@ impl<'a> ProductPage<'a> {
     }
 
     pub(super) async fn render(&self) -> Page {
-        let frame = self.frames.read(Section::Items).await;
+        let frame = self.frames.read(Section::Watchlist).await;
         let page = async {
             let Some(product) = watchlist::one(&self.frames.web, self.name).await? else {
                 let advice = "It is not on the watchlist. If you add its address again, it has its history.";

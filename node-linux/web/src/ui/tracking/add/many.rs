@@ -78,7 +78,7 @@ pub(super) async fn respond(operator: &Operator, data: FormData, urls: &[Url]) -
             div.toolbar { button name="action" value="save" { "Track the chosen" } a.button.quiet href="/app/add" { "Other addresses" } }
         }
     };
-    Page { shows_pictures: true, ..operator.page(Section::Items, "Add products", main, refusal.as_ref()).await }
+    Page { shows_pictures: true, ..operator.page(Section::Watchlist, "Add products", main, refusal.as_ref()).await }
         .into_response()
 }
 

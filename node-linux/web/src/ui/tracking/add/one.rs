@@ -65,7 +65,7 @@ pub(super) async fn respond(operator: &Operator, data: FormData, url: &Url) -> R
         Err(problem) => return first_step(operator, &data, Some(&problem)).await.into_response(),
     };
     let main = review(operator, data, url, &reading, refusal.as_ref()).await;
-    Page { shows_pictures: true, ..operator.page(Section::Items, "Add a product", main, refusal.as_ref()).await }
+    Page { shows_pictures: true, ..operator.page(Section::Watchlist, "Add a product", main, refusal.as_ref()).await }
         .into_response()
 }
 
@@ -308,7 +308,7 @@ async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>
             }
         }
     };
-    Page { shows_pictures: true, ..operator.page(Section::Items, "Pick the price", main, refusal).await }
+    Page { shows_pictures: true, ..operator.page(Section::Watchlist, "Pick the price", main, refusal).await }
 }
 
 /// Returns the settings of a product's site without a picked price, and its URL.

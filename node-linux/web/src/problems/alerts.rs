@@ -1,0 +1,100 @@
+//! Alerts that cannot fire, and notices that do not arrive.
+
+use std::{collections::HashSet, time::Duration};
+
+use symphony_model::definition::{Definition, Kind, State};
+use symphony_notify::{encoded, many};
+use symphony_pipeline::preferences::MailServer;
+use symphony_store::{DatabaseError, Store, StuckNotices};
+
+use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
+use crate::{WebState, definitions::Defined};
+
+/// Time after which an alert that nobody has tried to send is stuck. An idle manager looks every ten seconds.
+const UNTRIED_MAX: Duration = Duration::from_secs(60);
+
+/// Returns an entry for the mails that are stuck, and one for the messages to channels and webhooks.
+pub(super) async fn stuck_notices(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let mut stuck = web.database.stuck_notices(UNTRIED_MAX).await?;
+    let lacks_server = lacks_mail_server(web).await?;
+    if lacks_server {
+        let waiting = web.database.stuck_notices(Duration::ZERO).await?;
+        stuck.retain(|notices| !notices.is_mail);
+        stuck.extend(waiting.into_iter().filter(|notices| notices.is_mail));
+    }
+    Ok(stuck.into_iter().map(|notices| notices_entry(notices, lacks_server)).collect())
+}
+
+/// Returns the active rules that name a site which does not exist, and those that cannot be used.
+pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let feeds = defined.rows_of(Kind::Feed).map(|feed| feed.name.as_str());
+    let sources: HashSet<_> = defined.sites().map(|site| site.name.as_str()).chain(feeds).collect();
+    let rules = || defined.rows_of(Kind::Rule).filter(|rule| rule.state == State::Active);
+    let undefined: Vec<_> =
+        rules().flat_map(|rule| sites_in(rule, defined)).filter(|site| !sources.contains(site)).collect();
+    // Another program may send items of a site that nobody has defined.
+    let unknown = database.sites_without_items(&undefined).await?;
+
+    let entry = |title, cause, page| ProblemEntry {
+        kind: ProblemKind::Rule,
+        title,
+        cause,
+        remedy: "Open the rule, and correct, pause or remove it.".to_owned(),
+        page,
+        count: 1,
+        detail: None,
+    };
+    let for_no_site = rules().filter_map(|rule| {
+        let site = sites_in(rule, defined).find(|site| unknown.contains(*site))?;
+        let cause = format!("It can never fire, because no site or price list has the name “{site}”.");
+        Some(entry(format!("Rule “{}”", rule.name), cause, format!("/app/rules/{}", encoded(&rule.name))))
+    });
+    let unusable = defined
+        .faults_of(Kind::Rule)
+        .map(|fault| entry("Rules".to_owned(), format!("The {fault}."), "/app/rules".to_owned()));
+    Ok(for_no_site.chain(unusable).collect())
+}
+
+/// Returns whether it is certain that there is no mail server. In a cluster, only the managers know their `mail.url`.
+async fn lacks_mail_server(web: &WebState) -> Result<bool, DatabaseError> {
+    if !web.is_standalone || web.config.mail.url.is_some() {
+        return Ok(false);
+    }
+    Ok(web.database.preference::<MailServer>(MailServer::NAME).await?.is_none())
+}
+
+fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_server: bool) -> ProblemEntry {
+    let (cause, remedy) = match (is_mail, &error) {
+        (true, _) if lacks_server => {
+            ("No mail server is set.", "Name a mail server under Settings. The mails wait for it.")
+        }
+        (true, Some(_)) => (
+            "The mail server cannot be reached, or answers with an error.",
+            "Check the mail server under Settings. Symphony keeps trying for two days.",
+        ),
+        (true, None) => (
+            "No mail server is set, or no manager runs.",
+            "Name a mail server under Settings, and check the manager under Pipeline.",
+        ),
+        (false, Some(_)) => (
+            "A channel or webhook cannot be reached, or answers with an error.",
+            "Test the channels under Settings, and those of your rules. Symphony keeps trying for two days.",
+        ),
+        (false, None) => ("No manager is sending.", "Check the manager under Pipeline."),
+    };
+    ProblemEntry {
+        kind: ProblemKind::Notices,
+        title: many(total, if is_mail { "unsent mail" } else { "unsent message" }),
+        cause: cause.to_owned(),
+        remedy: remedy.to_owned(),
+        page: if is_mail { "/app/settings#mail" } else { "/app/settings#channels" }.to_owned(),
+        count: 1,
+        detail: error.map(ProblemDetail::Error),
+    }
+}
+
+/// Returns the present names of the sites that a rule needs.
+fn sites_in<'a>(rule: &'a Definition, defined: &'a Defined) -> impl Iterator<Item = &'a str> {
+    let names = ["site", "cheaper_than"].into_iter().filter_map(|key| rule.settings.get(key)?.as_str());
+    names.map(|name| defined.present_name(name))
+}

@@ -1,0 +1,52 @@
+//! A problem with its cause and its remedy.
+
+use serde::Serialize;
+use symphony_model::feed::ListState;
+
+/// What a problem is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ProblemKind {
+    /// The database is damaged.
+    Damage,
+    /// Mails, or messages to channels, do not leave.
+    Notices,
+    /// A tracked product cannot be read, or its target cannot be met.
+    Product,
+    /// Another site is broken or overdue.
+    Site,
+    /// The link of a price list fails.
+    Link,
+    /// A price list is held or refused.
+    List,
+    /// A rule can never fire.
+    Rule,
+    /// Dead letters, mails or files.
+    Dead,
+}
+
+/// Something that needs a person.
+#[derive(Clone, Debug, Serialize, schemars::JsonSchema)]
+pub(crate) struct ProblemEntry {
+    pub(crate) kind: ProblemKind,
+    /// What is affected.
+    pub(crate) title: String,
+    pub(crate) cause: String,
+    /// What the user can do.
+    pub(crate) remedy: String,
+    /// The path of the page for the remedy.
+    pub(crate) page: String,
+    /// The number of problems that it stands for. Each dead letter, mail or file is one.
+    pub(crate) count: u64,
+    #[serde(skip)]
+    pub(crate) detail: Option<ProblemDetail>,
+}
+
+/// What only a user who is logged in gets on the Problems page.
+#[derive(Clone, Debug)]
+pub(crate) enum ProblemDetail {
+    /// The error of a server, which may quote an address.
+    Error(String),
+    /// The buttons that decide about a price list.
+    List { id: i64, state: ListState },
+}

@@ -1,0 +1,91 @@
+//! Products, sites and price lists that are not read.
+
+use symphony_model::{feed::ListState, run::RunResult};
+use symphony_notify::{describe_list_state, encoded, list_page, product_page};
+use symphony_store::{DatabaseError, Store};
+
+use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
+use crate::{
+    WebState,
+    definitions::{Defined, DefinedSite},
+    watchlist,
+};
+
+pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let entries = watchlist::with_problems(web).await?.into_iter().filter_map(|product| {
+        let problem = product.problem?;
+        Some(ProblemEntry {
+            kind: ProblemKind::Product,
+            title: format!("{} ({})", product.title, product.shop),
+            cause: problem.text,
+            remedy: problem.remedy,
+            page: product_page(&product.name),
+            count: 1,
+            detail: None,
+        })
+    });
+    Ok(entries.collect())
+}
+
+/// Returns the active sites that are broken or overdue, except those of tracked products.
+pub(super) async fn sites(database: &Store, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let sites: Vec<_> =
+        defined.sites().filter(|site| !site.is_paused && defined.product(&site.name).is_none()).collect();
+    let names: Vec<_> = sites.iter().map(|site| site.name.as_str()).collect();
+    let last_runs = database.broken_or_overdue_sites(&names).await?;
+    Ok(sites.into_iter().filter_map(|site| Some(site_entry(site, last_runs.get(&site.name)?.as_ref()))).collect())
+}
+
+pub(super) async fn links(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let entries = database.failing_links().await?.into_iter().map(|link| ProblemEntry {
+        kind: ProblemKind::Link,
+        page: format!("/app/lists/{}", encoded(&link.feed)),
+        title: link.feed,
+        cause: format!("The list cannot be fetched: {}.", link.error),
+        remedy: "Open the list, and check its link and its password. Symphony keeps trying.".to_owned(),
+        count: 1,
+        detail: None,
+    });
+    Ok(entries.collect())
+}
+
+pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let entries = database.held_or_refused_lists().await?.into_iter().map(|list| {
+        let remedy = match list.state {
+            ListState::Held => "Look at its rows, and then accept or dismiss it.",
+            _ => "Correct its columns under Lists and retry it, or dismiss it.",
+        };
+        ProblemEntry {
+            kind: ProblemKind::List,
+            title: format!("{} ({})", list.file_name(), list.settings.name),
+            cause: describe_list_state(&list),
+            remedy: remedy.to_owned(),
+            page: list_page(&list.sha256),
+            count: 1,
+            detail: Some(ProblemDetail::List { id: list.id, state: list.state }),
+        }
+    });
+    Ok(entries.collect())
+}
+
+fn site_entry(site: &DefinedSite, last_run: Option<&RunResult>) -> ProblemEntry {
+    let finding = last_run.and_then(|run| run.findings.iter().find(|finding| finding.broken));
+    let (cause, remedy) = match finding {
+        Some(finding) => (
+            format!("The shop cannot be read: {}.", finding.text.trim_end_matches('.')),
+            "Try its address in your browser. Then open the site here, and check it again, edit it or pause it.",
+        ),
+        None => ("Its check is overdue.".to_owned(), "Look under Pipeline whether the scraper and the queue work."),
+    };
+    // The name of a site from the pages may be a generated one.
+    let host = site.hosts.first().filter(|_| site.declared_by.is_empty());
+    ProblemEntry {
+        kind: ProblemKind::Site,
+        title: host.unwrap_or(&site.name).clone(),
+        cause,
+        remedy: remedy.to_owned(),
+        page: format!("/app/sites/{}", encoded(&site.name)),
+        count: 1,
+        detail: None,
+    }
+}

@@ -1,0 +1,75 @@
+//! The sections of the Problems page that have a cause and a remedy for each entry.
+
+use maud::{Markup, html};
+use symphony_model::feed::ListState;
+use symphony_pipeline::access::session::Session;
+
+use crate::{
+    problems::{ProblemDetail, ProblemEntry, ProblemKind},
+    ui::widgets::value,
+};
+
+/// Most entries of a section.
+const SHOWN_MAX: usize = 100;
+
+/// Returns a section for each kind of problem. Details and buttons need a session.
+pub(super) fn sections(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Markup {
+    html! {
+        @if entries.is_empty() { p.banner.good #no-problems { "Nothing needs your attention." } }
+        @for of_kind in entries.chunk_by(|one, other| one.kind == other.kind) {
+            (section(of_kind, session).unwrap_or_default())
+        }
+    }
+}
+
+fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Markup> {
+    let (id, heading) = match entries.first()?.kind {
+        ProblemKind::Damage => ("damage", "Damage"),
+        ProblemKind::Notices => ("notices", "Alerts that do not arrive"),
+        ProblemKind::Product => ("products", "Products"),
+        ProblemKind::Site => ("sites", "Shops"),
+        ProblemKind::Link => ("links", "Links of price lists"),
+        ProblemKind::List => ("lists", "Price lists"),
+        ProblemKind::Rule => ("rules", "Rules"),
+        // A manager lists these one by one.
+        ProblemKind::Dead => return None,
+    };
+    let mut shown: Vec<_> = entries.iter().take(SHOWN_MAX).collect();
+    shown.sort_by_key(|entry| entry.detail.is_none().then_some(&entry.cause));
+    let groups =
+        shown.chunk_by(|one, other| one.detail.is_none() && one.cause == other.cause && one.remedy == other.remedy);
+
+    Some(html! {
+        section.part.problems id=(id) {
+            h2 { (heading) }
+            ul.card.entries {
+                @for group in groups { (row(group, session)) }
+                @if entries.len() > SHOWN_MAX { li.muted { "And " (value::count((entries.len() - SHOWN_MAX) as u64)) " more." } }
+            }
+        }
+    })
+}
+
+/// Returns entries with the same cause and remedy, such as the products of a shop that blocks.
+fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
+    let Some(first) = group.first() else { return html! {} };
+    let detail = first.detail.as_ref().zip(session);
+    html! {
+        li {
+            div {
+                @for entry in group { a href=(entry.page) { (entry.title) } }
+                p.alarm { (value::prose(&value::capitalized(&first.cause))) }
+                @if let Some((ProblemDetail::Error(error), _)) = detail { p.muted { (value::capitalized(error)) } }
+                p { (first.remedy) }
+            }
+            @if let Some((ProblemDetail::List { id, state }, session)) = detail {
+                @let (name, label) = if *state == ListState::Held { ("accept", "Accept") } else { ("retry", "Retry") };
+                form method="post" action="/app/problems/lists" {
+                    (session.csrf_field())
+                    button.small name=(name) value=(id) aria-label={ (label) " " (first.title) } { (label) }
+                    button.small name="dismiss" value=(id) aria-label={ "Dismiss " (first.title) } { "Dismiss" }
+                }
+            }
+        }
+    }
+}
