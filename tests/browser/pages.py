@@ -114,15 +114,17 @@ def test_pages_show_the_work_of_dev(browser):
         expect(page.locator(".scale span")).to_have_text(["€20.00", "€10.00"])
         screenshot(page, "prices")
 
-        for name in ["Changes", "Sites", "Files"]:
-            activate(page, name)
+        activate(page, "Changes")
+        inspect(page, "changes")
+        for name in ["Sites", "Files"]:
+            activate_under_more(page, name)
             inspect(page, name.lower())
         expect(page.locator(".title")).to_have_count(0)
         activate(page, "Reports of runs")
         expect(page.locator(".title > a").first).to_contain_text("shop-")
         inspect(page, "reports")
 
-        activate(page, "API")
+        activate_under_more(page, "API")
         tab_to(page, "POST/v1/items")
         page.keyboard.press("Enter")
         expect(page.locator("details[open]")).to_contain_text("which is the idempotency key")
@@ -351,6 +353,13 @@ def activate(page, name):
     tab_to(page, name)
     with page.expect_navigation():
         page.keyboard.press("Enter")
+
+
+def activate_under_more(page, name):
+    """Opens the second level of the menu with the keyboard, and follows one of its links."""
+    tab_to(page, "More")
+    page.keyboard.press("Enter")
+    activate(page, name)
 
 
 def reload_until(page, selector, count):

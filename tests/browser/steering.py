@@ -115,7 +115,7 @@ def test_sites_are_added_corrected_and_steered(browser):
         visit(page, f"{serve.url}/app/add")
         read(page, f"{store.url}/bench")
         page.get_by_label("this product").check()
-        page.locator("details").evaluate_all("all => all.forEach(details => details.open = true)")
+        page.locator("main details").evaluate_all("all => all.forEach(details => details.open = true)")
         page.get_by_label("120.00").check()
         inspect(page, "add-pick")
         press(page, "Track it")
@@ -163,7 +163,7 @@ def test_lists_rules_imports_and_tokens(browser):
         press(page, "Show its first rows")
         for label, column in [("Price", "Dealer"), ("Article number", "No"), ("Product name", "Text")]:
             page.get_by_label(label, exact=True).select_option(column)
-        page.locator("details").evaluate_all("all => all.forEach(details => details.open = true)")
+        page.locator("main details").evaluate_all("all => all.forEach(details => details.open = true)")
         fill(page, {"Currency": "EUR"})
         press(page, "Show the rows again")
         expect(page.locator(".banner.good")).to_contain_text("2 items")
