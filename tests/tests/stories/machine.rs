@@ -198,6 +198,9 @@ fn serve(folder: &Path, address: &str, clock: Option<&FakeClock>) -> Outcome<Sym
 fn launch(folder: &Path, arguments: &[&str], clock: Option<&FakeClock>) -> Symphony {
     let program = env::var("STORIES_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_symphony-under-test").to_owned());
     let mut variables = clock.map(FakeClock::variables).unwrap_or_default();
+    // Reading the clock's file for every call is slow. A step may come a second late instead.
+    variables.retain(|(name, _)| *name != "FAKETIME_NO_CACHE");
+    variables.push(("FAKETIME_CACHE_DURATION", "1".to_owned()));
     variables.extend(["NO_PROXY", "no_proxy"].map(|name| (name, "127.0.0.0/8".to_owned())));
     Symphony::start(&program, folder, arguments[0], arguments, &variables)
 }
