@@ -201,7 +201,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let stop = stop.clone();
     tokio::spawn(async move {
         let _election = election;
-        symphony_web::serve([listener.into()], state, None, Router::new(), stop).await
+        symphony_web::serve([listener.into()], state, Router::new(), stop).await
     });
     url
 }

@@ -65,7 +65,7 @@ impl Edit {
         match self {
             Self::Nothing => {}
             Self::Sale { percent } => {
-                variants.iter_mut().for_each(|it| it.cents = CENTS_MIN.max(it.cents * (100 - percent) / 100))
+                variants.iter_mut().for_each(|it| it.cents = CENTS_MIN.max(it.cents * (100 - percent) / 100));
             }
             Self::EndOfSale => variants.iter_mut().for_each(|it| it.cents = it.regular_cents),
             Self::Reprice { variant, cents } => {

@@ -1,6 +1,6 @@
 //! Carries out the steps of one story, and compares the program with the oracle after each.
 
-use std::fmt;
+use std::{collections::btree_map::Entry, fmt};
 
 use reqwest::{Response, header};
 
@@ -126,7 +126,7 @@ impl Story {
             Step::Page(edit) => self.edit(machine, &[product], edit).await?,
             Step::Shop(edit) => self.edit(machine, &products_of(shop), edit).await?,
             Step::Add { variant, wishes, picks_wrongly } => {
-                self.add(machine, product, variant, wishes, picks_wrongly).await?
+                self.add(machine, product, variant, wishes, picks_wrongly).await?;
             }
             Step::AddDuplicate => self.add_duplicate(machine, product).await?,
             Step::PickAgain => self.pick(machine, product).await?,
@@ -201,14 +201,14 @@ impl Story {
         let form = form.with("every", "7days").with("scope", "product").with("action", "save");
         let name = product_name(&machine.user.submit(form).await?)?;
 
-        if self.oracle.products.contains_key(&product) {
-            self.expect_name(product, &name)?;
-            self.track_again(product, wishes);
-        } else {
+        if let Entry::Vacant(entry) = self.oracle.products.entry(product) {
             let title = page.title().to_owned();
             let tracked =
                 Tracked { name, shop, title, variant, wishes, tracking: Tracking::Active, history: History::default() };
-            self.oracle.products.insert(product, tracked);
+            entry.insert(tracked);
+        } else {
+            self.expect_name(product, &name)?;
+            self.track_again(product, wishes);
         }
         if picks_wrongly {
             self.correct(machine, product, page.price(DEPOSIT_CENTS)).await?;
