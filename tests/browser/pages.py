@@ -76,7 +76,7 @@ def test_a_page_outlives_a_node_that_is_killed_or_frozen(browser):
             expect(page.locator("#connection")).to_have_text("Live, through the manager")
             expect(page.locator("#timeline")).to_contain_text("was silent for")
             expect(page.locator(f"#node-{old['node']} .alarm")).to_contain_text("No answer")
-            expect(page.get_by_role("link", name="Files")).to_have_attribute("href", f"{roles.manager}/app/files")
+            expect(page.get_by_role("link", name="Files", include_hidden=True)).to_have_attribute("href", f"{roles.manager}/app/files")
 
             roles.start(old["node"])
             expect(page.locator(".members .bad, .alarm")).to_have_count(0)
@@ -114,15 +114,17 @@ def test_pages_show_the_work_of_dev(browser):
         expect(page.locator(".scale span")).to_have_text(["€20.00", "€10.00"])
         screenshot(page, "prices")
 
-        for name in ["Changes", "Sites", "Files"]:
-            activate(page, name)
+        activate(page, "Changes")
+        inspect(page, "changes")
+        for name in ["Sites", "Files"]:
+            activate_under_more(page, name)
             inspect(page, name.lower())
         expect(page.locator(".title")).to_have_count(0)
         activate(page, "Reports of runs")
         expect(page.locator(".title > a").first).to_contain_text("shop-")
         inspect(page, "reports")
 
-        activate(page, "API")
+        activate_under_more(page, "API")
         tab_to(page, "POST/v1/items")
         page.keyboard.press("Enter")
         expect(page.locator("details[open]")).to_contain_text("which is the idempotency key")
@@ -192,6 +194,7 @@ def test_pages_work_without_javascript(browser):
         page.get_by_role("button", name=f"Stop node {old}").click()
         expect(page.locator(f"#node-{old} .badge")).to_have_text("stopped")
         reload_until(page, ".summary.good", 1)
+        page.locator("nav summary").click()
         page.get_by_role("link", name="Pipeline").click()
         expect(page.locator(".flow li")).to_have_count(8)
         dev.leader()
@@ -350,6 +353,13 @@ def activate(page, name):
     tab_to(page, name)
     with page.expect_navigation():
         page.keyboard.press("Enter")
+
+
+def activate_under_more(page, name):
+    """Opens the second level of the menu with the keyboard, and follows one of its links."""
+    tab_to(page, "More")
+    page.keyboard.press("Enter")
+    activate(page, name)
 
 
 def reload_until(page, selector, count):
