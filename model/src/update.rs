@@ -63,6 +63,8 @@ pub struct Raised {
     pub product: Option<String>,
     /// See [`Rule::target`].
     pub target: Option<Limit>,
+    /// The change of a tracked product's offer, which is reported in place of that of the item.
+    pub offer_change: Option<Box<Change>>,
 }
 
 impl Raised {
@@ -77,6 +79,7 @@ impl Raised {
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
             product: (rule.is_product_alert && rule.channel.webhook.is_none()).then(|| change.site.clone()),
             target: rule.target.clone(),
+            offer_change: None,
         }
     }
 }

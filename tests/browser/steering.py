@@ -125,6 +125,8 @@ def test_sites_are_added_corrected_and_steered(browser):
         inspect(page, "pick")
         press(page, "Save")
         expect(page.locator("main")).to_contain_text("€89.00")
+        page.get_by_text("Technical details").click()
+        page.get_by_role("link", name="Its runs and further settings").click()
         page.get_by_role("link", name="Edit", exact=True).click()
         fill(page, {"Name": "no name", "Tags": "garden"})
         press(page, "Save")
@@ -137,9 +139,9 @@ def test_sites_are_added_corrected_and_steered(browser):
         read(page, "\n".join(f"{store.url}/products/{name}" for name in ["chair", "lamp", "none"]))
         inspect(page, "add-many")
         page.get_by_role("button", name="Track").click()
-        expect(page.locator("h1")).to_have_text("2 sites added")
+        expect(page.locator("h1")).to_have_text("2 products added")
 
-        page.get_by_role("link", name="All sites").click()
+        follow(page, "Sites")
         inspect(page, "sites-steered")
         for action, result in [("Pause", "paused"), ("Remove", None)]:
             for name in ["chair", "lamp"]:
@@ -211,7 +213,7 @@ def test_lists_rules_imports_and_tokens(browser):
         upload(page, "File", "backup.zip", backup.getvalue())
         press(page, "Import")
         expect(page.locator("#added li")).to_have_text(re.compile("chair"))
-        expect(page.locator("#left-out")).to_contain_text(re.compile("another request than GET.*tracks it already"))
+        expect(page.locator("#left-out")).to_contain_text(re.compile("another request than GET.*on the watchlist"))
         inspect(page, "imported")
 
         follow(page, "Settings")
@@ -277,8 +279,7 @@ def test_it_works_below_the_path_of_a_reverse_proxy(browser):
                 choose_password(page)
                 read(page, f"{store.url}/products/table")
                 press(page, "Track it")
-                page.locator(".title > a").click()
-                for name in ["Changes", "Sites", "Lists", "Rules", "Items"]:
+                for name in ["Changes", "Sites", "Lists", "Rules", "Items", "Watchlist"]:
                     follow(page, name)
                     links = re.findall(r'<[^>]* (?:href|action|src)="([^"#][^"]*)', page.content())
                     assert all(link.startswith(("/prices/", store.url)) for link in links), links
@@ -306,9 +307,9 @@ def steer_a_cluster(browser, route):
             visit(page, f"{cluster.manager}/app/add")
             read(page, f"{store.url}/products/table")
             expect(page.locator(".product")).to_contain_text("€249.00")
-            # There is no scraper, so the page of the site keeps waiting for a run.
+            # There is no scraper, so the page of the product keeps waiting for a run.
             page.get_by_role("button", name="Track it").click()
-            expect(page.locator("h1")).to_have_text("127.0.0.1-table")
+            expect(page.locator("h1")).to_have_text(f"{store.url}/products/table")
 
 
 def visit(page, url):

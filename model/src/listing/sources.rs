@@ -87,7 +87,8 @@ impl Staleness {
     /// Returns why no offer of a site is current after its last run. `late_at_ms` is the present time, if the site
     /// [is late](crate::run::Condition::overdue_at_ms) with its next one.
     pub fn after(run: &RunResult, late_at_ms: Option<i64>) -> Option<Self> {
-        if run.is_broken() || (run.errors > 0 && run.items_seen == 0) {
+        let has_failed = run.is_broken() || (run.errors > 0 && run.items_seen == 0);
+        if run.product.as_ref().map_or(has_failed, |product| product.failure.is_some()) {
             return Some(Self::Unreadable);
         }
         let next_at_ms = run.next_at_ms?;

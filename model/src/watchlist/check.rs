@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     alert::{Event, Limit, Rule, new_low},
-    change::{Change, ChangeKind},
+    change::{Change, ChangeKind, ChangedValues},
     item::{Item, Money},
     run::{
         RunResult,
@@ -110,6 +110,7 @@ impl Product {
             last_good_at_ms: before.as_ref().map_or(check.previous_at_ms, |before| before.last_good_at_ms),
             is_repeated: before.is_some(),
             is_gone,
+            is_told: !ends_outage && before.as_ref().is_some_and(|before| before.is_told),
             reported_at_ms: before.and_then(|before| before.reported_at_ms).filter(|_| !ends_outage),
         });
         if !is_gone {
@@ -131,6 +132,15 @@ impl Product {
             events.extend(change.filter(|change| !change.values.retired).map(|_| Event::BackInStock));
         }
 
+        let reported = change.filter(|_| !is_correction && !events.is_empty());
+        let alert = reported.map(|change| {
+            let offer_change = self.offer_change(change, &offer, check.items);
+            Raised {
+                offer_change: offer_change.clone(),
+                ..check.alert(offer_change.as_deref().unwrap_or(change), events)
+            }
+        });
+
         self.record(PriceStep::new(Some(&offer), check.result.finished_at_ms), is_correction, check);
         self.summary.failing = None;
         self.summarize(offer, check.items);
@@ -138,9 +148,32 @@ impl Product {
             // A picture that has failed is tried again with each change, and not with each check.
             self.baseline.picture_source = None;
         }
+        alert
+    }
 
-        let change = change.filter(|_| !is_correction && !events.is_empty())?;
-        Some(check.alert(change, events))
+    /// Returns the change from the last offer to this one, if the `change` of the item tells something else. That is so if
+    /// another variant has become the cheapest, or the product was removed or sold out in between.
+    fn offer_change(&self, change: &Change, offer: &ProductOffer, items: &[Item]) -> Option<Box<Change>> {
+        let item = items.iter().find(|item| item.id == offer.item_id)?;
+        let before = self.summary.offer.as_ref();
+        let kind = match before {
+            None => ChangeKind::New,
+            Some(_) if self.history.is_gone() => ChangeKind::Back,
+            Some(_) => ChangeKind::Changed,
+        };
+        let offered = offer.price.as_ref().and_then(|price| self.history.last_offered(&price.currency));
+        let old_price = offered.or(self.history.price()).cloned();
+        let old_stock = before.and_then(|before| before.stock);
+
+        let own = &change.values;
+        if change.item_id == item.id && change.kind == kind && own.old_price == old_price && own.old_stock == old_stock
+        {
+            return None;
+        }
+        let unchanged = ChangedValues::between(Some(item), item);
+        let values =
+            ChangedValues { old_price, old_stock, old_at_ms: None, reading_changed: own.reading_changed, ..unchanged };
+        Some(Box::new(Change { kind, item_id: item.id.clone(), values, ..change.clone() }))
     }
 
     fn record(&mut self, step: PriceStep, is_correction: bool, check: &Check<'_>) {
@@ -158,7 +191,7 @@ impl Product {
         let Some(amount) = price.micros() else { return Vec::new() };
         let currency = &price.currency;
         let earlier = self.history.amounts(currency);
-        let old_price = earlier.first().map(|amount| Money::of_micros(*amount, currency.clone()));
+        let old_price = self.history.last_offered(currency);
         let old_stock = self.summary.offer.as_ref().and_then(|offer| offer.stock);
         let target =
             self.baseline.target.as_ref().filter(|target| target.currency == *currency).and_then(Money::micros);
@@ -168,7 +201,7 @@ impl Product {
                 new_low::meets_target(amount, target, &self.history.amounts_since_target(currency))
             }),
             Event::AnyFall => rule.events.contains(event) && new_low::is_new_fall(amount, &earlier),
-            Event::PriceRose => old_price.as_ref().is_some_and(|old| rule.reports_rise(old, price)),
+            Event::PriceRose => old_price.is_some_and(|old| rule.reports_rise(old, price)),
             Event::BackInStock => rule.events.contains(event) && has_arrived(old_stock, offer.stock),
             _ => false,
         };

@@ -161,6 +161,11 @@ impl History {
         self.steps.last().is_some_and(|step| step.kind == StepKind::Gone)
     }
 
+    /// Returns the last price for which the product could be bought in a currency.
+    pub(super) fn last_offered(&self, currency: &str) -> Option<&Money> {
+        self.steps.iter().rev().find_map(|step| step.offered_in(currency))
+    }
+
     /// Returns the last known price.
     pub(super) fn price(&self) -> Option<&Money> {
         self.steps.iter().rev().find_map(|step| step.price.as_ref())

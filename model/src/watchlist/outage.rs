@@ -23,7 +23,7 @@ impl Product {
         match &self.summary.failing {
             // An alert tells that a product is gone, unless it has never been there.
             Some(failing) if failing.is_gone && self.summary.offer.is_some() => false,
-            Some(failing) => failing.is_repeated && failing.reported_at_ms.is_none(),
+            Some(failing) => !failing.is_told,
             None => before.failing.as_ref().is_some_and(|failing| failing.reported_at_ms.is_some()),
         }
     }
@@ -44,9 +44,17 @@ impl Product {
             return others.all(|other| other.reported_at_ms != Some(outage)).then_some(HealthNotice::Recovered(outage));
         };
 
-        let outage = others.filter_map(|other| failing.shared_outage(other, now_ms)).max().unwrap_or(now_ms);
-        failing.reported_at_ms = Some(outage);
-        Some(HealthNotice::Unreadable(outage))
+        let shared = others.filter_map(|other| failing.shared_outage(other, now_ms)).max();
+        failing.reported_at_ms = failing.reported_at_ms.or(shared);
+        failing.is_told = failing.is_repeated;
+        failing.is_told.then(|| HealthNotice::Unreadable(*failing.reported_at_ms.get_or_insert(now_ms)))
+    }
+
+    /// Makes the product a part of the outage that has just been reported for another, if it fails in the same way.
+    pub fn join_outage(&mut self, reported: &ProductSummary, now_ms: i64) {
+        if let Some((failing, other)) = self.summary.failing.as_mut().zip(reported.failing.as_ref()) {
+            failing.reported_at_ms = failing.reported_at_ms.or(failing.shared_outage(other, now_ms));
+        }
     }
 
     /// Returns a notice when the price first has another currency than the target.

@@ -65,6 +65,8 @@ pub(super) struct Failing {
     pub(super) is_gone: bool,
     /// Time of the notice that has told of it. The products of one outage share it.
     pub(super) reported_at_ms: Option<i64>,
+    /// Whether the recipients of this product have had that notice, too.
+    pub(super) is_told: bool,
 }
 
 /// What the next check of a product is compared with.
@@ -140,6 +142,7 @@ impl Product {
         self.summary.picture = None;
         if let Some(failing) = &mut self.summary.failing {
             failing.reported_at_ms = None;
+            failing.is_told = false;
         }
     }
 

@@ -33,6 +33,7 @@ struct Tracked {
     changes: Vec<Change>,
     now_ms: i64,
     is_correction: bool,
+    offer_change: Option<Box<Change>>,
 }
 
 impl Tracked {
@@ -96,7 +97,9 @@ impl Tracked {
         let check =
             Check { result, previous_at_ms: Some(self.now_ms), items: &self.items, changes, rule: Some(&self.rule) };
         self.now_ms += DAY_MS;
-        self.product.check(&check).map(|alert| alert.events).unwrap_or_default()
+        let Some(alert) = self.product.check(&check) else { return Vec::new() };
+        self.offer_change = alert.offer_change;
+        alert.events
     }
 
     fn view_at(&self, shop: &str, now_ms: i64) -> ProductView {
@@ -139,6 +142,7 @@ fn any_variant_is_the_cheapest_in_stock() {
     assert!(rug.reported(&["!€50 €70 €100", "!€40 €70 €90", "!€40 €70 !€90", "!€40 €70 €90"]).is_empty());
     assert_eq!(rug.sees("€40 €70 €90"), [Event::AnyFall]);
     assert_eq!(rug.sees("!€40 €70 €90"), [Event::PriceRose]);
+    assert_eq!(rug.offer_change.as_ref().unwrap().values.prices(), Some((&money("€40"), &money("€70"))));
     assert_eq!(rug.sees("!€40 !€70 !€90"), []);
     assert_eq!(rug.sees("!€40 €70 !€90"), [Event::BackInStock]);
 }

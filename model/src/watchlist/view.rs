@@ -1,5 +1,7 @@
 //! A tracked product as the API and the pages show it.
 
+use std::ops::RangeInclusive;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,6 +11,7 @@ use crate::{
     change::product::Numbers,
     item::Money,
     run::product::{Failure, ProblemCause},
+    schedule::SiteSchedule,
     stock::Stock,
 };
 
@@ -32,6 +35,8 @@ pub struct ProductRow {
     pub summary: ProductSummary,
     /// When the last check that has ended began.
     pub last_check_at_ms: Option<i64>,
+    /// Whether a later one has begun.
+    pub is_running: bool,
 }
 
 /// Whether the price of a product is up to date.
@@ -149,13 +154,12 @@ impl ProductAlert {
 }
 
 impl ProductRow {
-    /// Returns whether its check belongs to the round of its shop that began at `start_ms`, and has not ended.
-    pub fn is_awaited(&self, site: &TrackedSite, start_ms: i64, now_ms: i64) -> bool {
-        let Some(last_ms) = self.last_check_at_ms.filter(|at_ms| *at_ms < start_ms && !site.is_paused) else {
-            return false;
-        };
-        let due_at_ms = self.summary.every_ms.map_or(i64::MAX, |every_ms| last_ms.saturating_add(every_ms));
-        self.is_check_pending(site, now_ms) || due_at_ms <= now_ms + ROUND_GAP_MS
+    /// Returns whether its check belongs to the present round of its shop, and has not ended. `round` lasts until now.
+    pub fn is_awaited(&self, site: &TrackedSite, schedule: &SiteSchedule, round: RangeInclusive<i64>) -> bool {
+        let is_asked_for = schedule.served_at_ms != Some(site.wanted_at_ms);
+        let is_due = schedule.due_at_ms.is_some_and(|at_ms| at_ms <= round.end() + ROUND_GAP_MS);
+        self.last_check_at_ms.is_some_and(|at_ms| !round.contains(&at_ms))
+            && (is_asked_for || is_due || self.is_running)
     }
 
     fn is_check_pending(&self, site: &TrackedSite, now_ms: i64) -> bool {

@@ -12,7 +12,6 @@ mod released_encoding;
 mod released_keys;
 #[cfg(test)]
 mod tests;
-pub(crate) mod tracking;
 
 use std::time::Duration;
 

@@ -7,6 +7,7 @@ mod compression;
 pub(crate) mod crawl;
 pub(crate) mod destinations;
 pub(crate) mod frontier;
+pub(crate) mod picture;
 pub(crate) mod price_drops;
 pub(crate) mod rate_limit;
 pub(crate) mod robots;

@@ -1,7 +1,6 @@
 //! Reads a site or a saved page as a run would, without state and without publishing.
 
 pub(crate) mod api;
-mod picture;
 
 use std::{
     collections::HashSet,
@@ -33,6 +32,7 @@ use crate::{
         browser::Browser,
         client::Fetcher,
         crawl::{Crawl, CrawlLimits},
+        picture,
         visit::{Visit, VisitContext, VisitOutcome},
     },
     hash::{PageId, ValuesHash},

@@ -242,12 +242,16 @@ impl SiteRunner {
             return Ok(None);
         };
         let runner = Arc::clone(&self);
+        let new_picture = crawled.new_picture.clone();
         let dropped = crawled.absent.dropped.clone();
         let removals = reporter.map(RunReporter::unconfirmed_removals);
         let (finished, notes) = task::blocking(move || runner.finish(crawled, started, removals)).await??;
         if let Some((baseline, compared)) = baseline.zip(compared) {
             stop.run_until_cancelled(baseline.hand_over(compared, notes, &Vec::from_iter(dropped), started_at_ms))
                 .await;
+            if let Some(source) = new_picture {
+                stop.run_until_cancelled(Box::pin(baseline.hand_over_picture(source))).await;
+            }
         }
         Ok(Some(finished))
     }

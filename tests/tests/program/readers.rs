@@ -11,7 +11,7 @@ const SHARED: [&str; 5] =
 
 #[test]
 fn the_version_of_the_page_reader_follows_its_code() {
-    let modules = ["node-linux/scraper/src/extract", "node-linux/scraper/src/plan/json_path"];
+    let modules = ["node-linux/scraper/src/extract", "node-linux/scraper/src/plan/json_path", "model/src/page_url"];
     assert_version("PAGE_READER", PAGE_READER, &modules);
 }
 

@@ -25,3 +25,6 @@ CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON tracked_pr
 
 CREATE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON product_pictures
     EXECUTE FUNCTION refuse_writes_without_current_token();
+
+-- The JSON of the change of a tracked product's offer, if that is reported in place of the change of its item.
+ALTER TABLE alerts ADD COLUMN offer_change TEXT;

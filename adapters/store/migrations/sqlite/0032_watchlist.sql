@@ -45,3 +45,6 @@ CREATE TRIGGER guard_product_pictures_delete BEFORE DELETE ON product_pictures W
 BEGIN
     SELECT RAISE(ABORT, 'DELETE on product_pictures without the current token');
 END;
+
+-- The JSON of the change of a tracked product's offer, if that is reported in place of the change of its item.
+ALTER TABLE alerts ADD COLUMN offer_change TEXT;

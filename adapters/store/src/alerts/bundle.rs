@@ -52,6 +52,7 @@ struct AlertRow {
     channel: String,
     change_id: i64,
     events: String,
+    offer_change: Option<Change>,
 }
 
 #[derive(Deserialize)]
@@ -123,8 +124,8 @@ struct Waiting<'a> {
     channel: Channel,
     /// The key of their mail.
     key: String,
-    /// The ids of up to [`FEW`] changes in ascending order, with the JSON of their events.
-    alerts: Vec<(i64, String)>,
+    /// Up to [`FEW`], in the order of their changes.
+    alerts: Vec<AlertRow>,
     /// The id of the change after these, if more alerts wait.
     next: Option<i64>,
 }
@@ -135,23 +136,25 @@ impl<'a> Waiting<'a> {
         let hashes = hashes.iter().take(STEP_CHANNELS_MAX);
         let select = write.session.dialect.waiting_alerts;
         let rows = write.session.run(select, &[&value::keys(hashes.clone())?, &(FEW + 1)]).await?;
-        let mut by_hash: HashMap<String, (String, i64, Vec<_>)> = HashMap::new();
-        for AlertRow { channel_hash, channel, change_id, events } in rows.all()? {
-            by_hash.entry(channel_hash).or_insert((channel, change_id, Vec::new())).2.push((change_id, events));
+        let mut by_hash: HashMap<String, Vec<_>> = HashMap::new();
+        for alert in rows.all::<AlertRow>()? {
+            by_hash.entry(alert.channel_hash.clone()).or_default().push(alert);
         }
         let mut step = Vec::new();
         let mut count = 0;
         for hash in hashes {
-            let Some((channel, first, mut alerts)) = by_hash.remove(hash) else {
+            let mut alerts = by_hash.remove(hash).unwrap_or_default();
+            let Some(AlertRow { channel, change_id: first, .. }) = alerts.first() else {
                 step.push(None);
                 continue;
             };
             // The time tells this alert from one of a database that was restored or replaced.
             let key = format!("alert-{hash}-{first}-{}", write.now_ms);
-            let next = alerts.get(FEW).map(|(id, _)| *id);
+            let channel = row::parse(channel)?;
+            let next = alerts.get(FEW).map(|alert| alert.change_id);
             alerts.truncate(FEW);
             count += alerts.len() as u64;
-            step.push(Some(Self { hash, channel: row::parse(&channel)?, key, alerts, next }));
+            step.push(Some(Self { hash, channel, key, alerts, next }));
             if count >= STEP_ALERTS_MAX {
                 break;
             }
@@ -165,7 +168,7 @@ impl<'a> Waiting<'a> {
 
     /// Returns the keys of the alerts of the bundle; none for a long mail, which finds its own.
     fn taken(&self) -> impl Iterator<Item = (&'a str, i64)> {
-        self.alerts.iter().filter(|_| !self.is_long_mail()).map(|(id, _)| (self.hash, *id))
+        self.alerts.iter().filter(|_| !self.is_long_mail()).map(|alert| (self.hash, alert.change_id))
     }
 
     /// Returns the bundle and the number of its alerts. `changes` has those that are [taken](Self::taken).
@@ -178,7 +181,10 @@ impl<'a> Waiting<'a> {
             let hurry = "UPDATE alerts SET due_at_ms = 0 WHERE channel_hash = $1 AND change_id = $2";
             write.session.run(hurry, &[&self.hash, &next]).await?;
         }
-        let alerts = self.alerts.iter().filter_map(|(id, events)| Some((changes.get(id)?.clone(), events)));
+        let alerts = self.alerts.iter().filter_map(|alert| {
+            let change = alert.offer_change.as_ref().or(changes.get(&alert.change_id))?;
+            Some((change.clone(), &alert.events))
+        });
         let bundle = if self.channel.webhook.is_some() {
             let alerts = alerts.map(|(change, events)| Ok(Alert { events: row::parse(events)?, change }));
             Bundle::Webhook(alerts.collect::<Result<_, DatabaseError>>()?)

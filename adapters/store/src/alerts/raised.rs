@@ -28,10 +28,10 @@ const RESULT_WAIT_MS: i64 = 30_000;
 const AWAIT_RESULT: &str = "UPDATE sites SET digest_due_at_ms = COALESCE(digest_due_at_ms, $2) WHERE name = $1";
 
 const INSERT: &str = "
-    INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank)
+    INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank, offer_change)
     SELECT value ->> 0 AS channel, value ->> 1 AS channel_hash, CAST(value ->> 2 AS BIGINT) AS change_id,
         value ->> 3 AS events, value ->> 4 AS held_for, CAST(value ->> 5 AS BIGINT) AS due_at_ms,
-        CAST(value ->> 6 AS BIGINT) AS rank
+        CAST(value ->> 6 AS BIGINT) AS rank, value ->> 7 AS offer_change
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
 batch_row! {
@@ -43,6 +43,7 @@ batch_row! {
         held_for: &'a str,
         due_at_ms: i64,
         rank: i64,
+        offer_change: Option<String>,
     }
 }
 
@@ -111,6 +112,7 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
                 held_for: first_run.or(check).unwrap_or_default(),
                 due_at_ms: value::after(write.now_ms, alert.digest),
                 rank: alert.rank,
+                offer_change: alert.offer_change.as_ref().map(value::json).transpose()?,
             });
         }
     }

@@ -21,6 +21,9 @@ use crate::sites::runs;
 use crate::store::Store;
 use crate::write::Write;
 
+/// Most products that join an outage with its notice. The others do at their next check.
+const NAMED_MAX: usize = 100;
+
 const WATCHES: &str = "
     SELECT item_id, recipient, price_below, back_in_stock FROM watches
     WHERE item_id IN (SELECT id FROM items WHERE site = $1) ORDER BY item_id DESC";
@@ -92,6 +95,22 @@ impl ProductRun<'_> {
         Ok(())
     }
 
+    /// Notes in the other products of a new notice that it has named them.
+    async fn spread_outage(
+        &self,
+        write: &mut Write,
+        reported: &Product,
+        others: &[ProductRow],
+    ) -> Result<(), DatabaseError> {
+        for other in others.iter().take(NAMED_MAX) {
+            let Some(site) = self.sites.get(&other.name) else { continue };
+            let mut product = row::read_or_create(write, site).await?;
+            product.join_outage(&reported.summary, write.now_ms);
+            row::save(write, site, &product).await?;
+        }
+        Ok(())
+    }
+
     /// Adds the notices about the product's problems to the outbox.
     async fn report_health(
         &self,
@@ -117,11 +136,16 @@ impl ProductRun<'_> {
             return Ok(());
         }
 
+        if notices.contains(&HealthNotice::Unreadable(now_ms)) {
+            self.spread_outage(write, product, &others).await?;
+        }
+
         let own = ProductRow {
             name: name.clone(),
             own_title: product.own_title.clone(),
             summary: product.summary.clone(),
             last_check_at_ms: Some(now_ms),
+            is_running: false,
         };
         let own = ProductView::new(self.site, own, alert, now_ms);
         let view =

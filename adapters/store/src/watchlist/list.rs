@@ -16,7 +16,8 @@ use crate::query::value::{self, Values};
 use crate::store::Store;
 
 const SELECT: &str = "
-    SELECT product.name, own_title, summary, result_started_at_ms AS last_check_at_ms
+    SELECT product.name, own_title, summary, result_started_at_ms AS last_check_at_ms,
+        COALESCE(started_at_ms <> result_started_at_ms, false) AS is_running
     FROM tracked_products AS product LEFT JOIN sites ON sites.name = product.name";
 
 /// Chooses the products with a problem, and those that may be overdue at the time `$1`.

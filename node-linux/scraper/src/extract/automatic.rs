@@ -7,12 +7,14 @@ use symphony_extract::{
     money::Doubt,
     product::{Product, Products},
 };
-use symphony_model::item::{self, Item, Reason, Source};
+use symphony_model::{
+    item::{self, Item, Reason, Source},
+    page_url::without_tracking,
+};
 use url::Url;
 
 use super::{Request, draft::Draft, fields::url_value};
 use crate::{
-    extract::tracking::without_tracking,
     hash::PageId,
     plan::{Mode, SitePlan},
     urls::{is_same_site, normalize, with_origin},
@@ -77,6 +79,7 @@ pub(super) fn drafts(request: &Request<'_>, products: Products) -> Vec<Draft> {
             former_suffixes: former.map(suffix).collect(),
             refined_suffix: product.refined.as_deref().map(suffix),
             is_variant,
+            is_named: product.is_named,
             ..draft_of(request.plan, product)
         }
     });

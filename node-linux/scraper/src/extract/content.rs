@@ -68,6 +68,9 @@ pub(crate) struct FoundItem {
     pub(crate) refined: Option<Hash128>,
     /// Whether it is one of several variants.
     pub(crate) is_variant: bool,
+    /// Whether the URL selects this variant.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_named: bool,
     /// Its page in other languages.
     pub(crate) translations: Vec<PageId>,
     /// Whether one of those is preferred.

@@ -19,6 +19,8 @@ pub(super) struct Draft {
     pub(super) refined_suffix: Option<String>,
     /// Whether it is one of several variants.
     pub(super) is_variant: bool,
+    /// Whether the URL selects this variant.
+    pub(super) is_named: bool,
     /// What release 0.1 may have read as its key.
     pub(super) released_keys: Vec<String>,
     /// Its own page, if that is another.

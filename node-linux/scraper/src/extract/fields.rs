@@ -11,11 +11,11 @@ use symphony_extract::{
     number,
     text::{fold, text_of},
 };
-pub use symphony_model::table::as_text;
+pub use symphony_model::{page_url::without_tracking, table::as_text};
 use url::Url;
 
 use super::document::{Document, Part};
-use crate::{extract::tracking::without_tracking, plan::FieldPlan};
+use crate::plan::FieldPlan;
 
 /// Most values of a list.
 const LIST_MAX: usize = 200;

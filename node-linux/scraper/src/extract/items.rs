@@ -6,7 +6,7 @@ use symphony_extract::{
     product::{self, Products},
     text::TEXT_MAX,
 };
-use symphony_model::item::Item;
+use symphony_model::{item::Item, page_url::without_tracking};
 use url::Url;
 
 use super::{
@@ -18,10 +18,7 @@ use super::{
     released_keys::released_keys,
 };
 use crate::{
-    extract::{
-        content::{FoundItem, PageContent, Placement},
-        tracking::without_tracking,
-    },
+    extract::content::{FoundItem, PageContent, Placement},
     hash::Hash128,
     plan::Mode,
     urls::{is_same_site, with_origin},
@@ -163,6 +160,7 @@ impl ItemCollector<'_> {
             canonical: canonical.map(|url| Hash128::from_key(&plan.id, &format!("{url}{}", draft.suffix))),
             refined: refined.map(|suffix| Hash128::from_key(&plan.id, &format!("{page_url}{suffix}"))),
             is_variant: draft.is_variant,
+            is_named: draft.is_named,
             translations: if placement == Placement::Page { self.languages.others.clone() } else { Vec::new() },
             is_translation: placement == Placement::Page && self.languages.is_translation,
             item: Item {

@@ -125,6 +125,8 @@ pub(crate) struct Redirect {
 
 /// An outcome and its cost.
 pub(crate) struct Reply {
+    /// Whether it has failed with 429 or a challenge.
+    pub(crate) is_blocked: bool,
     pub(crate) outcome: FetchOutcome,
     /// Attempts after the first.
     pub(crate) retries: u32,
@@ -199,16 +201,22 @@ impl Fetcher {
         })
     }
 
+    /// Returns a fetcher for something that is not worth a second attempt.
+    pub(crate) fn without_retries(&self) -> Self {
+        Self { retries: 0, ..self.clone() }
+    }
+
     /// Sends the request until it succeeds or the attempts are used up.
     pub(crate) async fn get(&self, url: &Url, validators: &Validators, resource: Resource) -> Reply {
         let Attempts { result, retries, requested_at_ms } =
             self.with_retries(url, self.retries, || self.attempt(url, validators, resource)).await;
+        let is_blocked = matches!(&result, Err(GaveUp::Failed(failure)) if failure.is_blocked);
         let outcome = result.unwrap_or_else(|gave_up| match gave_up {
-            GaveUp::Failed(reason) => FetchOutcome::Failed(reason),
+            GaveUp::Failed(failure) => FetchOutcome::Failed(failure.reason),
             GaveUp::Paused(paused) => FetchOutcome::Paused(paused),
         });
         let bytes = if let FetchOutcome::Page(page) = &outcome { page.body.len() as u64 } else { 0 };
-        Reply { outcome, retries, bytes, requested_at_ms }
+        Reply { is_blocked, outcome, retries, bytes, requested_at_ms }
     }
 
     /// Makes attempts at the site's pace, with a backoff between them.
@@ -235,7 +243,7 @@ impl Fetcher {
                 break Err(GaveUp::Paused(paused));
             }
             if retries >= retries_max || failure.permanent {
-                break Err(GaveUp::Failed(failure.reason));
+                break Err(GaveUp::Failed(failure));
             }
             retries += 1;
             tracing::debug!(%url, reason = failure.reason, retries, "trying again");
@@ -266,7 +274,8 @@ impl Fetcher {
             let mut failure = Failure::unless_final(&response).err();
             if resource == Resource::Page && is_challenge(url, response).await {
                 let reason = format!("{status}: {}", Obstacle::Block.explain());
-                failure = Some(Failure { reason, ..failure.unwrap_or_else(|| Failure::permanent("")) });
+                failure =
+                    Some(Failure { reason, is_blocked: true, ..failure.unwrap_or_else(|| Failure::permanent("")) });
             }
             return failure.map_or(Ok(FetchOutcome::Refused(status)), Err);
         }
@@ -344,7 +353,7 @@ struct Attempts<T> {
 }
 
 enum GaveUp {
-    Failed(String),
+    Failed(Failure),
     Paused(Paused),
 }
 
@@ -354,11 +363,12 @@ struct Failure {
     retry_after: Option<Duration>,
     /// Whether another attempt would also fail.
     permanent: bool,
+    is_blocked: bool,
 }
 
 impl Failure {
     fn permanent(reason: impl ToString) -> Self {
-        Self { reason: reason.to_string(), retry_after: None, permanent: true }
+        Self { reason: reason.to_string(), retry_after: None, permanent: true, is_blocked: false }
     }
 
     /// Fails if the status says that the site may answer another time.
@@ -369,6 +379,7 @@ impl Failure {
                 reason: status.to_string(),
                 retry_after: retry_after(response.headers()),
                 permanent: false,
+                is_blocked: status == StatusCode::TOO_MANY_REQUESTS,
             });
         }
         Ok(())
@@ -376,7 +387,7 @@ impl Failure {
 
     fn from_error(error: reqwest::Error) -> Self {
         let permanent = last_cause(&error).is::<NotPublic>();
-        Self { reason: cause(error), retry_after: None, permanent }
+        Self { reason: cause(error), retry_after: None, permanent, is_blocked: false }
     }
 }
 

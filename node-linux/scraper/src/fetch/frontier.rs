@@ -2,10 +2,11 @@
 
 use std::{borrow::Cow, collections::VecDeque};
 
+use symphony_model::page_url::without_tracking;
 use url::Url;
 
 use crate::{
-    extract::{looks_like_a_product, tracking::without_tracking},
+    extract::looks_like_a_product,
     hash::PageId,
     plan::SitePlan,
     state::routes::{PageStatus, Route, Routes},

@@ -87,6 +87,8 @@ pub(crate) enum VisitOutcome {
     Missing(u16),
     /// Not HTML, with its media type.
     NoPage(String),
+    /// The site refuses this scraper.
+    Blocked(String),
     Failed(String),
     Paused(Paused),
 }
@@ -177,9 +179,10 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
         (FetchOutcome::Redirect(redirect), _) => VisitOutcome::Redirect(redirect),
         (FetchOutcome::Refused(status), _) => match status.as_u16() {
             missing @ (404 | 410) => VisitOutcome::Missing(missing),
-            401 | 403 => VisitOutcome::Failed(format!("{status}: the site blocks this scraper, or wants a login")),
+            401 | 403 => VisitOutcome::Blocked(format!("{status}: the site blocks this scraper, or wants a login")),
             _ => VisitOutcome::Failed(status.to_string()),
         },
+        (FetchOutcome::Failed(reason), _) if reply.is_blocked => VisitOutcome::Blocked(reason),
         (FetchOutcome::Failed(reason), _) => VisitOutcome::Failed(reason),
         (FetchOutcome::Paused(paused), _) => VisitOutcome::Paused(paused),
     })
@@ -188,7 +191,7 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
 /// Runs the scripts of a page. Those of a challenge never run, because they would answer it.
 async fn render(tab: TabPermit<'_>, url: &Url, page: FetchedPage) -> ControlFlow<VisitOutcome, Rendered> {
     let Some(page) = page.unless_challenge(url).await else {
-        return Break(VisitOutcome::Failed(Obstacle::Block.explain().to_owned()));
+        return Break(VisitOutcome::Blocked(Obstacle::Block.explain().to_owned()));
     };
     match tab.render(url, page).await {
         Ok(rendered) => Continue(rendered),

@@ -20,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{Opened, SiteRunner};
 use crate::{
+    fetch::picture,
     hash::Hash128,
     leader::Leader,
     memory::SMALL_ITEMS_MAX,
@@ -33,6 +34,8 @@ use crate::{
 
 /// Longest wait for one response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Longest wait for the picture of a tracked product.
+const PICTURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Backoff between requests.
 const BACKOFF_FIRST: Duration = Duration::from_millis(10);
 const BACKOFF_LONGEST: Duration = Duration::from_millis(500);
@@ -120,6 +123,16 @@ impl Baseline<'_> {
             if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
                 return tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the notes");
             }
+        }
+    }
+
+    /// Fetches the picture of a tracked product for the leader.
+    pub(super) async fn hand_over_picture(&self, source: String) {
+        let fetcher = self.runner.fetcher.without_retries();
+        let picture = timeout(PICTURE_TIMEOUT, picture::fetch(&fetcher, &source)).await.ok().flatten();
+        let request = WorkRequest::KeepPicture { site: self.site(), source, picture };
+        if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
+            tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the picture");
         }
     }
 

@@ -23,7 +23,7 @@ pub(super) struct ProductCheck<'a> {
     /// Whether a variant shows no price, although it is not sold out.
     lacks_price: bool,
     /// The URL of the product's picture.
-    pub(super) picture: Option<String>,
+    picture: Option<String>,
 }
 
 impl<'a> ProductCheck<'a> {
@@ -58,6 +58,12 @@ impl<'a> ProductCheck<'a> {
             }
         }
         true
+    }
+
+    /// Returns the URL of the picture, unless the leader has it. Shops vary its query.
+    pub(super) fn new_picture(self) -> Option<String> {
+        let known = self.expected.picture_source.as_deref().and_then(|url| url.split('?').next());
+        self.picture.filter(|url| url.split('?').next() != known)
     }
 
     /// Returns the result after the crawl.

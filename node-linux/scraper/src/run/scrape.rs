@@ -47,6 +47,8 @@ pub(super) struct Crawled {
     /// Why the run says nothing about the site: no page could be read, or no known item was found.
     pub(super) failure: Option<ScrapeError>,
     pub(super) product: Option<ProductResult>,
+    /// The URL of a tracked product's picture that the leader lacks.
+    pub(super) new_picture: Option<String>,
 }
 
 impl Crawled {
@@ -87,6 +89,7 @@ impl SiteRunner {
             return Ok(None);
         };
         let product = check.as_ref().map(|check| check.result(&crawl, &differ.diff));
+        let new_picture = check.and_then(ProductCheck::new_picture);
         let failure = self.check_crawl(&mut crawl, &mut differ.diff);
         let mut absent = Absent::default();
         if crawl.statistics.complete && failure.is_none() {
@@ -116,7 +119,17 @@ impl SiteRunner {
         let Crawl { frontier, statistics, findings, .. } = crawl;
         let mut diff = differ.diff;
         diff.findings.append(findings);
-        let crawled = Crawled { diff, context, routes: frontier.routes, history, statistics, absent, failure, product };
+        let crawled = Crawled {
+            diff,
+            context,
+            routes: frontier.routes,
+            history,
+            statistics,
+            absent,
+            failure,
+            product,
+            new_picture,
+        };
         if may_retire && !crawled.absent.gone.is_empty() {
             return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
         }

@@ -148,7 +148,11 @@ impl Differ {
         self.diff.upgrade.note_variants(page_id, &variant_pages);
         let ledger = &self.diff.ledger;
         self.diff.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
+        let is_first_page = self.item_pages.is_empty();
+        let is_page_of_one_variant = items.len() == 1 && variant_pages.iter().any(|other| *other != page_id);
+        let has_unnamed = items.iter().any(|found| !found.is_named);
         for mut found in items {
+            found.is_named = is_first_page && (is_page_of_one_variant || (found.is_named && has_unnamed));
             if let Some(refined) = found.refined.filter(|id| self.diff.ledger.knows(*id)) {
                 found.rename(refined);
             }
@@ -264,11 +268,12 @@ impl Differ {
     /// Records an item unless its id was seen, and sends it if it is new or changed. `id` replaces its own.
     fn accept(&mut self, candidate: Candidate, id: Option<Hash128>, queue: &Queue) -> io::Result<()> {
         let Candidate { mut found, page_id, is_paged } = candidate;
-        let RunDiff { ledger, seen, upgrade, statistics, findings, .. } = &mut self.diff;
+        let RunDiff { ledger, seen, upgrade, statistics, findings, named_variant, .. } = &mut self.diff;
         let own_id = found.id;
         let id = id.or_else(|| Some(ledger.find(&found)?.0)).unwrap_or(own_id);
         let cause = self.is_correction.then_some(Cause::Reader).or(upgrade.cause(id, &found, page_id, ledger));
         found.rename(id);
+        *named_variant = named_variant.or(found.is_named.then_some(id));
         self.identities.note(&found, page_id);
         let FoundItem { item, placement, canonical, .. } = found;
         let listed = match placement {

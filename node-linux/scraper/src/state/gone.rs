@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use symphony_model::run::{RunMessage, UnreadItem};
+use symphony_model::{
+    page_url::without_tracking,
+    run::{RunMessage, UnreadItem},
+};
 
 use super::{
     diff::RunDiff,
     routes::{Absence, PageStatus, Route, RouteHistory, Routes, has_blank_page},
 };
 use crate::{
-    extract::tracking::without_tracking,
     hash::{Hash128, PageId},
     plan::{FieldPlan, SitePlan},
     progress::findings::Severity,

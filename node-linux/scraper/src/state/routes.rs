@@ -7,6 +7,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
+use symphony_model::page_url::without_tracking;
 use url::Url;
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
     seen::EarlierItems,
     unknown_lines::UnknownLines,
 };
-use crate::{extract::tracking::without_tracking, hash::PageId};
+use crate::hash::PageId;
 
 const FILE: &str = "routes.jsonl";
 

@@ -65,7 +65,7 @@ impl Fetcher {
             .await
             .result
             .map_err(|gave_up| match gave_up {
-                GaveUp::Failed(reason) => reason,
+                GaveUp::Failed(failure) => failure.reason,
                 GaveUp::Paused(paused) => paused.to_string(),
             })
     }

@@ -1,5 +1,6 @@
 //! Records the outcome of each visit: counts it, queues its links and redirects, and applies the limits on items.
 
+use symphony_model::run::product::ProblemCause;
 use url::Url;
 
 use super::Crawl;
@@ -62,6 +63,11 @@ impl Crawl<'_> {
                 self.statistics.pages_skipped += 1;
                 tracing::debug!(url = %target.url, content_type, "not HTML");
                 self.miss(&target, &format!("{content_type} is not HTML"));
+            }
+            VisitOutcome::Blocked(reason) => {
+                self.first_error.get_or_insert(ProblemCause::Blocked.into());
+                self.give_up(&target, &reason);
+                visited = Visited::Failed;
             }
             VisitOutcome::Failed(reason) => {
                 self.give_up(&target, &reason);

@@ -6,10 +6,9 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
-use symphony_config::is_public_host;
 use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest},
-    item::Item,
+    item::{Item, Source},
     preview::SitePreview,
 };
 use symphony_notify::{many, product_page};
@@ -106,7 +105,7 @@ async fn wanted(operator: &Operator, data: &FormData, url: &Url) -> Result<Wante
             return Err(Problem::unprocessable("pick the price from the amounts on the page"));
         }
         ("product", None) => {}
-        ("product", Some(selector)) => currency = pick(operator, &mut site, url, selector).await?,
+        ("product", Some(selector)) => currency = pick(operator, &mut site, selector).await?,
         (_, Some(_)) => {
             return Err(Problem::unprocessable(
                 "a picked price holds only for this page: track this product, or pick none",
@@ -121,27 +120,20 @@ async fn wanted(operator: &Operator, data: &FormData, url: &Url) -> Result<Wante
     with_choices(WantedSite { site, ..WantedSite::default() }, data, &currency)
 }
 
-/// Makes a site read its price by a selector, and tries that. Returns the currency.
-async fn pick(
-    operator: &Operator,
-    site: &mut Map<String, Value>,
-    url: &Url,
-    selector: &str,
-) -> Result<String, Problem> {
-    let mut fields = site.remove("fields").and_then(|fields| fields.as_object().cloned()).unwrap_or_default();
-    fields.insert("price".into(), json!({"selector": selector, "type": "money"}));
-    site.extend([("fields".to_owned(), fields.into()), ("auto".to_owned(), true.into())]);
-    // A site with fields has no pause between its requests by default.
-    if is_public_host(url) {
-        site.entry("delay").or_insert_with(|| "1s".into());
+/// Gives a site the hint for its price, and tries that. Returns the currency.
+async fn pick(operator: &Operator, site: &mut Map<String, Value>, selector: &str) -> Result<String, Problem> {
+    // A site with selectors of its own takes no hint.
+    match site.get_mut("fields").and_then(Value::as_object_mut) {
+        Some(fields) => {
+            fields.insert("price".into(), json!({"selector": selector, "type": "money"}));
+            site.insert("auto".into(), true.into());
+        }
+        None => drop(site.insert("price_hint".into(), selector.into())),
     }
     let items = preview(operator, site).await?.items;
-    let found = items.first().and_then(|item| Some((item, item.price().filter(|(name, _)| *name == "price")?.1)));
-    let (item, price) =
-        found.ok_or_else(|| Problem::unprocessable("the page has changed meanwhile; pick the price again"))?;
-    if item.fields.contains_key("name") {
-        site.entry("title").or_insert_with(|| "name".into());
-    }
+    let picked = items.first().filter(|item| item.source("price") == Some(Source::Selector));
+    let refusal = "this amount is crossed out or belongs to another product, or the page has changed; pick another";
+    let (_, price) = picked.and_then(Item::price).ok_or_else(|| Problem::unprocessable(refusal))?;
     Ok(price.currency)
 }
 
@@ -266,9 +258,9 @@ pub(crate) async fn correction(operator: Operator, Path(name): Path<String>) -> 
 /// `POST /app/sites/{name}/price`.
 pub(crate) async fn correct(Path(name): Path<String>, Submitted(operator, data): Submitted) -> Response {
     let saved = async {
-        let (mut keys, url) = without_pick(&operator.definition(Kind::Site, &name).await?)?;
+        let mut keys = without_pick(&operator.definition(Kind::Site, &name).await?)?;
         if let Some(selector) = data.filled("price") {
-            pick(&operator, &mut keys, &url, selector).await?;
+            pick(&operator, &mut keys, selector).await?;
         }
         operator.save(Kind::Site, &name, Some(data.get("version")), &SettingsRequest(keys)).await
     };
@@ -281,14 +273,15 @@ pub(crate) async fn correct(Path(name): Path<String>, Submitted(operator, data):
 async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>, refusal: Option<&Problem>) -> Page {
     let read = async {
         let site = operator.definition(Kind::Site, name).await?;
-        Ok((preview(operator, &without_pick(&site)?.0).await?, site))
+        Ok((preview(operator, &without_pick(&site)?).await?, site))
     };
     let (product, site) = match read.await {
         Ok(read) => read,
         Err(problem) => return operator.failure(&problem).await,
     };
     let mut data = data.unwrap_or_else(|| {
-        let selector = site.settings.pointer("/fields/price/selector").and_then(Value::as_str).unwrap_or_default();
+        let selector = site.settings.get("price_hint").or(site.settings.pointer("/fields/price/selector"));
+        let selector = selector.and_then(Value::as_str).unwrap_or_default();
         FormData(vec![("price".to_owned(), selector.to_owned())])
     });
     data.set("version", site.version.to_string());
@@ -311,13 +304,14 @@ async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>
     Page { shows_pictures: true, ..operator.page(Section::Watchlist, "Pick the price", main, refusal).await }
 }
 
-/// Returns the settings of a product's site without a picked price, and its URL.
-fn without_pick(site: &DefinitionView) -> Result<(Map<String, Value>, Url), Problem> {
-    let url = site::only_product(site).ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
+/// Returns the settings of a product's site without a picked price. Release 0.2.1 has stored that as a field.
+fn without_pick(site: &DefinitionView) -> Result<Map<String, Value>, Problem> {
+    site::only_product(site).ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
     let mut keys = site.settings.as_object().cloned().unwrap_or_default();
     let fields = keys.get_mut("fields").and_then(Value::as_object_mut);
     if fields.is_some_and(|fields| fields.remove("price").is_some() && fields.is_empty()) {
         keys.retain(|key, _| !matches!(key.as_str(), "fields" | "auto" | "title"));
     }
-    Ok((keys, url))
+    keys.remove("price_hint");
+    Ok(keys)
 }

@@ -15,7 +15,7 @@ const REDIRECTS_MAX: usize = 3;
 const MEDIA_TYPES: [&str; 6] = ["image/avif", "image/gif", "image/jpeg", "image/png", "image/svg+xml", "image/webp"];
 
 /// Returns the picture as a `data:` URL; none if it is missing, too large or no picture.
-pub(super) async fn fetch(fetcher: &Fetcher, link: &str) -> Option<String> {
+pub(crate) async fn fetch(fetcher: &Fetcher, link: &str) -> Option<String> {
     let mut url = Url::parse(link).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
     for _ in 0..=REDIRECTS_MAX {
         match fetcher.get(&url, &Validators::default(), Resource::Picture).await.outcome {
