@@ -21,6 +21,7 @@ async fn problems() {
     let serve = Serve::start(folder.path(), &[]);
     let page = async |path: &str| serve.owner.get(&format!("{}{path}", serve.url)).await.text().await.unwrap();
     until_kinds(&serve, &[]).await;
+    until("the all-clear", async || page("/app/problems").await.contains("no-problems").then_some(())).await;
 
     let shop = Shop::start(1).await;
     let closed = format!("http://127.0.0.1:{}/", free_port());

@@ -15,7 +15,6 @@ const SHOWN_MAX: usize = 100;
 /// Returns a section for each kind of problem. Details and buttons need a session.
 pub(super) fn sections(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Markup {
     html! {
-        @if entries.is_empty() { p.banner.good #no-problems { "Nothing needs your attention." } }
         @for of_kind in entries.chunk_by(|one, other| one.kind == other.kind) {
             (section(of_kind, session).unwrap_or_default())
         }

@@ -148,6 +148,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         None => numbers_and_login(console).await,
     };
     let entries = problems::read(&console.web).await;
+    let is_all_well = entries.as_ref().is_ok_and(Vec::is_empty) && is_queue_clear(console).await;
     let main = html! {
         div.heading {
             h1 { "Problems" }
@@ -156,6 +157,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
             }
         }
         (banner)
+        @if is_all_well { p.banner.good #no-problems { "Nothing needs your attention." } }
         @match entries {
             Ok(entries) => (problem_list::sections(&entries, session.as_ref())),
             Err(error) => p.banner.bad { "The problems cannot be read: " (error) },
@@ -163,6 +165,12 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         (content)
     };
     Page::ok(layout::page(&console.frames.read(Section::Problems).await, "Problems", &main))
+}
+
+/// Returns whether a manager reports no dead letters. Those of its embedded queue are not in the database.
+async fn is_queue_clear(console: &Console) -> bool {
+    let report = console.managers.pipeline().await;
+    report.stage(StageName::Queue).and_then(|stage| stage.dead) == Some(0)
 }
 
 async fn numbers_and_login(console: &Console) -> Markup {
