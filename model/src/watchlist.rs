@@ -3,6 +3,7 @@
 //! A module uses only those above it:
 //!
 //! - `site`: the settings of a product. `identity`: whether a page still shows it. `target`: reads a typed target.
+//! - `strangers`: other products that an earlier release has stored in its place.
 //! - `offer`: which variant counts. `history`: the prices that the product has had.
 //! - `product`: what is stored about it. `problem`: its problems in words.
 //! - `check`: what a check changes, and which alert it raises. `outage`: which failures are worth a notice.
@@ -17,6 +18,7 @@ mod problem;
 mod product;
 mod selection;
 mod site;
+mod strangers;
 mod target;
 #[cfg(test)]
 mod tests;
@@ -32,6 +34,7 @@ pub use self::{
     product::{ExpectedProduct, Product, ProductSummary},
     selection::{Show, WatchlistFilter, best_offers, sort},
     site::TrackedSite,
+    strangers::strangers,
     target::parse_target,
     view::{Health, OtherOffer, ProductAlert, ProductRow, ProductView},
 };

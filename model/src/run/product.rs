@@ -46,6 +46,8 @@ pub enum ProblemCause {
     NoProduct,
     /// The page shows the product without a price.
     NoPrice,
+    /// The picked amount is no longer the price.
+    PickLost,
     /// The page shows another product.
     OtherProduct,
     /// The page no longer has the chosen variant.

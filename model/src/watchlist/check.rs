@@ -5,13 +5,14 @@
 use super::{
     history::{History, PriceStep},
     identity::Identity,
-    offer::ProductOffer,
+    offer::{self, ProductOffer},
     product::{Failing, Product},
+    site::TrackedSite,
 };
 use crate::{
     alert::{Event, Limit, Rule, new_low},
     change::{Change, ChangeKind, ChangedValues},
-    item::{Item, Money},
+    item::{Item, Money, Source},
     run::{
         RunResult,
         product::{Failure, ProblemCause},
@@ -22,6 +23,8 @@ use crate::{
 
 /// A run of a tracked product's site.
 pub struct Check<'a> {
+    /// The product's settings.
+    pub site: &'a TrackedSite,
     /// Its result.
     pub result: &'a RunResult,
     /// When the run before has started.
@@ -41,9 +44,21 @@ impl Product {
         cause == Some(ProblemCause::Missing) && self.summary.cause() == cause
     }
 
+    /// Returns the ids of the predecessor's items that a run has left behind, if it has accepted whichever product it found.
+    pub fn left_behind<'a>(&self, result: &'a RunResult) -> Vec<&'a String> {
+        let has_accepted = self.baseline.settings.is_none() && failure(result).is_none();
+        result.unread.iter().filter(|_| has_accepted).map(|item| &item.id).collect()
+    }
+
     /// Returns the variant that the address names, if the product does not follow one yet.
-    pub fn variant_to_adopt<'a>(&self, result: &'a RunResult) -> Option<&'a String> {
-        result.product.as_ref()?.named_variant.as_ref().filter(|_| !self.baseline.is_variant_settled)
+    pub fn variant_to_adopt<'a>(
+        &self,
+        site: &TrackedSite,
+        result: &'a RunResult,
+        items: &'a [Item],
+    ) -> Option<&'a String> {
+        let result = result.product.as_ref().filter(|_| !self.baseline.is_variant_settled)?;
+        result.named_variant.as_ref().or_else(|| Some(&offer::named_by(&site.url, items)?.id))
     }
 
     /// Applies a check, and returns its alert.
@@ -62,6 +77,9 @@ impl Product {
         if check.items.is_empty() {
             return self.fail(ProblemCause::NoProduct.into(), check);
         }
+        let settings = check.result.product.as_ref().map(|result| result.settings);
+        let has_same_settings = settings == self.baseline.settings;
+        let is_correction = settings.is_some_and(|settings| self.is_corrected_by(settings));
         self.recognise(check);
         match self.offer_among(check.items) {
             None => self.fail(ProblemCause::VariantGone.into(), check),
@@ -71,7 +89,10 @@ impl Product {
             Some(offer) if offer.price.is_none() && offer.stock != Some(Stock::OutOfStock) => {
                 self.fail(ProblemCause::NoPrice.into(), check)
             }
-            Some(offer) => self.succeed(offer, check),
+            Some(offer) if has_same_settings && self.has_lost_pick(&offer, check) => {
+                self.fail(ProblemCause::PickLost.into(), check)
+            }
+            Some(offer) => self.succeed(offer, is_correction, check),
         }
     }
 
@@ -82,10 +103,12 @@ impl Product {
         let is_verified = before.is_some_and(|before| before.address == result.settings.address);
 
         let seen = Identity::from_items(check.items);
+        let mut is_successor = false;
         match &mut self.baseline.identity {
             Some(known) if is_verified || known.matches(&seen) || known.shares_title(&seen) => known.follow(seen),
             Some(known) => {
                 *known = seen;
+                is_successor = true;
                 self.history = History::default();
                 self.summary.offer = None;
                 self.baseline.predecessor_change_id = self.baseline.last_change_id;
@@ -93,12 +116,22 @@ impl Product {
             None => self.baseline.identity = Some(seen),
         }
 
-        let has_lost_variant = before != Some(result.settings) && self.offer_among(check.items).is_none();
-        let has_other_address = before.is_some() && !is_verified;
-        if has_lost_variant || has_other_address {
+        // A picked price makes the variants one item.
+        let has_new_settings = before != Some(result.settings) && (before.is_some() || check.site.is_picked);
+        let has_lost_variant = has_new_settings && self.offer_among(check.items).is_none();
+        if has_lost_variant || is_successor || (before.is_some() && !is_verified) {
             self.summary.variant.clone_from(&result.named_variant);
+            self.baseline.is_variant_settled = self.summary.variant.is_some();
         }
-        self.baseline.is_variant_settled = true;
+    }
+
+    /// Returns whether a picked price has come into doubt. If a new layout hides the picked element, and the automatic
+    /// price is the same, that one takes over.
+    fn has_lost_pick(&self, offer: &ProductOffer, check: &Check<'_>) -> bool {
+        let Some(item) = check.items.iter().find(|item| item.id == offer.item_id) else { return false };
+        let has_new_doubt = item.doubts().contains_key("price") && !self.summary.is_price_doubted;
+        let is_same = offer.price.as_ref().zip(self.summary.price()).is_none_or(|(new, old)| new.is_same(old));
+        check.site.is_picked && has_new_doubt && (!is_same || item.source("price") == Some(Source::Selector))
     }
 
     fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Option<Raised> {
@@ -108,7 +141,7 @@ impl Product {
         self.summary.failing = Some(Failing {
             failure,
             last_good_at_ms: before.as_ref().map_or(check.previous_at_ms, |before| before.last_good_at_ms),
-            is_repeated: before.is_some(),
+            is_repeated: before.as_ref().is_some_and(|before| !before.is_gone),
             is_gone,
             is_told: !ends_outage && before.as_ref().is_some_and(|before| before.is_told),
             reported_at_ms: before.and_then(|before| before.reported_at_ms).filter(|_| !ends_outage),
@@ -123,10 +156,10 @@ impl Product {
         Some(check.alert(change, vec![Event::Gone]))
     }
 
-    fn succeed(&mut self, offer: ProductOffer, check: &Check<'_>) -> Option<Raised> {
+    fn succeed(&mut self, offer: ProductOffer, is_correction: bool, check: &Check<'_>) -> Option<Raised> {
         // The price also changes when a cheaper variant sells out.
         let change = check.latest_change(&offer).or_else(|| check.latest_change(self.summary.offer.as_ref()?));
-        let is_correction = change.is_some_and(|change| change.values.correction);
+        let is_correction = is_correction || change.is_some_and(|change| change.values.correction);
         let mut events = check.rule.map(|rule| self.events(rule, &offer)).unwrap_or_default();
         if self.history.is_gone() && !events.contains(&Event::BackInStock) {
             events.extend(change.filter(|change| !change.values.retired).map(|_| Event::BackInStock));
@@ -165,14 +198,27 @@ impl Product {
         let old_price = offered.or(self.history.price()).cloned();
         let old_stock = before.and_then(|before| before.stock);
 
+        // A page may tell its stock only while it is sold out.
+        let stock = if has_arrived(old_stock, offer.stock) { Some(Stock::InStock) } else { offer.stock };
+
         let own = &change.values;
-        if change.item_id == item.id && change.kind == kind && own.old_price == old_price && own.old_stock == old_stock
+        if change.item_id == item.id
+            && change.kind == kind
+            && own.old_price == old_price
+            && own.old_stock == old_stock
+            && own.stock == stock
         {
             return None;
         }
         let unchanged = ChangedValues::between(Some(item), item);
-        let values =
-            ChangedValues { old_price, old_stock, old_at_ms: None, reading_changed: own.reading_changed, ..unchanged };
+        let values = ChangedValues {
+            old_price,
+            old_stock,
+            stock,
+            old_at_ms: None,
+            reading_changed: own.reading_changed,
+            ..unchanged
+        };
         Some(Box::new(Change { kind, item_id: item.id.clone(), values, ..change.clone() }))
     }
 

@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
+    change::product,
     gtin,
-    item::{Item, Source},
+    item::{Item, Money, Source},
     text::fold,
 };
 
@@ -19,15 +20,24 @@ const TITLES_MAX: usize = 10;
 /// Share of its words, in percent, that a reworded title keeps. "Acme oak table" is not "Acme oak chair".
 const KEPT_WORDS_PERCENT: usize = 75;
 
+/// A title with more or fewer words is another product's if the price moves by more than this, in hundredths of a percent.
+const PRICE_JUMP: i64 = 3000;
+
+const SALE_WORDS: [&str; 12] =
+    ["aktion", "angebot", "clearance", "deal", "neu", "new", "oferta", "off", "offer", "promo", "sale", "soldes"];
+
 /// Scripts from here on, such as Chinese, have no spaces. Each of their characters counts as a word.
 const FIRST_IDEOGRAPH: char = '\u{2e80}';
 
-/// The numbers, titles and pages of a product's variants.
+/// The numbers, titles, pages and price of a product's variants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Identity {
     gtins: BTreeSet<String>,
     skus: BTreeSet<String>,
+    mpns: BTreeSet<String>,
+    /// That of the cheapest variant.
+    price: Option<Money>,
     titles: BTreeSet<String>,
     pages: BTreeSet<String>,
 }
@@ -38,6 +48,9 @@ impl Identity {
         let mut identity = Self::default();
         for item in items.into_iter().take(NUMBERS_MAX) {
             identity.gtins.extend(gtin::from_item(item));
+            identity.mpns.extend(product::mpn(item));
+            let prices = identity.price.take().into_iter().chain(item.price().map(|(_, price)| price));
+            identity.price = prices.min_by_key(Money::micros);
             identity.skus.extend(declared_sku(item));
             if identity.titles.len() < TITLES_MAX {
                 identity.titles.insert(item.fields.get("name").and_then(Value::as_str).unwrap_or(&item.title).into());
@@ -45,6 +58,10 @@ impl Identity {
             }
         }
         identity
+    }
+
+    pub(super) fn from_title(title: &str, url: &str) -> Self {
+        Self { titles: [title.to_owned()].into(), pages: [url.to_owned()].into(), ..Self::default() }
     }
 
     /// Returns whether both are one product. Their numbers decide, and without those their titles.
@@ -60,8 +77,13 @@ impl Identity {
             return !self.skus.is_disjoint(&other.skus);
         }
 
+        if !self.mpns.is_empty() && !other.mpns.is_empty() && self.mpns.is_disjoint(&other.mpns) {
+            return false;
+        }
+
         let has_moved = self.pages.is_disjoint(&other.pages);
-        self.titles.iter().any(|old| other.titles.iter().any(|new| is_reworded(old, new, has_moved)))
+        let price_change = self.price.as_ref().zip(other.price.as_ref()).and_then(|(old, new)| new.change_from(old));
+        self.titles.iter().any(|old| other.titles.iter().any(|new| is_reworded(old, new, has_moved, price_change)))
     }
 
     pub(super) fn shares_title(&self, other: &Self) -> bool {
@@ -71,6 +93,7 @@ impl Identity {
     /// Takes the identity of the latest check, and keeps the numbers of variants that may return.
     pub(super) fn follow(&mut self, latest: Self) {
         let earlier = std::mem::replace(self, latest);
+        self.price = self.price.take().or(earlier.price);
         self.gtins.extend(earlier.gtins.into_iter().take(NUMBERS_MAX));
         self.skus.extend(earlier.skus.into_iter().take(NUMBERS_MAX));
     }
@@ -81,22 +104,34 @@ fn declared_sku(item: &Item) -> Option<String> {
     item.fields.get("sku").and_then(Value::as_str).filter(|_| !is_guessed).map(fold)
 }
 
-/// Returns whether two titles name one product. On the same page, words may come and go. A redirect often leads to a
-/// relative, such as from "Camera" to "Camera case", so the title must stay nearly the same.
-fn is_reworded(old: &str, new: &str, has_moved: bool) -> bool {
-    let old = words(old);
-    let new = words(new);
+/// Returns whether two titles name one product. A relative, such as "Camera case" or "Kettle 2", looks like a reworded title,
+/// so the price must bear it out. `price_change` is in hundredths of a percent.
+pub(super) fn is_reworded(old: &str, new: &str, has_moved: bool, price_change: Option<i64>) -> bool {
+    let old = lasting_words(old);
+    let new = lasting_words(new);
     let has_digit = |word: &String| word.contains(char::is_numeric);
     let lost_number = old.difference(&new).any(has_digit);
     let gained_number = new.difference(&old).any(has_digit);
 
-    let is_other_model = if has_moved { lost_number || gained_number } else { lost_number && gained_number };
-    let length = if has_moved { old.len().max(new.len()) } else { old.len().min(new.len()) };
-    !is_other_model && old.intersection(&new).count() * 100 >= length * KEPT_WORDS_PERCENT
+    let is_similar = old.intersection(&new).count() * 100 >= old.len().min(new.len()) * KEPT_WORDS_PERCENT;
+    let has_replaced_word = !old.is_subset(&new) && !new.is_subset(&old);
+    let fits_price = if has_moved || gained_number || has_replaced_word {
+        price_change == Some(0)
+    } else {
+        price_change.is_none_or(|change| change.abs() <= PRICE_JUMP)
+    };
+    old == new || (is_similar && fits_price && !(lost_number && gained_number))
+}
+
+/// Returns the words of a title without those that come and go with a sale.
+fn lasting_words(title: &str) -> BTreeSet<String> {
+    let title = title.replace(" %", "%");
+    let without_percentages = title.split_whitespace().filter(|word| !word.contains('%'));
+    without_percentages.flat_map(words).filter(|word| !SALE_WORDS.contains(&word.as_str())).collect()
 }
 
 /// Returns the words and the numbers of a title. "1.7L" has those of "1,7 l".
-fn words(title: &str) -> BTreeSet<String> {
+pub(super) fn words(title: &str) -> BTreeSet<String> {
     let chars: Vec<_> = fold(title).chars().collect();
     let is_one_word = |one: &char, next: &char| {
         let are_letters = one.is_alphabetic() && next.is_alphabetic() && *one.max(next) < FIRST_IDEOGRAPH;

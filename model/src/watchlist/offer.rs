@@ -1,7 +1,11 @@
 //! Chooses the variant whose price is that of the product.
 
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+use super::identity::words;
 use crate::{
     change::Change,
     item::{Item, Money},
@@ -46,4 +50,25 @@ impl ProductOffer {
             (micros.is_none(), wait, micros, offer.item_id.clone())
         })
     }
+}
+
+/// Returns the variant that an address names in words, such as "Rug, large" for `?size=Large` or `#/size-large`.
+pub(super) fn named_by<'a>(url: &str, items: &'a [Item]) -> Option<&'a Item> {
+    let url = Url::parse(url).ok()?;
+    let values = url.query_pairs().map(|(_, value)| value.into_owned()).chain(url.fragment().map(str::to_owned));
+    // `quantity=1` does not name "1 kg", and a random token has all sorts of letters.
+    let values = values.filter(|value| value != "1" && value.split(|char: char| !char.is_alphanumeric()).all(is_word));
+    let named: BTreeSet<_> = values.flat_map(|value| words(&value)).collect();
+
+    let titles: Vec<_> = items.iter().map(|item| words(&item.title)).collect();
+    let common = titles.iter().cloned().reduce(|common, title| &common & &title)?;
+    let mut matches =
+        items.iter().zip(&titles).filter(|(_, title)| **title != common && (*title - &common).is_subset(&named));
+    let (item, _) = matches.next()?;
+    matches.next().is_none().then_some(item)
+}
+
+/// Returns whether a text is a word, a number or a measure such as `120x80cm`.
+fn is_word(text: &str) -> bool {
+    text.trim_end_matches(char::is_alphabetic).chars().all(|char| char.is_numeric() || char == 'x')
 }

@@ -49,6 +49,7 @@ impl From<&Failure> for ProductProblem {
             ProblemCause::NoPrice => {
                 ("The page shows no price that Symphony can read", "Pick the price from the page.")
             }
+            ProblemCause::PickLost => ("The amount that you picked is no longer the price", "Pick the price again."),
             ProblemCause::OtherProduct => (
                 "The address shows another product",
                 "If that is its successor, track it instead. Otherwise remove this product, or wait for its return.",

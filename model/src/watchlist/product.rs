@@ -80,7 +80,7 @@ pub struct ProductBaseline {
     pub(super) predecessor_change_id: i64,
     /// The changes up to this id are in the history.
     pub(super) last_change_id: i64,
-    /// Whether the user or the first check has settled the variant.
+    /// Whether the user or the address has settled the variant.
     pub(super) is_variant_settled: bool,
     pub(super) target: Option<Money>,
     /// Whether a notice has said that the target has another currency.
@@ -111,6 +111,12 @@ impl Product {
             product.baseline.settings = Some(site.hashes);
         }
         product.replay(items, changes);
+        if let Some(last) = changes.last().filter(|last| items.is_empty() && !last.values.retired) {
+            product.baseline.identity = Some(Identity::from_title(&last.values.title, &last.values.url));
+            product.baseline.settings = Some(site.hashes);
+            product.summary.title.clone_from(&last.values.title);
+            product.summarize(ProductOffer::from_change(last), items);
+        }
         product
     }
 
@@ -120,8 +126,7 @@ impl Product {
         ExpectedProduct {
             identity: before.and(self.baseline.identity.clone()),
             settings: site.hashes,
-            // After failed checks, the price may well have changed.
-            is_correction: before.is_some_and(|it| it.price != site.hashes.price) && self.summary.failing.is_none(),
+            is_correction: self.is_corrected_by(site.hashes),
             picture_source: self.baseline.picture_source.clone(),
         }
     }
@@ -175,6 +180,12 @@ impl Product {
     /// Returns whether its last check has shown a problem.
     pub fn has_problem(&self) -> bool {
         self.summary.failing.is_some() || self.baseline.is_currency_reported
+    }
+
+    /// Returns whether another price under these settings is a correction. After failed checks, it may well have changed.
+    pub(super) fn is_corrected_by(&self, settings: SettingsHashes) -> bool {
+        let differs = |before: SettingsHashes| before.address == settings.address && before.price != settings.price;
+        self.baseline.settings.is_some_and(differs) && self.summary.failing.is_none()
     }
 
     pub(super) fn offer_among(&self, items: &[Item]) -> Option<ProductOffer> {

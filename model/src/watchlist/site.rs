@@ -36,6 +36,8 @@ pub struct TrackedSite {
     pub is_paused: bool,
     /// When a check was last asked for.
     pub wanted_at_ms: i64,
+    /// Whether the user has picked its price.
+    pub is_picked: bool,
     /// How it is read.
     pub hashes: SettingsHashes,
 }
@@ -66,6 +68,7 @@ impl TrackedSite {
             tags: settings.get("tags").and_then(|tags| Vec::deserialize(tags).ok()).unwrap_or_default(),
             every: settings.get("every").and_then(Value::as_str).map(str::to_owned),
             hashes: SettingsHashes { address: hash(&url_key), price: hash(&price_settings.to_string()) },
+            is_picked: settings.get("price_hint").or(settings.pointer("/fields/price")).is_some(),
             url: url.into(),
             url_key,
             ..Self::default()

@@ -22,8 +22,9 @@ const NAMES: [(&[&str], &[&str]); 14] = [
 
 /// Reads `50`, `€50`, `50 EUR` or `50,- zł` for a product whose price has this `currency`. The error says what to write.
 pub fn parse_target(text: &str, currency: Option<&str>) -> Result<Money, String> {
-    let text =
-        [",-", ".-", ":-", ",–", ".–"].iter().fold(text.trim().to_owned(), |text, no_cents| text.replace(no_cents, ""));
+    let text = [",-", ".-", ":-", ",–", ".–"]
+        .iter()
+        .fold(text.trim().to_owned(), |text, no_cents| text.replace(no_cents, ".00"));
     let amount = text.trim_matches(|char: char| !char.is_ascii_digit());
     let name = fold(text.replacen(amount, "", 1).trim());
     let is_named = |currency: &&str| {
@@ -61,10 +62,8 @@ mod tests {
             ("Fr. 50.–", "CHF"),
             ("50 zł", "PLN"),
         ] {
-            assert_eq!(
-                parse_target(text, Some(currency)),
-                Ok(Money { amount: "50".into(), currency: currency.into() })
-            );
+            let target = parse_target(text, Some(currency)).unwrap();
+            assert!(target.is_same(&Money { amount: "50".into(), currency: currency.into() }), "{text}");
         }
         for text in ["$50", "50 USD", "10%", "1k", "-5", ".5", "0", "1.299", "cheap", "50 cents"] {
             assert!(parse_target(text, Some("EUR")).is_err(), "{text}");

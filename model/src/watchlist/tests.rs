@@ -27,6 +27,7 @@ fn item(id: &str, url: &str, title: &str, fields: &Value) -> Item {
 /// A product that is checked once a day.
 #[derive(Default)]
 struct Tracked {
+    site: TrackedSite,
     product: Product,
     rule: Rule,
     items: Vec<Item>,
@@ -94,8 +95,14 @@ impl Tracked {
 
     fn check(&mut self, result: &RunResult) -> Vec<Event> {
         let changes = &self.changes[usize::try_from(self.product.last_change_id()).unwrap()..];
-        let check =
-            Check { result, previous_at_ms: Some(self.now_ms), items: &self.items, changes, rule: Some(&self.rule) };
+        let check = Check {
+            site: &self.site,
+            result,
+            previous_at_ms: Some(self.now_ms),
+            items: &self.items,
+            changes,
+            rule: Some(&self.rule),
+        };
         self.now_ms += DAY_MS;
         let Some(alert) = self.product.check(&check) else { return Vec::new() };
         self.offer_change = alert.offer_change;
@@ -243,13 +250,23 @@ fn numbers_tell_a_product_and_else_its_title() {
         let mut parts = text.split('|');
         let url = parts.next().unwrap();
         let title = parts.next().unwrap();
-        Identity::from_items([&item("a", url, title, &json!({"sku": parts.next()}))])
+        let last = parts.next();
+        let fields = match last.map(str::parse::<Money>) {
+            Some(Ok(price)) => json!({"price": price}),
+            _ => json!({"sku": last}),
+        };
+        Identity::from_items([&item("a", url, title, &fields)])
     };
     for (old, new, is_same) in [
         ("/a|Camera|C1", "/b|Kamera, schwarz|C1", true),
         ("/a|Camera|C1", "/a|Camera|C2", false),
         ("/a|Camera|C1", "/b|camera", true),
         ("/a|Kettle 1.7L", "/a|SALE: Acme kettle, 1,7 l", true),
+        ("/a|Kettle|€40", "/b|Steel kettle|€40", true),
+        ("/a|Kettle|€40", "/a|Sale: kettle, 50 % off|€20", true),
+        ("/a|Pixel 9|€800", "/a|Case for Pixel 9|€20", false),
+        ("/a|Kettle Pro|€40", "/a|Kettle Pro 2|€45", false),
+        ("/a|Acme oak dining table|€100", "/b|Acme oak dining chair|€90", false),
         ("/a|Camera", "/b|Camera case", false),
         ("/a|Acme oak table", "/a|Acme oak chair", false),
         ("/a|Acme smart phone pro 14", "/a|Acme smart phone pro 15", false),
@@ -258,4 +275,48 @@ fn numbers_tell_a_product_and_else_its_title() {
     ] {
         assert_eq!(identity(old).matches(&identity(new)), is_same, "{old} {new}");
     }
+}
+
+#[test]
+fn a_picked_price_in_doubt_is_a_problem_unless_the_page_confirms_it() {
+    for (price, source, health) in [
+        ("€20", "page", Health::Unreadable),
+        ("€100", "selector", Health::Unreadable),
+        ("€100", "page", Health::Current),
+    ] {
+        let mut rug = Tracked::with_target("€90");
+        rug.site.is_picked = true;
+        rug.sees("€100");
+        let doubts = json!({"price": {"reason": "unclear", "value": null}});
+        let fields = json!({"price": money(price), (Item::DOUBTS): doubts, (Item::SOURCES): {"price": source}});
+        rug.store(vec![item("0", "u", "Rug", &fields)]);
+        assert_eq!(rug.check(&rug.result(None)), []);
+        assert_eq!((rug.view().health, rug.view().lowest), (health, Some(money("€100"))));
+    }
+}
+
+#[test]
+fn an_address_may_name_a_variant_in_words() {
+    let items = ["S", "L", "1"].map(|size| item(size, "u", &format!("Rug - {size}"), &json!({})));
+    for (rest, id) in
+        [("?size=l", Some("L")), ("#/2-size-s", Some("S")), ("?quantity=1", None), ("?id=4s7k", None), ("", None)]
+    {
+        assert_eq!(
+            offer::named_by(&format!("https://a.example/rug{rest}"), &items).map(|item| &*item.id),
+            id,
+            "{rest}"
+        );
+    }
+}
+
+#[test]
+fn a_product_that_was_stored_after_a_redirect_is_a_stranger() {
+    let site =
+        TrackedSite::from_settings("s", &json!({"start": ["https://a.example/Bike"], "products_only": true})).unwrap();
+    let mut old = Tracked::default();
+    old.store(["Bike", "Bell"].map(|name| item(name, &format!("https://a.example/{name}"), name, &json!({}))).into());
+    let unread = [crate::run::UnreadItem { id: "Bell".into(), is_start: false }];
+    assert_eq!(strangers(&site, &old.items, &old.changes, &unread), ["Bell".to_owned()].into());
+    assert_eq!(strangers(&site, &old.items[1..], &old.changes, &[]), ["Bell".to_owned()].into());
+    assert!(strangers(&site, &old.items, &old.changes, &[]).is_empty());
 }

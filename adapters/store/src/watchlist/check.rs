@@ -11,14 +11,14 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use super::list::{self, ProductSet};
-use super::row;
 use crate::alerts::raised;
 use crate::items::{messages, update};
 use crate::mails::{channels, outbox};
 use crate::query::value;
 use crate::sites::runs;
 use crate::store::Store;
+use crate::watchlist::list::{self, ProductSet};
+use crate::watchlist::row;
 use crate::write::Write;
 
 /// Most products that join an outage with its notice. The others do at their next check.
@@ -68,6 +68,7 @@ impl ProductRun<'_> {
         let name = &self.site.name;
         let before = row::read_or_create(write, self.site).await?;
         let mut product = before.clone();
+        row::retire(write, name, &product.left_behind(self.result)).await?;
         let mut items = row::items(&mut write.session, name).await?;
 
         if product.leaves_with(self.result) {
@@ -76,7 +77,7 @@ impl ProductRun<'_> {
             update.leave(name, self.message.started_at_ms);
             update::save(write, update).await?;
         }
-        if let Some(variant) = product.variant_to_adopt(self.result) {
+        if let Some(variant) = product.variant_to_adopt(self.site, self.result, &items) {
             let known =
                 row::changes(&mut write.session, name, product.first_change_id(), product.last_change_id()).await?;
             product.choose_variant(Some(variant.clone()), &[], &known);
@@ -84,8 +85,14 @@ impl ProductRun<'_> {
 
         let changes = row::changes(&mut write.session, name, product.last_change_id(), i64::MAX).await?;
         let rule = self.rules.product_alert(name);
-        let alert =
-            product.check(&Check { result: self.result, previous_at_ms, items: &items, changes: &changes, rule });
+        let alert = product.check(&Check {
+            site: self.site,
+            result: self.result,
+            previous_at_ms,
+            items: &items,
+            changes: &changes,
+            rule,
+        });
         raised::insert(write, alert.as_slice()).await?;
         self.report_health(write, &mut product, &before.summary).await?;
 

@@ -6,9 +6,9 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use super::row;
 use crate::changes::history;
 use crate::store::Store;
+use crate::watchlist::row;
 use crate::write::Write;
 
 /// Most edits in one transaction. Each may derive a history.

@@ -10,10 +10,10 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use super::row;
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;
+use crate::watchlist::row;
 
 const SELECT: &str = "
     SELECT product.name, own_title, summary, result_started_at_ms AS last_check_at_ms,

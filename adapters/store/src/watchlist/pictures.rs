@@ -3,9 +3,9 @@
 use symphony_model::{records::Token, watchlist::TrackedSite};
 use symphony_protocols::sql::DatabaseError;
 
-use super::row;
 use crate::changes::history;
 use crate::store::Store;
+use crate::watchlist::row;
 
 /// Most bytes of all pictures. Further products go without one.
 const TOTAL_SIZE_MAX: usize = 200 << 20;

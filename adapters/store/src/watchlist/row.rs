@@ -1,13 +1,15 @@
 //! Reads and writes one tracked product. A transaction that writes must hold the lock of the changes.
 
 use symphony_model::{
+    alert::Rules,
     change::{Change, ChangeQuery},
     item::Item,
-    watchlist::{Check, Product, TrackedSite},
+    watchlist::{Check, Product, TrackedSite, strangers},
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, First};
+use crate::items::update;
 use crate::query::session::Session;
 use crate::query::value;
 use crate::sites::runs;
@@ -38,14 +40,22 @@ pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Res
     if let Some(product) = read(&mut write.session, &site.name).await? {
         return Ok(product);
     }
-    let items = items(&mut write.session, &site.name).await?;
-    let changes = changes(&mut write.session, &site.name, 0, i64::MAX).await?;
-    let mut product = Product::from_history(site, &items, &changes);
-
+    let mut items = items(&mut write.session, &site.name).await?;
+    let mut changes = changes(&mut write.session, &site.name, 0, i64::MAX).await?;
     let result = runs::read(&mut write.session, &site.name).await?.and_then(|runs| runs.result);
-    if let Some(result) = result.as_ref().filter(|result| !items.is_empty() || result.is_broken()) {
+
+    let unread = result.as_ref().filter(|result| result.errors == 0).map_or(&[][..], |result| &result.unread);
+    let strangers = strangers(site, &items, &changes, unread);
+    items.retain(|item| !strangers.contains(&item.id));
+    changes.retain(|change| !strangers.contains(&change.item_id));
+    Box::pin(retire(write, &site.name, &Vec::from_iter(&strangers))).await?;
+
+    let mut product = Product::from_history(site, &items, &changes);
+    if let Some(result) =
+        result.as_ref().filter(|result| !items.is_empty() || !strangers.is_empty() || result.is_broken())
+    {
         let previous_at_ms = items.iter().map(|item| item.scraped_at_ms).max();
-        product.check(&Check { result, previous_at_ms, items: &items, changes: &[], rule: None });
+        product.check(&Check { site, result, previous_at_ms, items: &items, changes: &[], rule: None });
     }
     save(write, site, &product).await?;
     Ok(product)
@@ -63,6 +73,17 @@ pub(super) async fn save(write: &mut Write, site: &TrackedSite, product: &Produc
         .run(SAVE, &[name, url_key, shop, &own_title, &has_problem, &summary, &baseline, &history])
         .await
         .map(drop)
+}
+
+/// Retires items of a product's site that belong to another product.
+pub(super) async fn retire(write: &mut Write, name: &str, ids: &[&String]) -> Result<(), DatabaseError> {
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let no_rules = Rules::default();
+    let mut update = update::read(write, value::keys(ids.iter())?, &no_rules).await?;
+    update.retire(name, None);
+    update::save(write, update).await
 }
 
 /// Returns the variants of a product that are not gone, by their ids.

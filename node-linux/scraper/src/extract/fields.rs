@@ -11,7 +11,8 @@ use symphony_extract::{
     number,
     text::{fold, text_of},
 };
-pub use symphony_model::{page_url::without_tracking, table::as_text};
+use symphony_model::page_url::without_tracking;
+pub use symphony_model::table::as_text;
 use url::Url;
 
 use super::document::{Document, Part};

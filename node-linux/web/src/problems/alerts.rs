@@ -46,8 +46,13 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
     };
     let for_no_site = rules().filter_map(|rule| {
         let site = sites_in(rule, defined).find(|site| unknown.contains(*site))?;
+        let page = format!("/app/rules/{}", encoded(&rule.name));
+        if rule.name == site {
+            let cause = "It can never fire, because the product or site that it was added with is removed.";
+            return Some(entry("An alert that is left over".to_owned(), cause.to_owned(), page));
+        }
         let cause = format!("It can never fire, because no site or price list has the name “{site}”.");
-        Some(entry(format!("Rule “{}”", rule.name), cause, format!("/app/rules/{}", encoded(&rule.name))))
+        Some(entry(format!("Rule “{}”", rule.name), cause, page))
     });
     let unusable = defined
         .faults_of(Kind::Rule)

@@ -1,5 +1,6 @@
 //! The page `/app/add`: previews pasted URLs, and saves them as sites with their alerts.
 
+mod known;
 mod many;
 mod one;
 
@@ -80,7 +81,7 @@ pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response
         }
     }
     match urls.as_slice() {
-        [url] => match known_product(&operator, url).await {
+        [url] => match known::by_address(&operator.console.web, url).await {
             Some(page) => Done::Known.redirect(&page),
             None => Box::pin(one::respond(&operator, data, url)).await,
         },
@@ -152,13 +153,6 @@ async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, P
         ([], [only]) if only.tracked_by.is_none() => Err(Problem::unprocessable(only.reason.clone())),
         _ => Ok(import::report(operator, &report).await.into_response()),
     }
-}
-
-/// Returns the page of the product that has any spelling of this address.
-async fn known_product(operator: &Operator, url: &Url) -> Option<String> {
-    let defined = operator.console.web.definitions.current().await.ok()?;
-    let key = page_url::key(url);
-    defined.products.values().find(|site| site.url_key == key).map(|site| product_page(&site.name))
 }
 
 /// Returns the inputs for the interval, the tags and the alert. With a currency, a limit can be typed.

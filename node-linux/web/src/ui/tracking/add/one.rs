@@ -15,7 +15,7 @@ use symphony_notify::{many, product_page};
 use symphony_protocols::http::Problem;
 use url::Url;
 
-use super::{ADDRESSES, BELOW, SITE, choices, first_step, preview, save, summary, with_choices};
+use super::{ADDRESSES, BELOW, SITE, choices, first_step, known, preview, save, summary, with_choices};
 use crate::{
     api::imports::WantedSite,
     ui::{
@@ -63,6 +63,11 @@ pub(super) async fn respond(operator: &Operator, data: FormData, url: &Url) -> R
         Ok(reading) => reading,
         Err(problem) => return first_step(operator, &data, Some(&problem)).await.into_response(),
     };
+    if let Some(item) = reading.product.items.first()
+        && let Some(page) = known::by_preview(&operator.console.web, item).await
+    {
+        return Done::Known.redirect(&page);
+    }
     let main = review(operator, data, url, &reading, refusal.as_ref()).await;
     Page { shows_pictures: true, ..operator.page(Section::Watchlist, "Add a product", main, refusal.as_ref()).await }
         .into_response()
