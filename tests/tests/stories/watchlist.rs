@@ -26,11 +26,11 @@ pub(crate) fn compare(row: &Value, tracked: &Tracked) -> Outcome {
 }
 
 fn health(tracked: &Tracked) -> &'static str {
-    match tracked.history.failures.last() {
+    match tracked.history.failures.as_slice() {
         _ if tracked.tracking == Tracking::Paused => "paused",
-        None | Some(Cause::Missing) if tracked.history.is_gone => "gone",
-        None => "current",
-        Some(_) => "unreadable",
+        [] | [.., Cause::Missing, Cause::Missing] if tracked.history.is_gone => "gone",
+        [] => "current",
+        [_, ..] => "unreadable",
     }
 }
 
