@@ -20,7 +20,14 @@ impl Money {
         let (whole, fraction) = self.amount.split_once('.').unwrap_or((&self.amount, ""));
         let is_plain =
             is_digits(whole.strip_prefix('-').unwrap_or(whole)) && (fraction.is_empty() || is_digits(fraction));
-        is_plain.then(|| format!("{whole}{fraction:0<PLACES$.PLACES$}").parse().ok())?
+        if !is_plain {
+            return None;
+        }
+
+        let digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(PLACES);
+        let fraction = digits.fold(0, |sum, digit| sum * 10 + i64::from(digit - b'0'));
+        let fraction = if whole.starts_with('-') { -fraction } else { fraction };
+        whole.parse::<i64>().ok()?.checked_mul(1_000_000)?.checked_add(fraction)
     }
 
     /// Returns the price with this amount in millionths. It has at least two decimal places.

@@ -17,6 +17,7 @@ use symphony_store::DatabaseError;
 use tokio::time::timeout;
 
 pub(crate) use self::{
+    alerts::lacks_mail_server,
     entry::{ProblemDetail, ProblemEntry, ProblemKind},
     summary::{ProblemSummary, RecentProblems},
 };

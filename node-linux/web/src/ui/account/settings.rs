@@ -95,10 +95,17 @@ pub(crate) async fn missing_mail_server(operator: &Operator) -> Markup {
     let has_channel = channels.is_ok_and(|channels| channels.iter().any(|channel| channel.alerts));
     html! {
         @if matches!(stored, Ok(None)) && !has_channel && !has_configured_server(operator).await {
-            p.remark {
-                "To get alerts, " a href="/app/settings#channels" { "add a channel" } " for your phone, or "
-                a href="/app/settings#mail" { "name a mail server" } "."
-            }
+            (no_recipient())
+        }
+    }
+}
+
+/// Returns the advice for a user whom no alert can reach.
+pub(crate) fn no_recipient() -> Markup {
+    html! {
+        p.remark {
+            "To get alerts, " a href="/app/settings#channels" { "add a channel" } " for your phone, or "
+            a href="/app/settings#mail" { "name a mail server" } "."
         }
     }
 }

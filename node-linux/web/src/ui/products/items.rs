@@ -16,6 +16,7 @@ use symphony_model::{
     listing::{ItemSelection, ItemSort, ListedItem},
     records::Page as Rows,
     stock::{self, Stock},
+    watchlist::Health,
 };
 use symphony_pipeline::access::session::Session;
 
@@ -33,7 +34,7 @@ use crate::{
             time, value,
         },
     },
-    watchlist::labels::Labels,
+    watchlist::{self, labels::Labels},
 };
 
 /// Most fields shown below a title.
@@ -74,12 +75,21 @@ pub(crate) async fn page(
             Redirect::to("/app/add").into_response()
         }
         Ok((mut page, overview, labels)) => {
+            hide_stale_stock(&web, &mut page.rows).await;
             page.rows.iter_mut().for_each(|row| labels.apply_to_site(&mut row.stored.item.site));
             Page::ok(layout::page(&frame, "Items", &render(&selection, cursor.is_none(), &page, &overview, &labels)))
                 .into_response()
         }
         Err(error) => Page::database_error(&frame, &error).into_response(),
     }
+}
+
+/// Keeps a tracked product that cannot be read from showing as in stock.
+async fn hide_stale_stock(web: &WebState, rows: &mut [ListedItem]) {
+    let products = watchlist::with_problems(web).await.unwrap_or_default();
+    let is_stale =
+        |site: &str| products.iter().any(|product| product.name == site && product.health != Health::Current);
+    rows.iter_mut().filter(|row| is_stale(&row.stored.item.site)).for_each(|row| row.stock = None);
 }
 
 /// Returns whether the user is logged in, and nothing is tracked yet.

@@ -75,6 +75,9 @@ pub(super) fn verdict(product: &ProductView, range: &PriceRange) -> Markup {
 
     let share = price.change_from(usual).unwrap_or_default();
     let (tone, verdict) = match share {
+        _ if price.is_same(lowest) && share.abs() <= USUAL_MARGIN => {
+            ("good", "The lowest price of 90 days.".to_owned())
+        }
         _ if share.abs() <= USUAL_MARGIN => ("plain", "The usual price.".to_owned()),
         _ if price.is_same(lowest) => {
             ("good", format!("A good price: the lowest of 90 days, {} below the usual one.", size(share)))

@@ -141,7 +141,7 @@ fn filter_form(query: &WatchlistQuery, products: &[ProductView]) -> Markup {
     let choice = |name: &str, values: &BTreeSet<&String>, chosen: Option<&String>| {
         html! {
             select name=(name) aria-label=(value::capitalized(name)) {
-                option value="" { "All " (name) "s" }
+                option value="" { (value::capitalized(name)) }
                 @for value in values { option value=(value) selected[chosen == Some(value)] { (value) } }
             }
         }

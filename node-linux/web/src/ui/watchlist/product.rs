@@ -24,8 +24,9 @@ use super::{
     facts, picture, settings,
 };
 use crate::{
-    api,
+    api, problems,
     ui::{
+        account,
         forms::{
             form::{self, FormData},
             operator::{self, Submitted},
@@ -199,6 +200,9 @@ impl<'a> ProductPage<'a> {
 
         let defined = web.definitions.current().await?;
         let recipients = defined.own_rules().get(self.name).map(|rule| recipients(rule)).unwrap_or_default();
+        let has_channel = web.database.usual_channels().await?.iter().any(|channel| channel.alerts);
+        let reaches_nobody = !has_channel && problems::lacks_mail_server(web).await?;
+        let recipients = html! { (recipients) @if reaches_nobody { (account::settings::no_recipient()) } };
         let data = self.typed.cloned().unwrap_or_else(|| settings::stored(product));
         Ok(html! {
             (settings::form(product, &variants, &data, &session.csrf_field(), &recipients))

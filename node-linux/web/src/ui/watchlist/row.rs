@@ -74,7 +74,7 @@ fn description(product: &ProductView) -> Markup {
         }
         @if let Some(problem) = &product.problem { p.cause { (problem.text) } }
         @if !product.other_offers.is_empty() {
-            p {
+            p.others {
                 @for (place, other) in product.other_offers.iter().take(OTHERS_SHOWN).enumerate() {
                     @if place == 0 { "Also at " } @else { ", " }
                     a href=(product_page(&other.name)) { (other.shop) }
