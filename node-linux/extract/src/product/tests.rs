@@ -6,6 +6,7 @@ mod embedded;
 mod hints;
 mod limits;
 mod other_pages;
+mod remarks;
 mod rules;
 mod structured;
 mod visible;

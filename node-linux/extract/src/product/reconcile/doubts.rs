@@ -30,6 +30,9 @@ pub(super) fn about_price(
     match (verdict, &case.declared) {
         (Verdict::Shown(_), Some(declared)) => Some(Dispute::with(Reason::Declared, declared.clone())),
         (Verdict::Shown(amount), None) => about_guess(case, amount),
+        (Verdict::Rescaled(amount), Some(declared)) if may_match_by_chance(declared, amount) => {
+            Some(Dispute::with(Reason::Declared, declared.clone()))
+        }
         (Verdict::Confirmed, _) => likelier_amount(case),
         (Verdict::Unchallenged, _) => {
             // The reader of the data has noted other sellers, and an expired offer.
@@ -51,6 +54,12 @@ pub(super) fn about_stock(case: &StockCase<'_>, chosen: Stock) -> Option<Dispute
     }
 }
 
+/// Returns whether an amount may be something else than the declared cents: 300, and "Gift box €3".
+fn may_match_by_chance(declared: &StatedPrice, amount: &Candidate<'_>) -> bool {
+    let is_price = !amount.is_denied && (amount.is_named || (amount.is_plain() && amount.distance == 0));
+    has_ratio(declared, amount.money(), CENTS) && amount.money().value().fract() == 0.0 && !is_price
+}
+
 /// Doubts an amount that has a close rival or a gross price beside it, or that won only for want of a better one.
 fn about_guess(case: &PriceCase<'_>, chosen: &Candidate<'_>) -> Option<Dispute<StatedPrice>> {
     let shown = case.evidence.shown;
@@ -61,7 +70,8 @@ fn about_guess(case: &PriceCase<'_>, chosen: &Candidate<'_>) -> Option<Dispute<S
     let is_at_heading = chosen.is_clear() || chosen.distance <= NEAR / 10;
     let may_be_of_neighbour =
         (case.is_unavailable || page.is_sold_out()) && (!is_at_heading || page.is_of_neighbour(chosen.amount));
-    (chosen.is_denied || chosen.is_in_sentence || may_be_of_neighbour).then_some(Dispute::alone(Reason::Unclear))
+    (chosen.is_denied || chosen.is_in_sentence || chosen.lacks_tax || may_be_of_neighbour)
+        .then_some(Dispute::alone(Reason::Unclear))
 }
 
 /// Doubts a declared and shown price if another amount is far likelier, unless that is its net price.
@@ -71,7 +81,9 @@ fn likelier_amount(case: &PriceCase<'_>) -> Option<Dispute<StatedPrice>> {
     let is_net = case.evidence.shown.gross(best).is_some_and(|gross| is_same(gross.money(), place.money()));
     let is_likelier =
         if place.is_denied { best.is_firm() || best.is_plain() } else { best.is_firm() && best.outweighs(place) };
-    (is_likelier && !is_net).then(|| Dispute::with(Reason::Shown, best.money().clone()))
+    // A style sheet may cross out the declared price.
+    let is_reduced = best.is_firm() && best.undercuts(place);
+    ((is_likelier || is_reduced) && !is_net).then(|| Dispute::with(Reason::Shown, best.money().clone()))
 }
 
 /// Doubts a declared price that the page does not show, if it shows another.

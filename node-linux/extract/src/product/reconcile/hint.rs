@@ -14,6 +14,7 @@ use crate::{
         evidence::Evidence,
         visible::{
             amounts::VisibleAmount,
+            outline::{Part, only},
             price_candidates::{Candidate, likeliest},
         },
     },
@@ -51,7 +52,8 @@ impl<'a> Matches<'a> {
         let shown = self.evidence.shown;
         let follow_sale = |it: &'a Candidate<'a>| if it.is_former { shown.reduced(it) } else { Some(it) };
         let current: Vec<_> = self.own(entry.is_sold_out()).filter_map(follow_sale).collect();
-        let Some(chosen) = likeliest(current.iter().copied()) else {
+        let best = shown.best().filter(|best| current.iter().any(|it| std::ptr::eq(*it, *best)));
+        let Some(chosen) = best.or_else(|| likeliest(current.iter().copied())) else {
             if entry.price.as_ref().is_some_and(|(price, _)| price.dispute.is_none()) {
                 entry.dispute_price(Reason::Unclear, None);
             }
@@ -68,12 +70,39 @@ impl<'a> Matches<'a> {
         // After a change of the page, the selector may match a second price, or only the postage.
         let second = current.iter().find(|it| !is_same(it.money(), chosen.money()) && !chosen.outweighs(it));
         // A style sheet may cross out the hinted amount.
-        let sale = shown.reduced(chosen).filter(|it| it.is_current && !it.is_net() && !chosen.is_current);
-        let rival =
-            second.copied().or(sale).map(|it| it.money().clone()).or(automatic.filter(|_| chosen.has_other_subject));
+        let sale = shown.reduced(chosen).filter(|it| self.is_sale(it, chosen));
+        let is_misplaced = chosen.has_other_subject || self.title_below_offer(chosen).is_some();
+        let rival = second.copied().or(sale).map(|it| it.money().clone()).or(automatic.filter(|_| is_misplaced));
         if rival.is_some() {
             entry.dispute_price(Reason::Rival, rival);
+        } else if chosen.has_other_subject {
+            entry.dispute_price(Reason::Unclear, None);
         }
+    }
+
+    /// Returns whether a name such as `sale`, or a mark such as "-25%", makes a lower amount the reduced price.
+    fn is_sale(&self, lower: &Candidate<'_>, hinted: &Candidate<'_>) -> bool {
+        let start = lower.amount.pieces.start.min(hinted.amount.pieces.start);
+        let end = lower.amount.pieces.end.max(hinted.amount.pieces.end);
+        let has_mark = (start.saturating_sub(1)..=end).any(|piece| {
+            let text = self.evidence.page.outline.text(&only(piece));
+            text.starts_with(['-', '−', '–']) && text.ends_with('%')
+        });
+        (lower.is_current || (has_mark && lower.undercuts(hinted))) && !lower.is_net() && !hinted.is_current
+    }
+
+    /// Returns the heading or link that opens the box of an amount, if another price and its buy button precede that box.
+    fn title_below_offer(&self, candidate: &Candidate<'_>) -> Option<&'a Part<'a>> {
+        let page = self.evidence.page;
+        let heading = page.heading()?.pieces.end;
+        let first = self.evidence.shown.all().find(|it| it.amount.piece >= heading && !it.is_denied)?;
+        let button = *page.buttons.iter().find(|it| **it >= first.amount.piece)?;
+        let boxes =
+            page.outline.around(candidate.amount.piece).take(DEPTH_MAX).take_while(|it| it.pieces.start > button);
+        let mut openers = boxes.flat_map(|it| page.outline.around(it.pieces.start).take(2));
+        openers
+            .find(|it| it.is_heading() || page.layout.is_linked(it.index))
+            .filter(|_| page.is_of_neighbour(candidate.amount))
     }
 
     /// Returns the matched prices that are only shown as former ones, or outside the product's box.
@@ -88,7 +117,10 @@ impl<'a> Matches<'a> {
         let page = self.evidence.page;
         let is_stray =
             move |it: &Candidate<'_>| is_sold_out && (it.has_other_subject || page.is_of_neighbour(it.amount));
-        self.evidence.shown.all().filter(move |it| self.include(it) && !is_stray(it))
+        let is_teaser = move |it: &Candidate<'_>| {
+            self.title_below_offer(it).is_some_and(|title| page.layout.is_linked(title.index))
+        };
+        self.evidence.shown.all().filter(move |it| self.include(it) && !is_stray(it) && !is_teaser(it))
     }
 
     fn include(&self, candidate: &Candidate<'_>) -> bool {

@@ -31,6 +31,7 @@ fn a_hint_follows_a_sale() {
         "<b>€30</b> <b class='pick old-price'>€40</b>",
         "<p>Was <b class=pick>€40</b><p>Save €10<p>€30",
         "<p class=pick><del>€40</del> <ins>€30</ins>",
+        "<p><s class=pick>€40</s> <b>€30</b><p>Gift box <b class=price>€3</b>",
         "<p class='pick regular'>€40<p class=sale>€30",
     ] {
         assert_eq!(hinted(sale), "30.00 EUR", "{sale}");
@@ -53,4 +54,14 @@ fn a_hint_never_leaves_the_box_of_the_product() {
 fn a_hint_that_no_longer_fits_gives_a_doubt() {
     assert_eq!(hinted("<p class=price>€30"), "30.00 EUR?");
     assert_eq!(hinted("<p class=pick>€30<p>Steel<p class=pick>€50"), "30.00 EUR?");
+}
+
+#[test]
+fn a_hint_takes_no_other_amount_in_silence() {
+    let offer = "<p>€30</p><button>Add to cart</button>";
+    assert_eq!(hinted(&format!("{offer}<div><a href=/p/2>Teapot</a><p class=pick>€20</div>")), "30.00 EUR?");
+    assert_eq!(hinted(&format!("{offer}<div><h3>Teapot</h3><p class=pick>€20</div>")), "20.00 EUR?");
+    assert_eq!(hinted("<p>Shipping: <b class=pick>€5</b>"), "5.00 EUR?");
+    assert_eq!(hinted("<p><i class=pick>€40</i> <b>€30</b> <b>-25%</b>"), "40.00 EUR?");
+    assert_eq!(hinted("<p class=pick><i>€40</i> <b>€30</b>"), "30.00 EUR?");
 }

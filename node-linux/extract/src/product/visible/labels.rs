@@ -1,20 +1,21 @@
 //! Reads what the words around an amount say about it.
 
-use symphony_model::text::Phrases;
+use symphony_model::{stock::Stock, text::Phrases};
 
 use super::{
     amounts::VisibleAmount,
     outline::{Part, only},
     page::Page,
+    price_candidates::TAX,
     vocabulary::{
-        AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CONDITIONAL, GROSS, NET, SERVICE, THRESHOLD,
-        UNCONDITIONAL,
+        AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CONDITIONAL, DISPATCH, EXCLUDING, GROSS, NEEDS_AMOUNT,
+        NET, PRICE, PROMISE, SERVICE, SHIPPING, THRESHOLD, UNCONDITIONAL,
     },
 };
 use crate::{
     money::has_currency,
     text::is_block,
-    words::{CONDITION_START, EACH, FREE, MEASURE, PER, first_word, words},
+    words::{CONDITION_START, EACH, FOR, FREE, MEASURE, PER, first_word, is_label, words},
 };
 
 /// Longest label, and longest condition, in characters. A longer text is a sentence about something else.
@@ -23,6 +24,9 @@ const CONDITION_MAX: usize = 40;
 
 /// Most characters between a number and the words about it: the currency in "5 EUR off".
 const CURRENCY_MAX: usize = 3;
+
+/// Fewest words of a remark, such as "Orders ship today".
+const REMARK_WORDS_MIN: usize = 3;
 
 /// Whether an amount includes the tax.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,6 +41,10 @@ pub(super) struct Labels<'a> {
     label: &'a str,
     /// Whether the label is a line of its own, without a colon.
     is_label_above: bool,
+    /// Whether the label is an element of its own that needs no amount, such as "Fast delivery".
+    is_label_promise: bool,
+    /// Whether the text after it is an element of its own that starts a new sentence.
+    is_next_remark: bool,
     /// Its own text, before and from its number.
     before: &'a str,
     rest: &'a str,
@@ -55,7 +63,8 @@ impl<'a> Labels<'a> {
         let earlier = position.checked_sub(1).and_then(|it| page.amounts.get(it));
         let free = earlier.map_or(0, |it| end_of_words(page, it, amount.piece));
         let previous = pieces.start.saturating_sub(1);
-        let start = if outline.lower(&only(previous)).ends_with([':', '：']) {
+        let is_term = outline.around(previous).take(2).any(|it| it.tag() == "dt" && it.pieces.end == pieces.start);
+        let start = if is_term || outline.lower(&only(previous)).ends_with([':', '：']) {
             previous
         } else {
             holder(3).map_or(pieces.start, |it| it.start)
@@ -88,7 +97,16 @@ impl<'a> Labels<'a> {
             .is_some_and(|it| it.pieces.end == pieces.end + 1 && it.pieces.len() <= pieces.len() + 2);
         let is_amount = page.amounts.get(position + 1).is_some_and(|it| it.pieces.start == pieces.end);
         let has_next = !is_amount && (is_in_line || next.starts_with('/'));
-        Self { label, is_label_above, before, rest, next: if has_next { next } else { "" } }
+        let next = if has_next { next } else { "" };
+
+        let is_apart = |piece| outline.around(piece).next().is_some_and(|it| !it.pieces.contains(&amount.piece));
+        let is_label_promise = is_apart(previous) && is_promise(label);
+        let is_next_remark = has_next
+            && (label.is_empty() || PRICE.occur_in(label))
+            && words(rest).all(|word| is_currency(&word) && !AFTER_OTHER_AMOUNT.occur_in(&word))
+            && is_apart(pieces.end)
+            && is_remark(outline.text(&only(pieces.end)));
+        Self { label, is_label_above, is_label_promise, is_next_remark, before, rest, next }
     }
 
     /// Returns whether one of the phrases stands before the amount.
@@ -125,6 +143,11 @@ impl<'a> Labels<'a> {
         MEASURE.start(name) || (is_counted && !EACH.start(name))
     }
 
+    /// Returns whether a unit may be the whole pack, as in "€30 / 12 cans".
+    pub(super) fn may_name_pack(&self) -> bool {
+        !words(&self.trailer()).any(|word| MEASURE.has(&word))
+    }
+
     /// Returns whether the words give the amount another subject: postage, a threshold, a saving or an instalment.
     pub(super) fn name_other_subject(&self) -> bool {
         let after = self.trailer();
@@ -137,19 +160,41 @@ impl<'a> Labels<'a> {
                     && !rest.trim_start().starts_with(char::is_numeric)
             })
         };
-        (follows(&AFTER_OTHER_AMOUNT) && !follows(&BADGE))
-            || follows(&THRESHOLD)
-            || [self.label, self.before, self.rest].into_iter().any(is_multiplied)
+        // "R$ 300 em 10x" names the whole price first.
+        let starts_with_count = is_multiplied(self.rest) && !has_currency(&format!("{}1", self.before.to_uppercase()));
+        let is_claimed = (follows(&AFTER_OTHER_AMOUNT) && !follows(&BADGE)) || follows(&THRESHOLD);
+        (is_claimed && !self.remark_on_orders())
+            || [self.label, self.before].into_iter().any(is_multiplied)
+            || starts_with_count
             || self.before.starts_with(['+', '-'])
             || (self.before.starts_with('(') && self.tax() != Some(Tax::Gross))
             || CART.strip(self.label).is_some()
             || is_other_subject(self.before)
-            || (!self.is_label_above && is_other_subject(self.label))
+            || (!self.is_label_above && !self.is_label_promise && is_other_subject(self.label))
     }
 
-    /// Returns whether the line above names another subject. "Fast delivery" may also be a badge above the price.
+    /// Returns whether a separate text names another subject. "Fast delivery" may also be a badge beside the price.
     pub(super) fn suggest_other_subject(&self) -> bool {
-        self.is_label_above && is_other_subject(self.label)
+        let is_harmless = || {
+            SHIPPING.strip(self.next).is_none()
+                && (DISPATCH.occur_in(self.next) || Stock::from_statement(self.next).is_some())
+        };
+        ((self.is_label_above || self.is_label_promise) && is_other_subject(self.label))
+            || (self.remark_on_orders() && !is_harmless())
+    }
+
+    /// Returns whether a remark such as "Delivery in 2 days" or "Orders ship today" follows, which needs no amount.
+    fn remark_on_orders(&self) -> bool {
+        let opens = |words: &Phrases| self.is_next_remark && words.strip(self.next).is_some();
+        let is_reward = || BADGE.occur_in(self.next) || words(self.next).any(|word| FREE.has(&word));
+        (opens(&SHIPPING) && opens(&AFTER_OTHER_AMOUNT) && !opens(&BADGE)) || (opens(&THRESHOLD) && !is_reward())
+    }
+
+    /// Returns whether the price with tax follows in the same text, as in "€25 (€30 incl. VAT)".
+    pub(super) fn add_gross(&self) -> bool {
+        let Some((net, gross)) = self.rest.split_once(['(', '（']) else { return false };
+        let digits = |text: &str| text.replace(|char: char| !char.is_ascii_digit(), "").parse::<f64>().ok();
+        GROSS.occur_in(gross) && digits(gross).zip(digits(net)).is_some_and(|(gross, net)| TAX.contains(&(gross / net)))
     }
 
     /// Counts the words before the amount in its line.
@@ -194,7 +239,29 @@ fn start_of_number(text: &str, amount: &VisibleAmount) -> usize {
 /// Returns whether a label names postage, a saving or a service that is not included in the amount.
 fn is_other_subject(label: &str) -> bool {
     let is_included = |(before, _): (&str, &str)| words(before).next_back().is_some_and(|word| FREE.has(&word));
-    (BEFORE_OTHER_AMOUNT.occur_in(label) || SERVICE.find(label).is_some_and(|it| !is_included(it))) && !is_badge(label)
+    (BEFORE_OTHER_AMOUNT.occur_in(label) || SERVICE.find(label).is_some_and(|it| !is_included(it)))
+        && !is_badge(label)
+        && !is_price_without_postage(label)
+}
+
+/// Returns whether a label is like "Price excl. delivery".
+fn is_price_without_postage(label: &str) -> bool {
+    SHIPPING.find(label).is_some_and(|(before, _)| PRICE.occur_in(before) && EXCLUDING.occur_in(before))
+}
+
+/// Returns whether a label makes sense without an amount: "Fast delivery" does, "Delivery" and "Delivery from" do not.
+fn is_promise(label: &str) -> bool {
+    let Some((before, after)) = PROMISE.find(label) else { return false };
+    let has_more_words = !before.is_empty() || after.contains(' ');
+    let is_open =
+        label.ends_with([':', '：']) || words(label).next_back().is_some_and(|it| is_label(&it) || FOR.has(&it));
+    has_more_words && !is_open && !NEEDS_AMOUNT.occur_in(label) && !PRICE.occur_in(label)
+}
+
+/// Returns whether a text starts a sentence, or with a sign and a number of its own, as "满300减30" does.
+fn is_remark(text: &str) -> bool {
+    let is_sentence = text.starts_with(char::is_uppercase) && text.split(' ').count() >= REMARK_WORDS_MIN;
+    is_sentence || text.chars().nth(1).is_some_and(char::is_numeric)
 }
 
 /// Returns whether a label ends in words such as "Free delivery".

@@ -12,7 +12,7 @@ use super::{
     hidden_content::Revealed,
     layout::Layout,
     outline::{Outline, Part, only},
-    vocabulary::{BUY, BUY_NAME, CART, NOTICE, PRICE, PRICE_NAME},
+    vocabulary::{BUY, BUY_NAME, CART, NOTICE, PRICE, PRICE_NAME, VARIANT_LABEL},
 };
 use crate::{
     html::{Attributes as _, Deadline, Unreadable},
@@ -138,7 +138,9 @@ impl<'a> Page<'a> {
             let is_title = |it: &Part<'_>| it.is_heading() || self.layout.is_linked(it.index);
             let starts_with_title = self.outline.around(before.start).take(2).any(is_title);
             let is_label = PRICE.occur_in(self.outline.lower(&before)) || PRICE_NAME.occur_in(&part.names);
-            !is_label && before.len() >= if starts_with_title { 1 } else { 2 }
+            let opener = VARIANT_LABEL.strip(self.outline.lower(&only(before.start)));
+            let is_choice = opener.is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
+            !is_label && !is_choice && before.len() >= if starts_with_title { 1 } else { 2 }
         };
         let is_far = self.distance(amount.piece) > NEAR && amount.piece.abs_diff(notice) > NEAR / 3;
         is_far || self.outline.around(amount.piece).take_while(is_apart).any(has_title)

@@ -1,6 +1,6 @@
 //! Scores each visible amount by how likely it is the price of the page's product.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use scraper::ElementRef;
 use symphony_model::text::Phrases;
@@ -43,6 +43,12 @@ const SCORE_CLEAR: f64 = 0.5;
 /// Most pieces between a price and its former price.
 const BESIDE: usize = 6;
 
+/// What an amount loses beside words such as "Fast delivery".
+const EXTRA_PENALTY: f64 = 2.5;
+
+/// The usual ratios of a reduced price to the former one. €3 beside €40 is rather something else.
+const REDUCTION: Range<f64> = 0.3..1.0;
+
 /// An amount that is not foreign.
 pub(crate) struct Candidate<'a> {
     pub(crate) amount: &'a VisibleAmount,
@@ -53,6 +59,12 @@ pub(crate) struct Candidate<'a> {
     pub(crate) is_denied: bool,
     /// Whether they call it something else than a price of the product, such as postage.
     pub(crate) has_other_subject: bool,
+    /// Whether the words against it may be only a badge, or the size of the pack.
+    is_suspected: bool,
+    /// Whether its own text goes on with the price with tax.
+    pub(crate) lacks_tax: bool,
+    /// Whether only a label makes it a former price, and that label also fits a price without a reduction.
+    may_be_current: bool,
     /// Whether it stands among words that do not call it a price.
     pub(crate) is_in_sentence: bool,
     pub(crate) tax: Option<Tax>,
@@ -117,6 +129,17 @@ impl Candidate<'_> {
         self.score.value > other.score.value + 1.0
     }
 
+    /// Returns whether it is a lower amount without words, right before or after another.
+    pub(crate) fn undercuts(&self, other: &Self) -> bool {
+        let own = &self.amount.pieces;
+        let is_next = own.start == other.amount.pieces.end || own.end == other.amount.pieces.start;
+        is_next
+            && self.is_bare
+            && !self.is_denied
+            && !self.is_net()
+            && REDUCTION.contains(&(self.money().value() / other.money().value()))
+    }
+
     /// Returns whether it stands in one group of prices with another amount.
     pub(crate) fn is_beside(&self, other: &Self) -> bool {
         self.amount.piece.abs_diff(other.amount.piece) <= BESIDE
@@ -126,6 +149,10 @@ impl Candidate<'_> {
 impl<'a> PriceCandidates<'a> {
     pub(crate) fn new(page: &'a Page<'_>) -> Self {
         let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| score_amount(page, amount)).collect();
+        // The ordinary price holds if the only other one is for members.
+        if candidates.iter().all(|it| it.is_former || (it.is_denied && !it.is_suspected)) {
+            candidates.iter_mut().for_each(|it| it.is_former &= !it.may_be_current);
+        }
         // A former price vouches for the lower amount that follows it.
         for at in 1..candidates.len() {
             if let Some([higher, lower]) = candidates.get_mut(at - 1..=at)
@@ -156,16 +183,7 @@ impl<'a> PriceCandidates<'a> {
     fn find_best(&self) -> Option<&Candidate<'a>> {
         let best = likeliest(self.current())?;
         let best = likeliest(self.current().filter(|it| !it.is_denied && it.is_beside(best))).unwrap_or(best);
-        let is_reduced = |it: &&Candidate<'_>| {
-            let is_next =
-                it.amount.pieces.start == best.amount.pieces.end || it.amount.pieces.end == best.amount.pieces.start;
-            is_next
-                && it.is_bare
-                && !it.is_denied
-                && !it.is_net()
-                && it.score.value > best.score.value - 0.5
-                && (0.3..1.0).contains(&(it.money().value() / best.money().value()))
-        };
+        let is_reduced = |it: &&Candidate<'_>| it.undercuts(best) && it.score.value > best.score.value - 0.5;
         Some(self.current().find(is_reduced).unwrap_or(best))
     }
 
@@ -176,7 +194,20 @@ impl<'a> PriceCandidates<'a> {
         let is_plainer = |it: &Candidate<'_>| {
             chosen.words > LABEL_WORDS_MAX && it.words == 0 && it.is_plain() && it.is_beside(chosen)
         };
-        let close = self.current().filter(|it| it.score.value > chosen.score.value - RIVAL_MARGIN || is_plainer(it));
+        let is_suspected_price = |it: &Candidate<'_>| {
+            it.is_suspected
+                && it.money().value() > chosen.money().value()
+                && it.score.value + EXTRA_PENALTY > chosen.score.value
+        };
+        let former = self.all().find(|it| it.is_former && it.is_beside(chosen)).filter(|it| !chosen.undercuts(it));
+        let is_sale =
+            |it: &Candidate<'_>| it.distance < chosen.distance && former.is_some_and(|former| it.undercuts(former));
+        let close = self.current().filter(|it| {
+            it.score.value > chosen.score.value - RIVAL_MARGIN
+                || is_plainer(it)
+                || is_suspected_price(it)
+                || is_sale(it)
+        });
         likeliest(close.filter(|it| !is_same(it.money(), chosen.money())).take(RIVALS_MAX).filter(|it| !is_net(it)))
     }
 
@@ -192,7 +223,9 @@ impl<'a> PriceCandidates<'a> {
     /// Returns the lower price that has replaced a former one.
     pub(crate) fn reduced(&self, former: &Candidate<'_>) -> Option<&Candidate<'a>> {
         let beside = self.all().filter(|it| it.is_beside(former) && !it.is_former && !it.is_denied);
-        likeliest(beside.filter(|it| it.money().cmp_amount(former.money()).is_lt()))
+        let best = likeliest(beside.filter(|it| it.money().cmp_amount(former.money()).is_lt()))?;
+        let next = self.current().filter(|it| it.undercuts(former) && best.words > 0 && !best.is_current);
+        likeliest(next.filter(|it| it.money().value() > best.money().value())).or(Some(best))
     }
 
     /// Returns all candidates in the order of the page.
@@ -276,7 +309,9 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
         && !page.heading().is_some_and(|it| CONDITIONAL.occur_in(outline.lower(&it.pieces)));
     let is_current = is_called(&CURRENT_NAME);
     let has_unit = labels.name_unit();
-    let may_be_extra = labels.suggest_other_subject() || close.iter().any(|it| labels_checkbox(it));
+    let has_badge = labels.suggest_other_subject();
+    let has_weak_denial = if has_unit { labels.may_name_pack() } else { has_badge };
+    let may_be_extra = has_badge || close.iter().any(|it| labels_checkbox(it));
 
     let mut score = Score::from_distance(distance);
     score.add("called a price", 2.0, is_named);
@@ -291,7 +326,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
     score.add("another subject", -5.0, has_other_subject);
     score.add("a condition", -2.5, has_condition);
     score.add("a unit price", -2.5, has_unit);
-    score.add("may be an extra", -2.5, may_be_extra);
+    score.add("may be an extra", -EXTRA_PENALTY, may_be_extra);
     score.add("an upsell", -1.0, close.iter().any(|it| UPSELL_NAME.occur_in(&it.names)));
 
     let is_regular = is_called(&REGULAR) || labels.have(&REGULAR);
@@ -303,6 +338,9 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
         distance,
         is_denied: has_other_subject || has_condition || has_unit || may_be_extra,
         has_other_subject,
+        is_suspected: has_weak_denial && !has_other_subject && !has_condition,
+        lacks_tax: labels.add_gross(),
+        may_be_current: is_former && labels.have(&REGULAR) && !is_crossed && !is_called(&FORMER_NAME),
         is_in_sentence: !is_named && letters > LABEL_LETTERS_MAX,
         tax: labels.tax(),
         is_beside_button,

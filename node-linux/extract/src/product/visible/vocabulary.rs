@@ -39,6 +39,22 @@ pub(crate) static CONDITIONAL_NAME: Phrases = Phrases::new(
 /// The title of a box with other products or with services.
 pub(crate) static OTHER_OFFERS: Phrases = Phrases::from_meanings(&["other offers"]);
 
+/// Postage.
+pub(crate) static SHIPPING: Phrases = Phrases::from_meanings(&["shipping"]);
+
+/// What a shop either charges for or advertises, as in "Fast delivery" and "3 years warranty".
+pub(crate) static PROMISE: Phrases = Phrases::from_meanings(&["shipping", "service"]);
+
+/// Words that need an amount, unlike those of [`PROMISE`].
+pub(crate) static NEEDS_AMOUNT: Phrases =
+    Phrases::from_meanings(&["threshold", "saving", "instalment", "before other amount"]);
+
+/// Words between "price" and the postage that it lacks.
+pub(crate) static EXCLUDING: Phrases = Phrases::from_meanings(&["excluding"]);
+
+/// Words with which a remark about orders tells their dispatch.
+pub(crate) static DISPATCH: Phrases = Phrases::from_meanings(&["dispatch"]);
+
 /// A service that is paid besides the product.
 pub(crate) static SERVICE: Phrases = Phrases::from_meanings(&["service"]);
 

@@ -6,10 +6,13 @@ use symphony_model::{
 };
 
 use super::{NEAR, Page};
-use crate::product::visible::{
-    outline::{Part, only},
-    score::Score,
-    vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
+use crate::{
+    product::visible::{
+        outline::{Part, only},
+        score::Score,
+        vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
+    },
+    words::{role_of, words},
 };
 
 /// The least score of a statement that tells the stock: "In stock" anywhere near the heading has it.
@@ -191,11 +194,19 @@ impl Page<'_> {
     fn is_choice(&self, piece: usize, stock: Stock) -> bool {
         let small = |it: &&Part<'_>| it.pieces.len() <= BESIDE && !self.layout.holds_heading(it);
         self.outline.around(piece).take(CHOICE_DEPTH).take_while(small).enumerate().any(|(depth, part)| {
-            let is_control = matches!(part.tag(), "a" | "button") && part.pieces.start < piece;
-            let is_likely = part.tag() == "li" || (stock == Stock::OutOfStock && BADGE_NAME.occur_in(&part.names));
+            let is_control =
+                matches!(part.tag(), "a" | "button") && (part.pieces.start..piece).any(|it| self.may_name_variant(it));
+            let is_likely = (part.tag() == "li" && STOCK_LABEL.strip(self.outline.lower(&part.pieces)).is_none())
+                || (stock == Stock::OutOfStock && BADGE_NAME.occur_in(&part.names));
             let is_named = CHOICE_NAME.occur_in(&part.names) || (is_likely && self.can_buy);
             is_control || part.tag() == "label" || (is_named && depth < 3)
         })
+    }
+
+    /// Returns whether a piece of a button is neither its price nor the name of an icon.
+    fn may_name_variant(&self, piece: usize) -> bool {
+        let is_icon = self.outline.around(piece).take(1).any(|it| it.names.contains("icon"));
+        self.can_buy || !(is_icon || self.amounts.iter().any(|it| it.pieces.contains(&piece)))
     }
 
     /// Returns whether a piece is in a row of badges, such as "Sale" and "Sold out", of which a style sheet shows the
@@ -205,7 +216,12 @@ impl Page<'_> {
         let Some(own) = badge(piece) else { return false };
         let mut neighbours = [piece.wrapping_sub(1), piece + 1].into_iter().filter_map(badge);
         let is_selected = self.outline.around(piece).skip(1).take(3).any(|it| SOLD_OUT_NAME.occur_in(&it.names));
-        !is_selected && neighbours.any(|it| it.parent == own.parent && it.index != own.index)
+        // "New" and "Sold out" with equal names are both shown.
+        let is_alternative = |it: &Part<'_>| {
+            let is_sale = words(self.outline.lower(&it.pieces)).any(|word| role_of(&word).is_some());
+            self.can_buy || it.names != own.names || is_sale
+        };
+        !is_selected && neighbours.any(|it| it.parent == own.parent && it.index != own.index && is_alternative(it))
     }
 
     /// Returns whether a part presents another product: it is a small box with a title and a link to another page.
@@ -226,7 +242,9 @@ fn has_other_subject(text: &str, stock: Stock) -> bool {
     let clause = clauses.find(|it| Stock::from_statement(it).is_some()).unwrap_or(text);
     // "Out of stock for delivery" is about the product.
     let is_subject = |(before, _): (&str, &str)| Stock::from_statement(before).is_none() && !clause.contains(':');
-    (ELSEWHERE.occur_in(text) && !ONLINE.occur_in(text))
+    // So is "Sold out. See similar items".
+    let sentence = text.split(". ").next().filter(|it| Stock::from_statement(it) == Some(stock)).unwrap_or(text);
+    (ELSEWHERE.occur_in(sentence) && !ONLINE.occur_in(text))
         || (stock == Stock::OutOfStock && OTHER_SUBJECT.find(clause).is_some_and(is_subject))
 }
 
