@@ -9,7 +9,7 @@ use super::{
     price_candidates::TAX,
     vocabulary::{
         AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CONDITIONAL, DISPATCH, EXCLUDING, GROSS, NEEDS_AMOUNT,
-        NET, PRICE, PROMISE, SERVICE, SHIPPING, THRESHOLD, UNCONDITIONAL,
+        NET, PRICE, PRICE_NAME, PROMISE, SAVING, SERVICE, SHIPPING, STICKER_NAME, THRESHOLD, UNCONDITIONAL,
     },
 };
 use crate::{
@@ -73,7 +73,7 @@ impl<'a> Labels<'a> {
         // "Save €5" is no candidate, but has an amount of its own.
         let has_amount = |piece: &usize| {
             let text = outline.text(&only(*piece));
-            text.contains(char::is_numeric) && has_currency(text)
+            text.contains(char::is_numeric) && (has_currency(text) || text.ends_with(",-"))
         };
         let start = (start..pieces.start).rfind(has_amount).map_or(start, |piece| piece + 1);
         let label = outline.lower(&(start..pieces.start));
@@ -100,7 +100,11 @@ impl<'a> Labels<'a> {
         let next = if has_next { next } else { "" };
 
         let is_apart = |piece| outline.around(piece).next().is_some_and(|it| !it.pieces.contains(&amount.piece));
-        let is_label_promise = is_apart(previous) && is_promise(label);
+        let is_named = close.iter().any(|it| it.pieces == *pieces && PRICE_NAME.occur_in(&it.names));
+        let may_mark_sale = is_named && is_apart(previous) && is_word_for_saving(label);
+        let is_sticker = || outline.around(previous).take(1).any(|it| STICKER_NAME.occur_in(&it.names));
+        let label = if may_mark_sale && is_sticker() { "" } else { label };
+        let is_label_promise = may_mark_sale || (is_apart(previous) && is_promise(label));
         let is_next_remark = has_next
             && (label.is_empty() || PRICE.occur_in(label))
             && words(rest).all(|word| is_currency(&word) && !AFTER_OTHER_AMOUNT.occur_in(&word))
@@ -148,10 +152,21 @@ impl<'a> Labels<'a> {
         !words(&self.trailer()).any(|word| MEASURE.has(&word))
     }
 
+    /// Returns the 12 of "€30 / 12 cans".
+    pub(super) fn pack_size(&self) -> Option<u32> {
+        let size = self.trailer().split(|char: char| !char.is_ascii_digit()).find_map(|it| it.parse().ok())?;
+        (size > 1 && self.name_unit() && self.may_name_pack()).then_some(size)
+    }
+
     /// Returns whether the words give the amount another subject: postage, a threshold, a saving or an instalment.
     pub(super) fn name_other_subject(&self) -> bool {
         let after = self.trailer();
-        let follows = |words: &Phrases| words.find(&after).is_some_and(|(gap, _)| is_currency(gap));
+        // In "€30" and "25% off", the words belong to the second number.
+        let has_own_number = |gap: &str| {
+            gap.contains('%') || gap.get(self.after().len()..).is_some_and(|it| it.contains(char::is_numeric))
+        };
+        let follows =
+            |words: &Phrases| words.find(&after).is_some_and(|(gap, _)| is_currency(gap) && !has_own_number(gap));
         let is_multiplied = |text: &str| {
             text.split_once(['x', '×']).is_some_and(|(count, rest)| {
                 count.trim_end().ends_with(char::is_numeric)
@@ -256,6 +271,11 @@ fn is_promise(label: &str) -> bool {
     let is_open =
         label.ends_with([':', '：']) || words(label).next_back().is_some_and(|it| is_label(&it) || FOR.has(&it));
     has_more_words && !is_open && !NEEDS_AMOUNT.occur_in(label) && !PRICE.occur_in(label)
+}
+
+/// Returns whether a label is one word such as "Discount", which marks a sale or names the saving.
+fn is_word_for_saving(label: &str) -> bool {
+    label.trim_end_matches('!').chars().all(char::is_alphabetic) && SAVING.occur_in(label)
 }
 
 /// Returns whether a text starts a sentence, or with a sign and a number of its own, as "满300减30" does.

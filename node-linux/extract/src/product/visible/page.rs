@@ -3,6 +3,8 @@
 mod details;
 mod stock;
 
+use std::ops::Range;
+
 use scraper::Html;
 use symphony_model::stock::Stock;
 
@@ -12,7 +14,7 @@ use super::{
     hidden_content::Revealed,
     layout::Layout,
     outline::{Outline, Part, only},
-    vocabulary::{BUY, BUY_NAME, CART, NOTICE, PRICE, PRICE_NAME, VARIANT_LABEL},
+    vocabulary::{BRAND, BRAND_NAME, BUY, BUY_NAME, CART, NOTICE, PRICE, PRICE_NAME, VARIANT_LABEL},
 };
 use crate::{
     html::{Attributes as _, Deadline, Unreadable},
@@ -140,10 +142,28 @@ impl<'a> Page<'a> {
             let is_label = PRICE.occur_in(self.outline.lower(&before)) || PRICE_NAME.occur_in(&part.names);
             let opener = VARIANT_LABEL.strip(self.outline.lower(&only(before.start)));
             let is_choice = opener.is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
-            !is_label && !is_choice && before.len() >= if starts_with_title { 1 } else { 2 }
+            !is_label && !is_choice && !self.is_brand(&before) && before.len() >= if starts_with_title { 1 } else { 2 }
         };
         let is_far = self.distance(amount.piece) > NEAR && amount.piece.abs_diff(notice) > NEAR / 3;
         is_far || self.outline.around(amount.piece).take_while(is_apart).any(has_title)
+    }
+
+    /// Returns whether some pieces name only a brand: "Brand: Acme", a link to `/brands/acme`, or "Acme" below the
+    /// heading "Acme kettle".
+    fn is_brand(&self, pieces: &Range<usize>) -> bool {
+        let first = self.outline.lower(&only(pieces.start));
+        let says_brand = |text: &str| BRAND_NAME.occur_in(text) || BRAND.occur_in(text);
+        let leads_to_brand = |url: &str| url.trim_end_matches('/').rsplit('/').take(2).any(says_brand);
+        let is_marked = |it: &Part<'_>| {
+            it.pieces == *pieces && (says_brand(&it.names) || it.element.attribute("href").is_some_and(leads_to_brand))
+        };
+        let rest_of_heading = self.heading().and_then(|it| self.outline.lower(&it.pieces).strip_prefix(first));
+        let opens_heading = !first.contains(' ') && rest_of_heading.is_some_and(|it| it.starts_with(' '));
+        match pieces.len() {
+            1 => opens_heading || self.outline.around(pieces.start).take(3).any(is_marked),
+            2 => BRAND.strip(first).is_some_and(|rest| !rest.contains(char::is_alphanumeric)),
+            _ => false,
+        }
     }
 
     pub(crate) fn is_crossed_out(&self, amount: &VisibleAmount) -> bool {

@@ -27,6 +27,9 @@ pub(crate) const TAX: RangeInclusive<f64> = 1.02..=1.28;
 /// The lead below which two amounts are about as likely, as in `<p>€30</p><p>€40</p>`.
 const RIVAL_MARGIN: f64 = 0.25;
 
+/// The ratios of the exact price of one item to the rounded one: €4.49 for 100 is "€0.04 each".
+const SHARE_ROUNDING: Range<f64> = 0.85..1.15;
+
 /// Most rivals that are examined.
 const RIVALS_MAX: usize = 20;
 
@@ -273,6 +276,14 @@ fn labels_checkbox(part: &Part<'_>) -> bool {
         && before.chain(part.element.child_elements().take(2)).any(|it| it.attr("type") == Some("checkbox"))
 }
 
+/// Returns whether the amount at a position is followed by its share for one item: "€30 / 12 cans", "€2.50 each".
+fn is_whole_pack(page: &Page<'_>, position: usize) -> bool {
+    let Some([pack, share]) = page.amounts.get(position..position + 2) else { return false };
+    let ratio = pack.price.money.value() / share.price.money.value();
+    let is_ratio = |size| SHARE_ROUNDING.contains(&(ratio / f64::from(size)));
+    share.piece - pack.piece <= BESIDE && ratio > 1.0 && Labels::new(page, pack, &[]).pack_size().is_some_and(is_ratio)
+}
+
 /// Scores an amount: names and a button count for it, other words and the distance from the heading against it.
 fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candidate<'a>> {
     let outline = &page.outline;
@@ -308,7 +319,9 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
         || close.iter().any(|it| CONDITIONAL_NAME.occur_in(&it.names) && !UNCONDITIONAL.occur_in(&it.names)))
         && !page.heading().is_some_and(|it| CONDITIONAL.occur_in(outline.lower(&it.pieces)));
     let is_current = is_called(&CURRENT_NAME);
-    let has_unit = labels.name_unit();
+    let position = page.amounts.partition_point(|it| it.piece < amount.piece);
+    let is_share = position.checked_sub(1).is_some_and(|previous| is_whole_pack(page, previous));
+    let has_unit = is_share || (labels.name_unit() && !is_whole_pack(page, position));
     let has_badge = labels.suggest_other_subject();
     let has_weak_denial = if has_unit { labels.may_name_pack() } else { has_badge };
     let may_be_extra = has_badge || close.iter().any(|it| labels_checkbox(it));

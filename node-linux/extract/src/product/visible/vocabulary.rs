@@ -39,6 +39,16 @@ pub(crate) static CONDITIONAL_NAME: Phrases = Phrases::new(
 /// The title of a box with other products or with services.
 pub(crate) static OTHER_OFFERS: Phrases = Phrases::from_meanings(&["other offers"]);
 
+/// A discount or a voucher.
+pub(crate) static SAVING: Phrases = Phrases::from_meanings(&["saving"]);
+
+/// The name of an element that marks a product, as with "Sale" or "New".
+pub(crate) static STICKER_NAME: Phrases = Phrases::new("badge|flag|sticker|ribbon|onsale");
+
+/// The name of an element with a brand, or of a folder with the pages of brands.
+pub(crate) static BRAND_NAME: Phrases =
+    Phrases::new("brand|brands|vendor*|manufacturer*|designer*|marken|marques|marcas|merken|znacka|znacky");
+
 /// Postage.
 pub(crate) static SHIPPING: Phrases = Phrases::from_meanings(&["shipping"]);
 
@@ -67,8 +77,14 @@ pub(crate) static NET: Phrases = Phrases::from_meanings(&["net"]);
 /// Words beside a price with tax.
 pub(crate) static GROSS: Phrases = Phrases::from_meanings(&["gross"]);
 
-/// Other things than the product that may be "not available".
-pub(crate) static OTHER_SUBJECT: Phrases = Phrases::from_meanings(&["media", "shipping", "service", "instalment"]);
+/// Parts of a page that may be "not available", but never "sold out".
+pub(crate) static MEDIA: Phrases = Phrases::from_meanings(&["media"]);
+
+/// Words for "sold out" that fit only goods, without accents.
+pub(crate) static NONE_LEFT: Phrases = Phrases::from_meanings(&["none left"]);
+
+/// Other offers than the product that may be "not available".
+pub(crate) static OTHER_SUBJECT: Phrases = Phrases::from_meanings(&["shipping", "service", "instalment"]);
 
 /// Words with which a stock is that of the online shop.
 pub(crate) static ONLINE: Phrases = Phrases::from_meanings(&["online"]);

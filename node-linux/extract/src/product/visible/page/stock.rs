@@ -2,7 +2,7 @@
 
 use symphony_model::{
     stock::Stock,
-    text::{Phrases, is_unspaced},
+    text::{Phrases, fold, is_unspaced},
 };
 
 use super::{NEAR, Page};
@@ -10,7 +10,7 @@ use crate::{
     product::visible::{
         outline::{Part, only},
         score::Score,
-        vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
+        vocabulary::{CARD_NAME, ELSEWHERE, MEDIA, NONE_LEFT, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
     },
     words::{role_of, words},
 };
@@ -29,6 +29,9 @@ const CHARS_MAX: usize = 70;
 
 /// The greatest distance of a statement from the button that buys.
 const BESIDE: usize = 10;
+
+/// The greatest distance of a sentence that explains the button, such as "This item is for pre-order only".
+const CAPTION_DISTANCE: usize = 2;
 
 static STOCK_NAME: Phrases = Phrases::new("stock|instock|outofstock|availability|inventory|sold out|soldout");
 
@@ -111,6 +114,7 @@ impl Page<'_> {
         let is_brief = count_words(text) <= WORDS_MAX;
         let is_negative = stock != Stock::InStock;
 
+        let is_caption = button.is_some_and(|it| it.abs_diff(piece) <= CAPTION_DISTANCE);
         let opens_text = || text.split(' ').next().and_then(Stock::from_statement).is_some();
 
         // A button far below "sold out" buys a substitute.
@@ -119,7 +123,9 @@ impl Page<'_> {
         let has_button = self.can_buy && !buys_substitute;
         let is_contradicted = match stock {
             Stock::OutOfStock => has_button,
-            Stock::Preorder => has_button && button != Some(piece) && (is_link || !(is_brief || opens_text())),
+            Stock::Preorder => {
+                has_button && button != Some(piece) && (is_link || !(is_brief || is_caption || opens_text()))
+            }
             Stock::InStock => false,
         };
 
@@ -244,8 +250,12 @@ fn has_other_subject(text: &str, stock: Stock) -> bool {
     let is_subject = |(before, _): (&str, &str)| Stock::from_statement(before).is_none() && !clause.contains(':');
     // So is "Sold out. See similar items".
     let sentence = text.split(". ").next().filter(|it| Stock::from_statement(it) == Some(stock)).unwrap_or(text);
+    // And "This video game is sold out", because a part of the page is not for sale.
+    let fits_media = || !NONE_LEFT.occur_in(&fold(clause));
+    let is_about = |subject: &Phrases| stock == Stock::OutOfStock && subject.find(clause).is_some_and(is_subject);
     (ELSEWHERE.occur_in(sentence) && !ONLINE.occur_in(text))
-        || (stock == Stock::OutOfStock && OTHER_SUBJECT.find(clause).is_some_and(is_subject))
+        || is_about(&OTHER_SUBJECT)
+        || (is_about(&MEDIA) && fits_media())
 }
 
 /// Counts the words of a text. In scripts without spaces, three signs count as one.
