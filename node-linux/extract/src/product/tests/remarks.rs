@@ -96,3 +96,10 @@ fn sold_out_counts_beside_other_words_and_keeps_the_price() {
     check("availability", &expect("out_of_stock"));
     check("price", &expect("30.00 EUR"));
 }
+
+#[test]
+fn alternatives_without_a_box_give_no_price() {
+    let others = "<h2>Alternatives</h2><a href=/p/teapot>Teapot</a><p class=price>€20</p><button>Add to cart</button>";
+    let page = format!("<h1>Kettle</h1><p>This product is no longer available.</p>{others}");
+    assert!(own(&page).iter().all(|product| field(product, "price") == "-"));
+}

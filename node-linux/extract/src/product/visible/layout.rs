@@ -203,6 +203,29 @@ impl Layout {
             if let Some(mark) = titled.filter(|_| is_title()).and_then(|it| marked.get_mut(it.index)) {
                 *mark = true;
             }
+
+            let title = outline.around(piece).take(2).find(|it| it.is_heading());
+            if let Some(title) = title.filter(|_| titled.is_none() && piece >= heading.end) {
+                self.mark_unboxed_section(outline, title, marked);
+            }
+        }
+    }
+
+    /// Marks the links and amounts that follow a title such as `<h2>Alternatives</h2>` without a box around them. A box
+    /// that opens with no link ends them, because it may be that of the product.
+    fn mark_unboxed_section(&self, outline: &Outline<'_>, title: &Part<'_>, marked: &mut [bool]) {
+        let parts = std::iter::successors(outline.parts.get(title.end), |part| outline.parts.get(part.end));
+        let siblings =
+            parts.take(TEASER_PIECES_MAX).take_while(|it| it.parent == title.parent && it.tag() != title.tag());
+        let mut follows_link = false;
+        for part in siblings.filter(|part| !part.pieces.is_empty()) {
+            let is_link = self.starts_with_link(outline, part);
+            let is_one_text = part.pieces.len() == 1;
+            if !(is_link || (follows_link && is_one_text)) {
+                return;
+            }
+            follows_link = is_one_text;
+            marked.get_mut(part.index).into_iter().for_each(|mark| *mark = true);
         }
     }
 
