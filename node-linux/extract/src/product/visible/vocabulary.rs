@@ -39,6 +39,32 @@ pub(crate) static CONDITIONAL_NAME: Phrases = Phrases::new(
 /// The title of a box with other products or with services.
 pub(crate) static OTHER_OFFERS: Phrases = Phrases::from_meanings(&["other offers"]);
 
+/// A discount or a voucher.
+pub(crate) static SAVING: Phrases = Phrases::from_meanings(&["saving"]);
+
+/// The name of an element that marks a product, as with "Sale" or "New".
+pub(crate) static STICKER_NAME: Phrases = Phrases::new("badge|flag|sticker|ribbon|onsale");
+
+/// The name of an element with a brand, or of a folder with the pages of brands.
+pub(crate) static BRAND_NAME: Phrases =
+    Phrases::new("brand|brands|vendor*|manufacturer*|designer*|marken|marques|marcas|merken|znacka|znacky");
+
+/// Postage.
+pub(crate) static SHIPPING: Phrases = Phrases::from_meanings(&["shipping"]);
+
+/// What a shop either charges for or advertises, as in "Fast delivery" and "3 years warranty".
+pub(crate) static PROMISE: Phrases = Phrases::from_meanings(&["shipping", "service"]);
+
+/// Words that need an amount, unlike those of [`PROMISE`].
+pub(crate) static NEEDS_AMOUNT: Phrases =
+    Phrases::from_meanings(&["threshold", "saving", "instalment", "before other amount"]);
+
+/// Words between "price" and the postage that it lacks.
+pub(crate) static EXCLUDING: Phrases = Phrases::from_meanings(&["excluding"]);
+
+/// Words with which a remark about orders tells their dispatch.
+pub(crate) static DISPATCH: Phrases = Phrases::from_meanings(&["dispatch"]);
+
 /// A service that is paid besides the product.
 pub(crate) static SERVICE: Phrases = Phrases::from_meanings(&["service"]);
 
@@ -51,8 +77,14 @@ pub(crate) static NET: Phrases = Phrases::from_meanings(&["net"]);
 /// Words beside a price with tax.
 pub(crate) static GROSS: Phrases = Phrases::from_meanings(&["gross"]);
 
-/// Other things than the product that may be "not available".
-pub(crate) static OTHER_SUBJECT: Phrases = Phrases::from_meanings(&["media", "shipping", "service", "instalment"]);
+/// Parts of a page that may be "not available", but never "sold out".
+pub(crate) static MEDIA: Phrases = Phrases::from_meanings(&["media"]);
+
+/// Words for "sold out" that fit only goods, without accents.
+pub(crate) static NONE_LEFT: Phrases = Phrases::from_meanings(&["none left"]);
+
+/// Other offers than the product that may be "not available".
+pub(crate) static OTHER_SUBJECT: Phrases = Phrases::from_meanings(&["shipping", "service", "instalment"]);
 
 /// Words with which a stock is that of the online shop.
 pub(crate) static ONLINE: Phrases = Phrases::from_meanings(&["online"]);

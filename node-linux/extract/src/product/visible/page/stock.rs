@@ -2,14 +2,17 @@
 
 use symphony_model::{
     stock::Stock,
-    text::{Phrases, is_unspaced},
+    text::{Phrases, fold, is_unspaced},
 };
 
 use super::{NEAR, Page};
-use crate::product::visible::{
-    outline::{Part, only},
-    score::Score,
-    vocabulary::{CARD_NAME, ELSEWHERE, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
+use crate::{
+    product::visible::{
+        outline::{Part, only},
+        score::Score,
+        vocabulary::{CARD_NAME, ELSEWHERE, MEDIA, NONE_LEFT, NOTIFY, ONLINE, OTHER_SUBJECT, STOCK_LABEL},
+    },
+    words::{role_of, words},
 };
 
 /// The least score of a statement that tells the stock: "In stock" anywhere near the heading has it.
@@ -26,6 +29,9 @@ const CHARS_MAX: usize = 70;
 
 /// The greatest distance of a statement from the button that buys.
 const BESIDE: usize = 10;
+
+/// The greatest distance of a sentence that explains the button, such as "This item is for pre-order only".
+const CAPTION_DISTANCE: usize = 2;
 
 static STOCK_NAME: Phrases = Phrases::new("stock|instock|outofstock|availability|inventory|sold out|soldout");
 
@@ -108,6 +114,7 @@ impl Page<'_> {
         let is_brief = count_words(text) <= WORDS_MAX;
         let is_negative = stock != Stock::InStock;
 
+        let is_caption = button.is_some_and(|it| it.abs_diff(piece) <= CAPTION_DISTANCE);
         let opens_text = || text.split(' ').next().and_then(Stock::from_statement).is_some();
 
         // A button far below "sold out" buys a substitute.
@@ -116,7 +123,9 @@ impl Page<'_> {
         let has_button = self.can_buy && !buys_substitute;
         let is_contradicted = match stock {
             Stock::OutOfStock => has_button,
-            Stock::Preorder => has_button && button != Some(piece) && (is_link || !(is_brief || opens_text())),
+            Stock::Preorder => {
+                has_button && button != Some(piece) && (is_link || !(is_brief || is_caption || opens_text()))
+            }
             Stock::InStock => false,
         };
 
@@ -191,11 +200,19 @@ impl Page<'_> {
     fn is_choice(&self, piece: usize, stock: Stock) -> bool {
         let small = |it: &&Part<'_>| it.pieces.len() <= BESIDE && !self.layout.holds_heading(it);
         self.outline.around(piece).take(CHOICE_DEPTH).take_while(small).enumerate().any(|(depth, part)| {
-            let is_control = matches!(part.tag(), "a" | "button") && part.pieces.start < piece;
-            let is_likely = part.tag() == "li" || (stock == Stock::OutOfStock && BADGE_NAME.occur_in(&part.names));
+            let is_control =
+                matches!(part.tag(), "a" | "button") && (part.pieces.start..piece).any(|it| self.may_name_variant(it));
+            let is_likely = (part.tag() == "li" && STOCK_LABEL.strip(self.outline.lower(&part.pieces)).is_none())
+                || (stock == Stock::OutOfStock && BADGE_NAME.occur_in(&part.names));
             let is_named = CHOICE_NAME.occur_in(&part.names) || (is_likely && self.can_buy);
             is_control || part.tag() == "label" || (is_named && depth < 3)
         })
+    }
+
+    /// Returns whether a piece of a button is neither its price nor the name of an icon.
+    fn may_name_variant(&self, piece: usize) -> bool {
+        let is_icon = self.outline.around(piece).take(1).any(|it| it.names.contains("icon"));
+        self.can_buy || !(is_icon || self.amounts.iter().any(|it| it.pieces.contains(&piece)))
     }
 
     /// Returns whether a piece is in a row of badges, such as "Sale" and "Sold out", of which a style sheet shows the
@@ -205,7 +222,12 @@ impl Page<'_> {
         let Some(own) = badge(piece) else { return false };
         let mut neighbours = [piece.wrapping_sub(1), piece + 1].into_iter().filter_map(badge);
         let is_selected = self.outline.around(piece).skip(1).take(3).any(|it| SOLD_OUT_NAME.occur_in(&it.names));
-        !is_selected && neighbours.any(|it| it.parent == own.parent && it.index != own.index)
+        // "New" and "Sold out" with equal names are both shown.
+        let is_alternative = |it: &Part<'_>| {
+            let is_sale = words(self.outline.lower(&it.pieces)).any(|word| role_of(&word).is_some());
+            self.can_buy || it.names != own.names || is_sale
+        };
+        !is_selected && neighbours.any(|it| it.parent == own.parent && it.index != own.index && is_alternative(it))
     }
 
     /// Returns whether a part presents another product: it is a small box with a title and a link to another page.
@@ -226,8 +248,14 @@ fn has_other_subject(text: &str, stock: Stock) -> bool {
     let clause = clauses.find(|it| Stock::from_statement(it).is_some()).unwrap_or(text);
     // "Out of stock for delivery" is about the product.
     let is_subject = |(before, _): (&str, &str)| Stock::from_statement(before).is_none() && !clause.contains(':');
-    (ELSEWHERE.occur_in(text) && !ONLINE.occur_in(text))
-        || (stock == Stock::OutOfStock && OTHER_SUBJECT.find(clause).is_some_and(is_subject))
+    // So is "Sold out. See similar items".
+    let sentence = text.split(". ").next().filter(|it| Stock::from_statement(it) == Some(stock)).unwrap_or(text);
+    // And "This video game is sold out", because a part of the page is not for sale.
+    let fits_media = || !NONE_LEFT.occur_in(&fold(clause));
+    let is_about = |subject: &Phrases| stock == Stock::OutOfStock && subject.find(clause).is_some_and(is_subject);
+    (ELSEWHERE.occur_in(sentence) && !ONLINE.occur_in(text))
+        || is_about(&OTHER_SUBJECT)
+        || (is_about(&MEDIA) && fits_media())
 }
 
 /// Counts the words of a text. In scripts without spaces, three signs count as one.
