@@ -12,10 +12,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0x338a_c233;
+pub const PAGE_READER: u32 = 0x31ef_c5cf;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0xe553_f274;
+pub const LIST_READER: u32 = 0xdc9b_2adb;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
