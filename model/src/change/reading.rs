@@ -12,10 +12,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0x31ef_c5cf;
+pub const PAGE_READER: u32 = 0xcefa_3d2a;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0xdc9b_2adb;
+pub const LIST_READER: u32 = 0xac05_a02d;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

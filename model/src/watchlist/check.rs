@@ -125,13 +125,17 @@ impl Product {
         }
     }
 
-    /// Returns whether a picked price has come into doubt. If a new layout hides the picked element, and the automatic
-    /// price is the same, that one takes over.
+    /// Returns whether a picked price has come into doubt. If the picked element has vanished, as at the end of a sale, the
+    /// automatic price takes over, unless the page has another amount that is nearer to the last price.
     fn has_lost_pick(&self, offer: &ProductOffer, check: &Check<'_>) -> bool {
         let Some(item) = check.items.iter().find(|item| item.id == offer.item_id) else { return false };
-        let has_new_doubt = item.doubts().contains_key("price") && !self.summary.is_price_doubted;
-        let is_same = offer.price.as_ref().zip(self.summary.price()).is_none_or(|(new, old)| new.is_same(old));
-        check.site.is_picked && has_new_doubt && (!is_same || item.source("price") == Some(Source::Selector))
+        let doubt = item.doubts().remove("price").filter(|_| check.site.is_picked && !self.summary.is_price_doubted);
+        let Some((doubt, last)) = doubt.zip(self.summary.price()) else { return false };
+
+        let distance = |price: &Money| price.change_from(last).map(i64::abs);
+        let other = doubt.other.as_ref().and_then(Money::of).and_then(|other| distance(&other));
+        let is_other_nearer = other.is_some() && other < offer.price.as_ref().and_then(distance);
+        is_other_nearer || item.source("price") == Some(Source::Selector)
     }
 
     fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Option<Raised> {

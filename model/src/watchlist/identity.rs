@@ -23,8 +23,22 @@ const KEPT_WORDS_PERCENT: usize = 75;
 /// A title with more or fewer words is another product's if the price moves by more than this, in hundredths of a percent.
 const PRICE_JUMP: i64 = 3000;
 
-const SALE_WORDS: [&str; 12] =
-    ["aktion", "angebot", "clearance", "deal", "neu", "new", "oferta", "off", "offer", "promo", "sale", "soldes"];
+const SALE_WORDS: [&str; 14] = [
+    "aktion",
+    "angebot",
+    "bestseller",
+    "clearance",
+    "deal",
+    "hot",
+    "neu",
+    "new",
+    "oferta",
+    "off",
+    "offer",
+    "promo",
+    "sale",
+    "soldes",
+];
 
 /// Scripts from here on, such as Chinese, have no spaces. Each of their characters counts as a word.
 const FIRST_IDEOGRAPH: char = '\u{2e80}';

@@ -4,7 +4,7 @@ use super::{
     problem::ProductProblem,
     product::{Failing, Product, ProductSummary},
 };
-use crate::item::Money;
+use crate::{item::Money, run::product::ProblemCause};
 
 /// A notice about the health of products.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub enum HealthNotice {
 impl Product {
     /// Returns whether [`Product::outage_notice`] may return a notice. `before` is the summary before the check.
     pub fn may_need_outage_notice(&self, before: &ProductSummary) -> bool {
-        match &self.summary.failing {
+        match self.summary.failing.as_ref().filter(|failing| failing.is_outage()) {
             // An alert tells that a product is gone, unless it has never been there.
             Some(failing) if failing.is_gone && self.summary.offer.is_some() => false,
             Some(failing) => !failing.is_told,
@@ -39,7 +39,7 @@ impl Product {
             return None;
         }
         let mut others = others.iter().filter_map(|other| other.failing.as_ref());
-        let Some(failing) = &mut self.summary.failing else {
+        let Some(failing) = self.summary.failing.as_mut().filter(|failing| failing.is_outage()) else {
             let outage = before.failing.as_ref()?.reported_at_ms?;
             return others.all(|other| other.reported_at_ms != Some(outage)).then_some(HealthNotice::Recovered(outage));
         };
@@ -69,6 +69,11 @@ impl Product {
 }
 
 impl Failing {
+    /// Returns whether the page was not read. One that lacks the chosen variant was.
+    fn is_outage(&self) -> bool {
+        self.failure.cause != ProblemCause::VariantGone
+    }
+
     /// Returns the outage of another product if it has the same cause, and this product was not read since its notice.
     fn shared_outage(&self, other: &Self, now_ms: i64) -> Option<i64> {
         let reported_at_ms = other.reported_at_ms.filter(|_| other.failure.cause == self.failure.cause)?;

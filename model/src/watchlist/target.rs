@@ -34,6 +34,9 @@ pub fn parse_target(text: &str, currency: Option<&str>) -> Result<Money, String>
 
     let target = match currency.filter(is_named) {
         Some(currency) => Money { amount: typed_amount(amount)?, currency: currency.to_owned() },
+        None if amount.is_empty() => {
+            return Err(format!("{text:?} is no amount: write a number such as 199 or 199.99"));
+        }
         None => text.parse()?,
     };
     match currency {

@@ -287,7 +287,7 @@ fn a_picked_price_in_doubt_is_a_problem_unless_the_page_confirms_it() {
         let mut rug = Tracked::with_target("€90");
         rug.site.is_picked = true;
         rug.sees("€100");
-        let doubts = json!({"price": {"reason": "unclear", "value": null}});
+        let doubts = json!({"price": {"reason": "unclear", "value": null, "other": money("€103")}});
         let fields = json!({"price": money(price), (Item::DOUBTS): doubts, (Item::SOURCES): {"price": source}});
         rug.store(vec![item("0", "u", "Rug", &fields)]);
         assert_eq!(rug.check(&rug.result(None)), []);

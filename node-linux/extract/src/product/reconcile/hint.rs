@@ -23,6 +23,9 @@ use crate::{
 /// Most elements between a matched one and the text of its amount.
 const DEPTH_MAX: usize = 6;
 
+/// Least ratio of another amount to the price for it to be a price too. €2 beside €40 is rather a deposit.
+const ALTERNATIVE_MIN: f64 = 0.3;
+
 /// The amounts that a selector matches.
 pub(crate) struct Matches<'a> {
     evidence: &'a Evidence<'a>,
@@ -55,7 +58,7 @@ impl<'a> Matches<'a> {
         let best = shown.best().filter(|best| current.iter().any(|it| std::ptr::eq(*it, *best)));
         let Some(chosen) = best.or_else(|| likeliest(current.iter().copied())) else {
             if entry.price.as_ref().is_some_and(|(price, _)| price.dispute.is_none()) {
-                entry.dispute_price(Reason::Unclear, None);
+                entry.dispute_price(Reason::Unclear, entry.money().and_then(|money| self.alternative(money)));
             }
             return;
         };
@@ -78,6 +81,14 @@ impl<'a> Matches<'a> {
         } else if chosen.has_other_subject {
             entry.dispute_price(Reason::Unclear, None);
         }
+    }
+
+    /// Returns another amount than the automatic price that a selector without a match may have meant.
+    fn alternative(&self, automatic: &StatedPrice) -> Option<StatedPrice> {
+        let current = self.evidence.shown.all().filter(|it| !it.is_former && !it.has_other_subject);
+        let is_alternative =
+            |money: &StatedPrice| !is_same(money, automatic) && money.value() >= automatic.value() * ALTERNATIVE_MIN;
+        likeliest(current.filter(|it| is_alternative(it.money()))).map(|it| it.money().clone())
     }
 
     /// Returns whether a name such as `sale`, or a mark such as "-25%", makes a lower amount the reduced price.
