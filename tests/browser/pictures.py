@@ -74,7 +74,7 @@ def cluster(page: Page) -> None:
         save(page, "items.png")
         page.goto(f"{dev.manager}/app/changes")
         save(page, "changes.png")
-        page.goto(f"{dev.manager}/app/compare?mine=shop")
+        page.goto(f"{dev.manager}/app/compare")
         save(page, "compare.png", whole=True)
 
         former = dev.leader()["node"]
