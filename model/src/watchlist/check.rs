@@ -68,6 +68,7 @@ impl Product {
         let target = check.rule.and_then(|rule| rule.target.as_ref()).map(Limit::price);
         if target != self.baseline.target {
             self.baseline.target = target;
+            self.baseline.is_currency_reported = false;
             self.history.restart_target();
         }
 

@@ -77,6 +77,8 @@ impl Failing {
     /// Returns the outage of another product if it has the same cause, and this product was not read since its notice.
     fn shared_outage(&self, other: &Self, now_ms: i64) -> Option<i64> {
         let reported_at_ms = other.reported_at_ms.filter(|_| other.failure.cause == self.failure.cause)?;
-        (self.last_good_at_ms.unwrap_or(i64::MIN)..=now_ms).contains(&reported_at_ms).then_some(reported_at_ms)
+        // A check in the future was before the clock was set back.
+        let last_good_at_ms = self.last_good_at_ms.filter(|at_ms| *at_ms <= now_ms);
+        (last_good_at_ms.unwrap_or(i64::MIN)..=now_ms).contains(&reported_at_ms).then_some(reported_at_ms)
     }
 }

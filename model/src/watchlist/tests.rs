@@ -320,3 +320,13 @@ fn a_product_that_was_stored_after_a_redirect_is_a_stranger() {
     assert_eq!(strangers(&site, &old.items[1..], &old.changes, &[]), ["Bell".to_owned()].into());
     assert!(strangers(&site, &old.items, &old.changes, &[]).is_empty());
 }
+
+#[test]
+fn another_currency_is_told_once_for_each_target() {
+    let mut rug = Tracked::with_target("€90");
+    for (target, page, is_told) in [("€90", "£100", true), ("€90", "£95", false), ("£90", "€95", true)] {
+        rug.rule.target = Limit::from_price(&money(target));
+        rug.sees(page);
+        assert_eq!(rug.product.currency_notice(Some(&money(target))).is_some(), is_told, "{page}");
+    }
+}

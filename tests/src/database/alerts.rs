@@ -97,7 +97,7 @@ async fn new_lows_and_rises_are_reported_for_any_item(url: String) {
     let mut all = Rule { target, price_rose: Some(500), ..rule("all", &[Event::AnyFall]) };
     all.channel.webhook = Some("http://127.0.0.1/".into());
     let batch: Vec<_> = (1..)
-        .zip(["€100", "€89", "€55", "€70", "€69.99", "€70", "€69.99"])
+        .zip(["€100", "€89", "€54.99", "€55", "€54.99", "€70", "€60"])
         .map(|(at_ms, price)| priced(at_ms, price))
         .collect();
     database.store_items_with_alerts(&token, &batch, &Rules::from_iter([all])).await.unwrap();
