@@ -110,6 +110,7 @@ impl Product {
             Some(known) => {
                 *known = seen;
                 is_successor = true;
+                self.baseline.is_currency_reported = false;
                 self.history = History::default();
                 self.summary.offer = None;
                 self.baseline.predecessor_change_id = self.baseline.last_change_id;

@@ -40,8 +40,11 @@ impl Product {
         }
         let mut others = others.iter().filter_map(|other| other.failing.as_ref());
         let Some(failing) = self.summary.failing.as_mut().filter(|failing| failing.is_outage()) else {
-            let outage = before.failing.as_ref()?.reported_at_ms?;
-            return others.all(|other| other.reported_at_ms != Some(outage)).then_some(HealthNotice::Recovered(outage));
+            let ended = before.failing.as_ref()?;
+            let outage = ended.reported_at_ms?;
+            let goes_on = others
+                .any(|other| other.reported_at_ms == Some(outage) || other.shared_outage(ended, now_ms).is_some());
+            return (!goes_on).then_some(HealthNotice::Recovered(outage));
         };
 
         let shared = others.filter_map(|other| failing.shared_outage(other, now_ms)).max();
