@@ -153,9 +153,10 @@ impl Oracle {
         }
         let has_ended =
             |outage: &Outage| outage.shop == shop && !self.products.keys().any(|it| self.covers(outage, *it));
-        let ended = self.outages.iter().position(has_ended)?;
-        self.outages.remove(ended);
-        Some(Notice::Readable { shop }.required())
+        // Outages that end with the same check share their notice.
+        let (ended, lasting): (Vec<_>, Vec<_>) = self.outages.iter().cloned().partition(has_ended);
+        self.outages = lasting;
+        (!ended.is_empty()).then(|| Notice::Readable { shop }.required())
     }
 
     fn covers(&self, outage: &Outage, product: usize) -> bool {
