@@ -55,9 +55,9 @@ FROM debian:trixie-slim AS system
 RUN groupadd --gid 10001 symphony \
     && useradd --uid 10001 --gid symphony --no-create-home --home-dir /var/lib/symphony --shell /usr/sbin/nologin symphony \
     && install -d -o symphony -g symphony -m 700 /var/lib/symphony /var/lib/symphony/ftp
-# The program has its own character sets, and those of the C library take 8 MB. The backups of debconf take 0.7 MB.
-# Only a copy leaves them behind.
-RUN rm -r /usr/lib/*/gconv && rm -f /var/cache/debconf/*-old /var/lib/dpkg/*-old
+# The program has its own character sets, and those of the C library take 8 MB. The backups of debconf take 0.7 MB, and
+# so do the symbol lists, which only the building of packages needs. Only a copy leaves them behind.
+RUN rm -r /usr/lib/*/gconv && rm -f /var/cache/debconf/*-old /var/lib/dpkg/*-old /var/lib/dpkg/info/*.symbols
 
 FROM scratch
 COPY --from=system / /
