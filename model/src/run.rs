@@ -35,6 +35,19 @@ impl RunMessage {
     pub const GONE_MAX: usize = 500;
 }
 
+/// Body of `POST /v1/runs/batch`.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunBatch {
+    /// The messages, in the order of the queue. After a failure, the first ones may be stored.
+    #[schemars(length(max = RunBatch::MESSAGES_MAX))]
+    pub messages: Vec<RunMessage>,
+}
+
+impl RunBatch {
+    /// Most messages.
+    pub const MESSAGES_MAX: usize = 100;
+}
+
 /// The result of a run. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]

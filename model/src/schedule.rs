@@ -69,9 +69,18 @@ pub struct Schedule {
     rests: HashMap<String, i64>,
     /// The sites whose schedules have changed since they were stored.
     unsaved: BTreeSet<String>,
+    /// The latest run of each site, if it has ended under this leader and no other was granted since.
+    last_runs: HashMap<String, LastRun>,
     began_at_ms: i64,
     /// When the sites were set. A request for a run with a later time comes from a clock that was ahead.
     sites_set_at_ms: i64,
+}
+
+struct LastRun {
+    scraper: String,
+    version: Option<u64>,
+    wanted_at_ms: Option<i64>,
+    started_at_ms: i64,
 }
 
 #[derive(Default)]
@@ -104,6 +113,7 @@ impl Schedule {
         for (id, old) in before {
             let has_ended = |new: &ScheduledSite| new.version != old.version || (old.is_active && !new.is_active);
             if self.sites.get(&id).is_none_or(has_ended) {
+                self.last_runs.remove(&id);
                 self.tell_holder(old.site);
             }
         }
@@ -170,6 +180,16 @@ impl Schedule {
         Some(orders)
     }
 
+    /// Returns the start of the run that a grant follows, if the grant may be a [routine](crate::work::Routine) one. Call
+    /// this for every grant: it forgets that run, because the new one may publish messages.
+    pub fn take_previous_start(&mut self, scraper: &str, grant: &Grant) -> Option<i64> {
+        let last = self.last_runs.remove(&grant.site.id)?;
+        let is_repetition = last.scraper == scraper
+            && last.version == Some(grant.version)
+            && last.wanted_at_ms == Some(grant.wanted_at_ms);
+        is_repetition.then_some(last.started_at_ms)
+    }
+
     /// Returns the schedules that must be stored.
     pub fn unsaved(&self) -> Vec<&SiteSchedule> {
         self.unsaved.iter().filter_map(|site| self.schedules.get(site)).collect()
@@ -181,13 +201,23 @@ impl Schedule {
     }
 
     fn end(&mut self, scraper: &str, ended: &Ended, now_ms: i64) {
-        let Ended { run, was_stopped, wanted_at_ms, due_in_ms, is_large } = ended;
+        let Ended { run, was_stopped, wanted_at_ms, due_in_ms, is_large, started_at_ms, .. } = ended;
+        self.last_runs.remove(&run.site);
         let rest_until_ms = rest_end(run, now_ms);
         rest(&mut self.rests, &run.hosts, rest_until_ms);
         let Some(first_request_ms) = self.sites.get(&run.site).map(|wanted| wanted.wanted_at_ms) else { return };
         self.change(&run.site, |schedule| schedule.rest_until_ms = schedule.rest_until_ms.max(rest_until_ms));
         if *was_stopped || self.runs_elsewhere(&run.site, scraper, now_ms) {
             return;
+        }
+        if let Some(started_at_ms) = started_at_ms.filter(|_| self.holder(&run.site) == Some(scraper)) {
+            let last = LastRun {
+                scraper: scraper.to_owned(),
+                version: run.version,
+                wanted_at_ms: *wanted_at_ms,
+                started_at_ms,
+            };
+            self.last_runs.insert(run.site.clone(), last);
         }
         self.give(&run.site, scraper);
         self.change(&run.site, |schedule| {
@@ -200,6 +230,7 @@ impl Schedule {
     /// Renews the lease of a run. Returns its site if the run must stop.
     fn renew(&mut self, scraper: &str, run: &Running, now_ms: i64) -> Option<SiteRef> {
         rest(&mut self.rests, &run.hosts, rest_end(run, now_ms));
+        self.last_runs.remove(&run.site);
         let Some(wanted) = self.sites.get(&run.site) else {
             return Some(SiteRef { id: run.site.clone(), name: run.site.clone() });
         };
@@ -243,7 +274,15 @@ impl Schedule {
                 large_slots -= usize::from(is_large);
                 let ScheduledSite { site, version, wanted_at_ms, hosts, .. } = wanted.clone();
                 started.push(Running { site: id.clone(), hosts, version: Some(version), ..Running::default() });
-                orders.start.push(Grant { site, version, wanted_at_ms, is_large, settings: None, product: None });
+                orders.start.push(Grant {
+                    site,
+                    version,
+                    wanted_at_ms,
+                    is_large,
+                    settings: None,
+                    product: None,
+                    routine: None,
+                });
             }
         }
         orders.next_in_ms = (now_ms + 1..i64::MAX).contains(&next_at_ms).then(|| next_at_ms.abs_diff(now_ms));

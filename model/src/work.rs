@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::definition::Source;
-use crate::{item::Item, lease::RunProgress, reach::Reach, watchlist::ExpectedProduct};
+use crate::{item::Item, lease::RunProgress, reach::Reach, run::RunResult, watchlist::ExpectedProduct};
 
 /// Largest request or answer, in bytes.
 pub const BODY_SIZE_MAX: usize = 8 * 1024 * 1024;
@@ -134,6 +134,12 @@ pub struct Ended {
     pub due_in_ms: Option<u64>,
     /// Whether the run needed much memory.
     pub is_large: bool,
+    /// The start that its messages name, if it has reported its result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_at_ms: Option<i64>,
+    /// The result of a run that has found nothing new, and has published no message. See [`Routine::may_skip_queue`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unchanged: Option<RunResult>,
 }
 
 /// What a scraper is to do.
@@ -168,6 +174,28 @@ pub struct Grant {
     /// What the run should find, if the site is a tracked product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub product: Option<ExpectedProduct>,
+    /// What lets a routine run begin at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub routine: Option<Routine>,
+}
+
+/// The start of a routine run: one that nobody has asked for, and that follows a good run of the same scraper.
+///
+/// The result of that run is stored, so no message about the site is in the queue. The run therefore need not wait for
+/// its own start to pass through the queue.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Routine {
+    /// When the previous run has started.
+    pub previous_start_ms: i64,
+    /// All items that the site offers.
+    pub baseline: BaselinePage,
+    /// Whether the leader takes the result with the next poll, if the run finds nothing new.
+    pub may_skip_queue: bool,
+}
+
+impl Routine {
+    /// Most items of a site with routine runs. Beyond that, the wait for the queue is a small part of a run.
+    pub const ITEMS_MAX: u64 = 200;
 }
 
 /// The time at which an item was stored, and its id.

@@ -19,6 +19,7 @@ mod problems;
 mod products;
 mod races;
 mod retention;
+mod runs;
 mod traces;
 mod watchlist;
 
@@ -64,6 +65,7 @@ pub fn cases() -> Vec<Case> {
         dead_letters::cases(),
         mails::cases(),
         problems::cases(),
+        runs::cases(),
         traces::cases(),
         watchlist::cases(),
     ]

@@ -23,7 +23,7 @@ use symphony_model::{
         TERM_HEADER, TraceResponse,
     },
     pipeline::PipelineReport,
-    run::{RunMessage, RunResponse},
+    run::{RunBatch, RunMessage, RunResponse},
 };
 use symphony_protocols::{
     http::{
@@ -136,6 +136,15 @@ impl WebClient {
     pub async fn store_run(&self, base_url: &str, term: u64, run: &RunMessage) -> Result<RunResponse, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/runs"))).timeout(ITEMS_TIMEOUT);
         read(check(send(post.header(TERM_HEADER, term).json(run)).await?).await?).await
+    }
+
+    /// Stores several messages about runs: `POST /v1/runs/batch`.
+    ///
+    /// # Errors
+    /// Any [`ClientError`]. A node that lacks the route refuses the request with 404 or 405.
+    pub async fn store_runs(&self, base_url: &str, term: u64, batch: &RunBatch) -> Result<RunResponse, ClientError> {
+        let post = self.authorized(self.client.post(join(base_url, "/v1/runs/batch"))).timeout(ITEMS_TIMEOUT);
+        read(check(send(post.header(TERM_HEADER, term).json(batch)).await?).await?).await
     }
 
     /// Stores a file: `POST /v1/files`.

@@ -92,4 +92,11 @@ impl Store {
         self.clock_read_at_ms.send_replace(self.written_at.is_some().then_some(now_ms));
         Ok(())
     }
+
+    /// Saves the reading that a store at rest has only noted. A transaction that sets deadlines meanwhile needs this, or a
+    /// restart could miss that the clock was set back.
+    pub(crate) async fn save_latest_clock_reading(&self, write: &mut Write) -> Result<(), DatabaseError> {
+        let read_at_ms = *self.clock_read_at_ms.borrow();
+        write.session.run("UPDATE clock SET read_at_ms = $1 WHERE read_at_ms < $1", &[&read_at_ms]).await.map(drop)
+    }
 }

@@ -70,6 +70,7 @@ mod definitions {
 /// The runs of each site, and the summaries of their changes.
 mod sites {
     pub(crate) mod listed;
+    pub(crate) mod messages;
     mod overview;
     pub(crate) mod runs;
     pub(crate) mod summary;
@@ -144,7 +145,8 @@ mod lists {
 /// What scrapers ask for: when each site is due, and what its run compares with.
 mod work {
     mod baseline;
-    mod schedule;
+    mod routine;
+    pub(crate) mod schedule;
 }
 
 mod clock;
@@ -184,7 +186,7 @@ pub use self::{
     products::matches::MatchChoice,
     schema::check::check,
     search::scan::ItemScan,
-    sites::summary::RunSummary,
+    sites::{messages::RunReport, summary::RunSummary},
     status::DeadCounts,
     store::Store,
     transfer::{

@@ -68,6 +68,12 @@ impl Store {
         Self { written_at: Some(watch::Sender::new(Instant::now())), ..self }
     }
 
+    /// Returns whether only this handle and its clones write.
+    #[must_use]
+    pub fn is_sole_writer(&self) -> bool {
+        self.written_at.is_some()
+    }
+
     /// Returns whether it is known that nobody has tried to write lately.
     #[must_use]
     pub fn is_at_rest(&self) -> bool {
@@ -135,6 +141,13 @@ impl Store {
             clock_read_at_ms: watch::Sender::default(),
             offers: Arc::default(),
             new_file: Arc::default(),
+        }
+    }
+
+    /// Wakes the tasks that [rest](Store::rest).
+    pub(crate) fn end_rest(&self) {
+        if let Some(written_at) = &self.written_at {
+            written_at.send_replace(Instant::now());
         }
     }
 

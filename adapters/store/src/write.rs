@@ -7,7 +7,6 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use symphony_model::records::{Leader, Token};
 use symphony_protocols::sql::DatabaseError;
-use tokio::time::Instant;
 
 use crate::query::session::{Parameters, Session};
 use crate::store::Store;
@@ -52,9 +51,7 @@ impl Store {
 
     /// Begins a transaction without a token.
     pub(crate) async fn transaction(&self) -> Result<Session, DatabaseError> {
-        if let Some(written_at) = &self.written_at {
-            written_at.send_replace(Instant::now());
-        }
+        self.end_rest();
         self.quiet_transaction().await
     }
 

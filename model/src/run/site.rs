@@ -3,7 +3,10 @@
 use serde::Deserialize;
 
 use super::{RunResult, UnreadItem};
-use crate::clock::{follows_step_back, is_ahead, is_far_ahead};
+use crate::{
+    clock::{follows_step_back, is_ahead, is_far_ahead},
+    work::Routine,
+};
 
 /// Longest wait for the end of a site's first run. Its scraper may never return.
 const FIRST_RUN_MS: i64 = 24 * 3600 * 1000;
@@ -136,6 +139,14 @@ impl SiteRuns {
         self.result.as_ref().is_some_and(RunResult::is_broken)
     }
 
+    /// Returns whether the latest run has this start, has ended well, and has seen few enough items for a [`Routine`].
+    pub fn allows_routine_after(&self, started_at_ms: i64) -> bool {
+        let is_good = |result: &RunResult| result.is_good() && result.items_seen <= Routine::ITEMS_MAX;
+        self.started_at_ms == started_at_ms
+            && self.result_started_at_ms == Some(started_at_ms)
+            && self.result.as_ref().is_some_and(is_good)
+    }
+
     /// Returns the start of the run that is in progress.
     pub fn running_since_ms(&self) -> Option<i64> {
         Some(self.started_at_ms).filter(|started_at_ms| Some(*started_at_ms) > self.result_started_at_ms)
@@ -143,6 +154,12 @@ impl SiteRuns {
 }
 
 impl RunResult {
+    /// Returns whether the run has read all that it should.
+    pub fn is_good(&self) -> bool {
+        let has_product = self.product.as_ref().is_none_or(|product| product.failure.is_none());
+        Condition::after(Some(self)) == Condition::Works && self.unread.is_empty() && has_product
+    }
+
     /// Returns how many changes the run should have caused.
     pub fn changes(&self) -> u64 {
         self.items_new.saturating_add(self.items_changed).saturating_add(self.items_gone)

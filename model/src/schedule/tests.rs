@@ -63,7 +63,14 @@ impl World {
         for run in poll.running.drain(..) {
             let (run, due_in_ms, is_large) =
                 (Running { rest_ms, ..run.clone() }, Some(HOUR), run.site.starts_with("large"));
-            poll.ended.push(Ended { run, was_stopped: false, wanted_at_ms: Some(1), due_in_ms, is_large });
+            poll.ended.push(Ended {
+                run,
+                wanted_at_ms: Some(1),
+                due_in_ms,
+                is_large,
+                started_at_ms: Some(7),
+                ..Ended::default()
+            });
         }
     }
 
@@ -197,4 +204,26 @@ fn a_run_that_was_asked_for_by_a_clock_that_was_ahead_starts_at_once() {
     let mut world =
         World::new(vec![ScheduledSite { wanted_at_ms: HOUR.cast_signed(), ..wanted("a", "host") }], &["one"]);
     assert_eq!(world.poll("one"), "a");
+}
+
+#[test]
+fn only_an_unasked_repetition_by_the_same_scraper_under_the_same_leader_is_routine() {
+    let previous_starts = |scraper, wanted_at_ms, meanwhile: fn(&mut World)| {
+        let mut world = World::new(vec![wanted("a", "h")], &["1"]);
+        world.poll("1");
+        world.finish("1", 0);
+        world.poll("1");
+        meanwhile(&mut world);
+        let ScheduledSite { site, version, .. } = world.sites[0].clone();
+        let grant =
+            Grant { site, version, wanted_at_ms, is_large: false, settings: None, product: None, routine: None };
+        [(); 2].map(|()| world.schedule.take_previous_start(scraper, &grant))
+    };
+
+    // The scraper may have used the first grant, although the leader hears no more of it.
+    assert_eq!(previous_starts("1", 1, |_| ()), [Some(7), None]);
+    assert_eq!(previous_starts("2", 1, |_| ()), [None; 2]);
+    assert_eq!(previous_starts("1", 9, |_| ()), [None; 2]);
+    assert_eq!(previous_starts("1", 1, World::fail_over), [None; 2]);
+    assert_eq!(previous_starts("1", 1, |world| world.edit(|sites| sites[0].version = 2)), [None; 2]);
 }

@@ -158,6 +158,9 @@ impl QueueConsumer {
                 (false, _) => {
                     held.push_items(items);
                     run.into_iter().for_each(|run| held.push_run(run));
+                    while let Some(run) = reader.next_run() {
+                        held.push_run(run);
+                    }
                     self.backlog.set(held.len());
                     self.uploader.upload(held, shutdown).await
                 }

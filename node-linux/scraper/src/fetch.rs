@@ -1,5 +1,5 @@
 //! Gets pages: `crawl` chooses them, `robots` and `rate_limit` decide whether and when, and `client` sends the requests.
-//! `browser` runs the scripts of a page.
+//! `browser` runs the scripts of a page. `host_cache` keeps connections and robots.txt between runs.
 
 pub(crate) mod browser;
 pub(crate) mod client;
@@ -7,6 +7,7 @@ mod compression;
 pub(crate) mod crawl;
 pub(crate) mod destinations;
 pub(crate) mod frontier;
+pub(crate) mod host_cache;
 pub(crate) mod picture;
 pub(crate) mod price_drops;
 pub(crate) mod rate_limit;

@@ -183,6 +183,7 @@ fn stateless_context(
     let fetcher = Arc::new(Fetcher::new(site, plan, tls, Arc::default())?);
     let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     Ok(VisitContext {
+        saves_writes: false,
         plan: Arc::clone(plan),
         fetcher,
         cache: None,

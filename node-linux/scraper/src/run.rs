@@ -10,12 +10,12 @@ use std::{
     collections::HashSet,
     io,
     path::PathBuf,
-    sync::{Arc, atomic::AtomicBool},
+    sync::{Arc, OnceLock, atomic::AtomicBool},
     time::Duration,
 };
 
 use symphony_config::{Scraper, Site};
-use symphony_model::watchlist::ExpectedProduct;
+use symphony_model::{run::RunResult, watchlist::ExpectedProduct, work::Routine};
 use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
@@ -27,7 +27,7 @@ use self::{
 };
 use crate::{
     LatestFindings, ScrapeError,
-    fetch::{client::Fetcher, crawl::CrawlLimits, rate_limit::RateLimiter},
+    fetch::{client::Fetcher, crawl::CrawlLimits, host_cache::HostCache, rate_limit::RateLimiter},
     memory::MemoryBudget,
     plan::SitePlan,
     preview::api::PreviewPolicy,
@@ -46,7 +46,7 @@ use crate::{
         pending_removals,
         reader_upgrade::ReaderUpgrade,
         routes::RouteHistory,
-        run_start,
+        run_start, seen_time,
     },
 };
 
@@ -58,6 +58,7 @@ pub(crate) struct Shared {
     /// Without the sites.
     pub(crate) settings: Scraper,
     pub(crate) tls: Tls,
+    pub(crate) hosts: Arc<HostCache>,
     pub(crate) broker: Arc<dyn Broker>,
     pub(crate) progress: Arc<watch::Sender<Progress>>,
     pub(crate) findings: watch::Sender<LatestFindings>,
@@ -97,6 +98,16 @@ pub(crate) struct Job {
     pub(crate) pace: Arc<RateLimiter>,
     pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) stop: CancellationToken,
+    pub(crate) routine: Option<Routine>,
+    /// Set by a run that has come to its end.
+    pub(crate) outcome: OnceLock<Outcome>,
+}
+
+/// What the next poll tells the leader about a run.
+pub(crate) struct Outcome {
+    pub(crate) started_at_ms: i64,
+    /// Its result, if that has not gone into the queue.
+    pub(crate) unchanged: Option<RunResult>,
 }
 
 /// A site, and what its run needs.
@@ -116,6 +127,8 @@ struct Opened {
     ledger: Ledger,
     upgrade: ReaderUpgrade,
     history: RouteHistory,
+    /// That of the job, if this state allows it.
+    routine: Option<Routine>,
 }
 
 /// Scrapes a site once, and reports the result. An error in place of the site makes it broken.
@@ -126,7 +139,8 @@ pub(crate) async fn run(site: Result<Site, String>, job: Arc<Job>, shared: Arc<S
     meter.started();
     shared.idle_sites.send_if_modified(|idle_sites| idle_sites.sites.remove(name));
     let mut reporter = shared.settings.run_messages.then(|| RunReporter::new(&*shared.broker, name, now_ms()));
-    let failed = |findings, error| Some(Finished { findings, failure: Some(error), end: RunEnd::default() });
+    let failed =
+        |findings, error| Some(Finished { findings, failure: Some(error), end: RunEnd::default(), skips_queue: false });
     let finished = match SiteRunner::new(site, &meter, &job, &shared).await {
         Ok(runner) => Box::pin(Arc::new(runner).run(reporter.as_mut()))
             .await
@@ -138,7 +152,7 @@ pub(crate) async fn run(site: Result<Site, String>, job: Arc<Job>, shared: Arc<S
         }
     };
 
-    let Some(Finished { findings, failure, mut end }) = finished else {
+    let Some(Finished { findings, failure, mut end, skips_queue }) = finished else {
         meter.finished(None, None);
         return Ok(());
     };
@@ -158,16 +172,31 @@ pub(crate) async fn run(site: Result<Site, String>, job: Arc<Job>, shared: Arc<S
     }
 
     meter.finished(failure.as_ref(), broken.as_deref());
+    if let Some(reporter) = reporter {
+        report_end(&job, &reporter, end, skips_queue).await;
+    }
+    failure.map_or(Ok(()), Err)
+}
+
+/// Publishes the end of a run, or leaves it to the next poll.
+async fn report_end(job: &Job, reporter: &RunReporter<'_>, mut end: RunEnd, skips_queue: bool) {
+    let started_at_ms = reporter.started_at_ms;
+    reporter.add_times(&mut end.result, job.every.map(|every| every.max(job.pace.delay_left())));
+    if skips_queue {
+        job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: Some(end.result) });
+        return;
+    }
+
     let lists_all_gone = !end.gone.is_empty();
-    if let Some(reporter) = reporter
-        && reporter.end(end, job.every.map(|every| every.max(job.pace.delay_left())), &job.stop).await
-        && lists_all_gone
-    {
-        let folder = folder.clone();
+    if !reporter.end(end, &job.stop).await {
+        return;
+    }
+    job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: None });
+    if lists_all_gone {
+        let folder = job.folder.clone();
         // If the file stays, its messages are repeated, which changes nothing.
         let _ = task::blocking(move || pending_removals::write(&folder, &Vec::new())).await;
     }
-    failure.map_or(Ok(()), Err)
 }
 
 /// Returns the finding for an incomplete run whose other findings are only warnings.
@@ -193,7 +222,7 @@ impl SiteRunner {
         let shared = Arc::clone(shared);
         let new = move || {
             let plan = SitePlan::compile(&site)?;
-            let fetcher = Arc::new(Fetcher::new(&site, &plan, &shared.tls, Arc::clone(&job.pace))?);
+            let fetcher = Arc::new(Fetcher::sharing(&shared.hosts, &site, &plan, &shared.tls, Arc::clone(&job.pace))?);
             let limits = CrawlLimits::from_site(&site);
             let folder = job.folder.clone();
             Ok(Self { plan: Arc::new(plan), fetcher, limits, folder, meter, job, shared })
@@ -212,10 +241,14 @@ impl SiteRunner {
 
         let (mut opened, removals) = self.open().await?;
         let baseline = self.job.comparison.as_ref().map(|comparison| Baseline { runner: &self, comparison });
+        let is_routine = opened.routine.is_some();
+        // Other programs may read the messages on a server.
+        let may_skip_queue =
+            opened.routine.as_ref().is_some_and(|it| it.may_skip_queue) && self.shared.broker.server().is_none();
         if let Some(reporter) = &mut reporter {
             reporter.restart(opened.ledger.run_start_ms);
             reporter.removals = removals;
-            if baseline.is_none() {
+            if baseline.is_none() || (is_routine && !may_skip_queue) {
                 reporter.try_start(stop).await;
             }
         }
@@ -245,7 +278,18 @@ impl SiteRunner {
         let new_picture = crawled.new_picture.clone();
         let dropped = crawled.absent.dropped.clone();
         let removals = reporter.map(RunReporter::unconfirmed_removals);
-        let (finished, notes) = task::blocking(move || runner.finish(crawled, started, removals)).await??;
+        let (mut finished, notes) = task::blocking(move || runner.finish(crawled, started, removals)).await??;
+
+        let is_good = finished.end.result.is_good() && !finished.findings.is_broken();
+        if !is_good {
+            self.fetcher.forget_robots();
+        }
+        let is_unchanged = is_good && finished.end.result.changes() == 0;
+        // An item whose doubts alone have changed is published too, and the result must follow it.
+        finished.skips_queue = may_skip_queue && is_unchanged && !reporter.is_some_and(RunReporter::has_published);
+        if let Some((baseline, reporter)) = baseline.as_ref().zip(reporter).filter(|_| is_routine && !is_unchanged) {
+            stop.run_until_cancelled(baseline.wait_for_start(reporter)).await;
+        }
         if let Some((baseline, compared)) = baseline.zip(compared) {
             stop.run_until_cancelled(baseline.hand_over(compared, notes, &Vec::from_iter(dropped), started_at_ms))
                 .await;
@@ -260,14 +304,28 @@ impl SiteRunner {
     async fn open(&self) -> io::Result<(Opened, pending_removals::PendingRemovals)> {
         let folder = self.folder.clone();
         let fingerprint = self.plan.fingerprint;
+        let routine = self.job.routine.clone();
+        let is_from_file = self.job.is_from_file;
         task::blocking(move || {
             std::fs::create_dir_all(&folder)?;
             // The journal comes first, because it refuses a folder of a later format.
             let (journal, mut ledger) = Journal::open(&folder)?;
-            ledger.run_start_ms = run_start::advance(&folder, &ledger, now_ms())?;
+            if !is_from_file {
+                seen_time::undo_rounding(&mut ledger, now_ms());
+            }
+            let removals = pending_removals::read(&folder)?;
+
+            let routine = routine.filter(|_| removals.is_empty());
+            let routine_start_ms = routine.as_ref().and_then(|it| run_start::for_routine(it, &ledger, now_ms()));
+            ledger.run_start_ms = match routine_start_ms {
+                Some(start_ms) => start_ms,
+                None => run_start::advance(&folder, &ledger, now_ms())?,
+            };
+            let routine = routine.filter(|_| routine_start_ms.is_some());
+
             let upgrade = ReaderUpgrade::open(folder.join("pages"), fingerprint, &ledger)?;
             let history = RouteHistory::read(&folder)?;
-            Ok((Opened { journal, ledger, upgrade, history }, pending_removals::read(&folder)?))
+            Ok((Opened { journal, ledger, upgrade, history, routine }, removals))
         })
         .await?
     }

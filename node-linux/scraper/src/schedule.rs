@@ -95,6 +95,7 @@ pub(crate) async fn run_with_previews(
     let shared = Arc::new(Shared {
         settings,
         tls,
+        hosts: Arc::default(),
         broker,
         progress,
         findings,

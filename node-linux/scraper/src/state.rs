@@ -22,6 +22,7 @@ pub(crate) mod reader_upgrade;
 pub(crate) mod routes;
 pub(crate) mod run_start;
 pub(crate) mod seen;
+pub(crate) mod seen_time;
 pub(crate) mod spool;
 pub(crate) mod summary;
 pub mod trace;

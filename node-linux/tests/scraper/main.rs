@@ -20,6 +20,7 @@ mod preview;
 mod products;
 mod proxy;
 mod recorder;
+mod repeated;
 mod requests;
 mod responses;
 mod runs;

@@ -9,7 +9,7 @@
 //! - `managers`: requests from this node to the managers. `problems`: everything that needs a person.
 //! - `watchlist`: puts the tracked products together.
 //! - `state`: the handles that all handlers and tasks share.
-//! - `schedule`: which scraper runs which site. `alerting`: the links in alerts.
+//! - `schedule`: which scraper runs which site. `runs`: stores their results. `alerting`: the links in alerts.
 //! - `definitions`: this node's copy of the sites, feeds and rules.
 //! - `leadership`: raises the fence after a won election, and says whether this node may write.
 //! - `stored_file`, `ticks`, `error`, `metric_help`: helpers.
@@ -27,6 +27,7 @@ mod managers;
 pub mod metric_help;
 mod node;
 mod problems;
+mod runs;
 mod schedule;
 mod server;
 mod state;

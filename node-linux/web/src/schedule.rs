@@ -1,5 +1,7 @@
 //! Keeps the leader's [`Schedule`] in step with the definitions, and saves it in the database.
 
+mod held;
+
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use symphony_config::Config;
@@ -7,7 +9,7 @@ use symphony_model::{
     definition::{DefinitionView, Source},
     records::Token,
     schedule::{Schedule, ScheduledSite},
-    work::{Orders, Poll, SiteRef},
+    work::{Orders, Poll, Routine, SiteRef},
 };
 use symphony_protocols::http::Bearer;
 use symphony_store::{DatabaseError, Store};
@@ -16,7 +18,12 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use crate::definitions::{Defined, DefinedSite, Definitions};
+use self::held::HeldResults;
+use crate::{
+    alerting::Alerting,
+    definitions::{Defined, DefinedSite, Definitions},
+    runs::RunWriter,
+};
 
 /// If no scraper polls for this long, the managers were unreachable. No scraper counts as dead for that, so the schedule
 /// starts again, as under a new leader.
@@ -38,6 +45,7 @@ pub(crate) struct Scheduler {
 
 struct Loaded {
     schedule: Schedule,
+    held: HeldResults,
     token: Token,
     /// The definitions that its sites come from.
     defined: Option<Arc<Defined>>,
@@ -88,18 +96,49 @@ impl Scheduler {
     }
 
     /// See [`Schedule::poll`]. No run is handed out before the next leader could know of it.
-    pub(crate) async fn poll(&self, token: &Token, poll: &Poll) -> Result<Option<Orders>, DatabaseError> {
+    pub(crate) async fn poll(
+        &self,
+        token: &Token,
+        poll: &Poll,
+        alerting: &Alerting,
+    ) -> Result<Option<Orders>, DatabaseError> {
         let mut loaded = self.load(token, true).await?;
         let now_ms = loaded.now_ms();
-        let Some(mut orders) = loaded.schedule.poll(poll, now_ms) else { return Ok(None) };
-        self.database.save_schedules(token, &loaded.schedule.unsaved()).await?;
-        loaded.schedule.saved();
+        let Loaded { schedule, held, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
+        let Some(mut orders) = schedule.poll(poll, now_ms) else { return Ok(None) };
+
+        // A scraper may run a site of its file without a grant, so those have no routine.
+        let mut repeated = Vec::new();
         for grant in &mut orders.start {
-            let site = loaded.defined.as_ref().and_then(|defined| defined.site(&grant.site.id));
-            grant.settings = site.filter(|site| site.declared_by.is_empty()).map(|site| site.settings.clone());
-            if let Some(product) = loaded.defined.as_ref().and_then(|defined| defined.product(&grant.site.name)) {
+            let site = defined.site(&grant.site.id).filter(|site| site.declared_by.is_empty());
+            grant.settings = site.map(|site| site.settings.clone());
+            let previous_start_ms = schedule.take_previous_start(&poll.scraper, grant).filter(|_| site.is_some());
+            repeated.extend(previous_start_ms.map(|start_ms| (grant.site.clone(), start_ms)));
+        }
+
+        for ended in &poll.ended {
+            if let Some(site) = defined.site(&ended.run.site) {
+                held.add(&site.name, ended, now_ms);
+            }
+        }
+        let unsaved = schedule.unsaved();
+        if poll.is_leaving || !held.may_wait(&unsaved, &orders.start, now_ms) {
+            let writer = RunWriter { database: &self.database, alerting, defined, fence: token };
+            match held.take().as_slice() {
+                [] => self.database.save_schedules(token, &unsaved).await?,
+                results => Box::pin(writer.store_unchanged(results, &unsaved)).await?,
+            }
+            schedule.saved();
+        }
+
+        let mut routines = Box::pin(self.database.routines(repeated)).await?;
+        for grant in &mut orders.start {
+            if let Some(product) = defined.product(&grant.site.name) {
                 grant.product = Some(Box::pin(self.database.expected_product(token, product)).await?);
             }
+            // Only a sole writer has no successor that must know the schedule.
+            let may_skip_queue = self.database.is_sole_writer() && grant.product.is_some();
+            grant.routine = routines.remove(&grant.site.name).map(|routine| Routine { may_skip_queue, ..routine });
         }
         let preview_token = Some(symphony_pipeline::access::preview_token(&self.bearer));
         Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))
@@ -143,6 +182,7 @@ impl Scheduler {
 
                 Loaded {
                     schedule,
+                    held: HeldResults::default(),
                     token: token.clone(),
                     defined: None,
                     sources: BTreeSet::new(),

@@ -12,7 +12,7 @@ use symphony_model::{
     },
     watchlist::{Health, ProductAlert, ProductView, TrackedSite},
 };
-use symphony_store::{ProductEdit, ProductRun, ProductSet, Store};
+use symphony_store::{ProductEdit, ProductRun, ProductSet, RunReport, Store};
 
 use super::{
     alerts::{mails, rule, text},
@@ -60,7 +60,8 @@ impl Tracked {
         let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
         let word = &|_, product: &ProductView, _: &_| text(format!("{:?}", product.health)).into();
         for _ in 0..2 {
-            store.store_product_run(token, &ProductRun { message, result, site, sites, rules, word }).await.unwrap();
+            let report = RunReport::Product(ProductRun { message, result, site, sites, rules, word });
+            store.store_runs(token, &[report], rules).await.unwrap();
         }
         for summary in store.due_summaries().await.unwrap() {
             store.close_summary(token, &summary, None).await.unwrap();

@@ -9,15 +9,18 @@ use symphony_adapters::unix_time::now_ms;
 use tokio::time::sleep;
 
 use super::{Fleet, shop::Shop};
-use crate::{servers::process::status_figure, throughput::median};
+use crate::{servers::process::status_figure, symphony::until, throughput::median};
 
 const SITES_PER_HOST: usize = 10;
 const ITEMS_PER_SITE: usize = 5;
 
 /// The slow shops. Each has one site, which is due again a second after its run.
 const SLOW_SHOPS: usize = 300;
-/// Time for each of their two answers in a run.
-const SLOWNESS: Duration = Duration::from_secs(2);
+/// Time for their only page.
+const SLOWNESS: Duration = Duration::from_secs(4);
+
+/// Sites that are always due, each on a host of its own.
+const BUSY_SITES: usize = 500;
 
 /// Identifies the latest writes to the tables about items. Every write gives its row a new transaction id.
 const WRITES: &str = "SELECT CAST(SUM(CAST(CAST(xmin AS TEXT) AS BIGINT)) AS BIGINT) FROM (SELECT xmin FROM items \
@@ -44,6 +47,8 @@ pub struct Figures {
     pub web_mib: u64,
     /// Median time for the page Sites.
     pub page_ms: f64,
+    /// Runs without a change that one scraper finishes in a second, until their results are stored.
+    pub unchanged_per_s: f64,
     /// Runs that one scraper, and three, finish in the same time against slow shops.
     pub slow_runs: [usize; 2],
 }
@@ -71,6 +76,7 @@ impl Figures {
                 format!("peak memory: scraper {scraper_mib} MiB, web node {web_mib} MiB (target 192)"),
                 scraper_mib.max(web_mib) <= 192,
             ),
+            (format!("unchanged runs: {:.0} a second", self.unchanged_per_s), true),
             (format!("page Sites: {page_ms:.1} ms (target 50)"), page_ms < 50.0),
             (
                 format!("slow shops: three scrapers {three} runs, one {one}: {ratio:.2} times (target 2.5)"),
@@ -83,7 +89,8 @@ impl Figures {
 /// Takes all measurements. Each rate is watched for the time `watch`.
 pub async fn measure(program: &str, sites: usize, watch: Duration) -> Figures {
     let hourly = Box::pin(hourly(program, sites, watch)).await;
-    Figures { slow_runs: Box::pin(slow(program, watch)).await, ..hourly }
+    let unchanged_per_s = Box::pin(unchanged(program, watch)).await;
+    Figures { unchanged_per_s, slow_runs: Box::pin(slow(program, watch)).await, ..hourly }
 }
 
 async fn hourly(program: &str, sites: usize, watch: Duration) -> Figures {
@@ -133,7 +140,7 @@ async fn hourly(program: &str, sites: usize, watch: Duration) -> Figures {
     for number in 0..runs_watched {
         let (shop, path) = (&shops[number % shops.len()], format!("/s{number}/1"));
         let started = async || shop.lock().requests.iter().find(|it| it.path == path && it.at > zero).map(|it| it.at);
-        latest = latest.max(crate::symphony::until("a due run", started).await.saturating_duration_since(due(number)));
+        latest = latest.max(until("a due run", started).await.saturating_duration_since(due(number)));
     }
     Figures {
         sites,
@@ -145,8 +152,32 @@ async fn hourly(program: &str, sites: usize, watch: Duration) -> Figures {
         scraper_mib: peak_mib(&fleet, "scraper-1"),
         web_mib: web_mib.max(peak_mib(&fleet, "web-1")),
         page_ms: median(times),
-        slow_runs: [0; 2],
+        ..Figures::default()
     }
+}
+
+async fn unchanged(program: &str, watch: Duration) -> f64 {
+    let mut fleet = Fleet::start(program, 1, 1).await;
+    let (_, leader) = fleet.leader().await;
+    let mut shops = Vec::new();
+    for number in 0..BUSY_SITES {
+        let shop = Shop::start(ITEMS_PER_SITE).await;
+        fleet.add_site(&leader, &shop.site(&format!("s{number}"))).await;
+        shops.push(shop);
+    }
+    fleet.launch("scraper-1");
+    for shop in &shops {
+        until("a second run", async || (shop.crawls().len() > 1).then_some(())).await;
+    }
+
+    let runs = || shops.iter().map(|shop| shop.crawls().len()).sum::<usize>();
+    let before = runs();
+    let begun = Instant::now();
+    sleep(watch).await;
+    let count = runs() - before;
+    let later = format!("SELECT COUNT(*) FROM sites WHERE result_started_at_ms > {}", now_ms());
+    until("the results", async || (fleet.sql(&later).await != [0]).then_some(())).await;
+    count as f64 / begun.elapsed().as_secs_f64()
 }
 
 async fn slow(program: &str, watch: Duration) -> [usize; 2] {
@@ -160,7 +191,7 @@ async fn slow(program: &str, watch: Duration) -> [usize; 2] {
         fleet.add_site(&leader, &site).await;
         shops.push(shop);
     }
-    let pages = || shops.iter().map(|shop| shop.lock().requests.len() / 2).sum::<usize>();
+    let pages = || shops.iter().map(|shop| shop.crawls().len()).sum::<usize>();
     let mut runs = [0; 2];
     for (runs, names) in runs.iter_mut().zip([&["scraper-1"][..], &["scraper-2", "scraper-3"]]) {
         names.iter().for_each(|name| fleet.launch(name));

@@ -337,7 +337,7 @@ impl Truth {
 fn mover(site: String, mut rng: Rng, truth: Arc<Mutex<Truth>>) -> Hook {
     let (mut agent, mut crawls) = (String::new(), 0);
     Box::new(move |shelves, request| {
-        if request.path != "/robots.txt" {
+        if !request.begins_crawl() {
             return None;
         }
         crawls = if agent == request.agent { crawls + 1 } else { 0 };

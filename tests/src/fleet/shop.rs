@@ -2,12 +2,14 @@
 
 use std::{
     collections::BTreeMap,
+    net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard},
     time::{Duration, Instant},
 };
 
 use axum::{
     Router,
+    extract::ConnectInfo,
     http::{HeaderMap, Uri},
     response::{Html, IntoResponse as _, Response},
 };
@@ -42,7 +44,7 @@ pub struct Shelves {
     pub prices: Prices,
     /// Its robots.txt.
     pub robots: String,
-    /// Time for each answer.
+    /// Time for each page.
     pub slowness: Duration,
     /// See [`Hook`].
     pub hook: Option<Hook>,
@@ -59,6 +61,16 @@ pub struct Request {
     pub path: String,
     /// Its `User-Agent`.
     pub agent: String,
+    /// The other end of its connection.
+    pub peer: SocketAddr,
+}
+
+impl Request {
+    /// Returns whether it asks for the first page of a site.
+    #[must_use]
+    pub fn begins_crawl(&self) -> bool {
+        self.path.ends_with("/1")
+    }
 }
 
 impl Shop {
@@ -67,12 +79,13 @@ impl Shop {
         let prices = (0..items).map(|number| (format!("A{number:02}"), 100)).collect();
         let shelves = Arc::new(Mutex::new(Shelves { prices, ..Shelves::default() }));
         let served = Arc::clone(&shelves);
-        let answer = async move |uri: Uri, headers: HeaderMap| {
+        let answer = async move |ConnectInfo(peer), uri: Uri, headers: HeaderMap| {
             let agent = headers["user-agent"].to_str().expect("text").to_owned();
-            let request = Request { at: Instant::now(), path: uri.path().to_owned(), agent };
+            let request = Request { at: Instant::now(), path: uri.path().to_owned(), agent, peer };
             let (response, slowness) = {
                 let mut shelves = served.lock().unwrap();
-                (shelves.answer(request), shelves.slowness)
+                let slowness = if request.path == "/robots.txt" { Duration::ZERO } else { shelves.slowness };
+                (shelves.answer(request), slowness)
             };
             sleep(slowness).await;
             response
@@ -98,7 +111,7 @@ impl Shop {
     /// Returns the requests with which crawls have begun. A second look is a crawl, too.
     #[must_use]
     pub fn crawls(&self) -> Vec<Request> {
-        self.lock().requests.iter().filter(|request| request.path == "/robots.txt").cloned().collect()
+        self.lock().requests.iter().filter(|request| request.begins_crawl()).cloned().collect()
     }
 
     /// Waits until a run has begun and ended from now on.
@@ -142,5 +155,10 @@ pub fn words(Change { kind, values, .. }: &Change) -> String {
 pub(crate) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("an address"));
-    (url, AbortOnDropHandle::new(tokio::spawn(async { axum::serve(listener, router).await.expect("a server") })))
+    (
+        url,
+        AbortOnDropHandle::new(tokio::spawn(async {
+            axum::serve(listener, router.into_make_service_with_connect_info::<SocketAddr>()).await.expect("a server")
+        })),
+    )
 }

@@ -215,6 +215,7 @@ async fn a_web_page_in_the_users_browser_can_neither_read_nor_change_anything() 
         ("control", "POST", "/v1/dev/nodes/1/start"),
         ("web-1", "POST", "/v1/items"),
         ("web-1", "POST", "/v1/runs"),
+        ("web-1", "POST", "/v1/runs/batch"),
         ("web-1", "POST", "/v1/files"),
         ("web-1", "POST", "/v1/election/transfer"),
         ("web-1", "POST", "/v1/election/pause"),

@@ -84,7 +84,8 @@ async fn sharing() {
     for (name, shop) in [("one", &shop), ("two", &shop), ("broken", &broken)] {
         fleet.caught_up(name, shop).await;
     }
-    broken.lock().hook = Some(Box::new(|_, _| Some(StatusCode::INTERNAL_SERVER_ERROR.into_response())));
+    broken.lock().hook =
+        Some(Box::new(|_, request| request.begins_crawl().then(|| StatusCode::INTERNAL_SERVER_ERROR.into_response())));
 
     let (refused, refusal) = std::sync::mpsc::sync_channel(1);
     let mut refused = Some(refused);

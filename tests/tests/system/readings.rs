@@ -31,8 +31,8 @@ async fn without_leader() {
     let mut fleet = Fleet::start(PROGRAM, 1, 1).await;
     let list = Shop::start(25).await;
     let lamp = Shop::start(0).await;
-    put_lamp(&lamp, "/old", 100);
-    fleet.sites = vec![list.site("list"), json!({"name": "lamp", "start": [format!("{}/old", lamp.url)]})];
+    put_lamp(&lamp, "/old/1", 100);
+    fleet.sites = vec![list.site("list"), json!({"name": "lamp", "start": [format!("{}/old/1", lamp.url)]})];
     fleet.launch("scraper-1");
     tokio::join!(list.whole_run(), lamp.whole_run());
     list.lock().prices.remove("A00");
@@ -125,7 +125,7 @@ fn put_lamp(shop: &Shop, path: &'static str, price: i32) {
     shelves.prices.insert("Lamp".into(), price);
     shelves.hook = Some(Box::new(move |_, request| match request.path.as_str() {
         asked if asked == path => Some(Html(page.clone()).into_response()),
-        "/old" => Some(Redirect::permanent(path).into_response()),
+        "/old/1" => Some(Redirect::permanent(path).into_response()),
         _ => None,
     }));
 }

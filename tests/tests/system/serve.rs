@@ -7,6 +7,7 @@ mod data;
 mod mail;
 mod problems;
 mod retention;
+mod routine;
 mod start;
 
 use std::{fs, os::unix::fs::FileExt as _, path::Path, time::Duration};
@@ -38,6 +39,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         mail::trials(),
         problems::trials(),
         retention::trials(),
+        routine::trials(),
         start::trials(),
     ]
     .into_iter()

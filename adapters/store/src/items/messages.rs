@@ -1,14 +1,13 @@
-//! Stores the messages of the queue: items, and those about runs.
+//! Stores the items that come from the queue.
 
 use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::{
-    alert::{Notice, Rules},
+    alert::Rules,
     change::{MessageKind, reading::ItemReading},
     clock::is_ahead,
     item::Item,
     records::{Incoming, Outcome, Token},
-    run::RunMessage,
     update::Arrival,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -18,9 +17,7 @@ use crate::items::inbox::{self, Message};
 use crate::items::matching;
 use crate::items::update;
 use crate::query::value;
-use crate::sites::runs;
 use crate::store::Store;
-use crate::write::Write;
 
 impl Store {
     /// Stores a batch of items, their changes and the alerts of `rules` in one transaction. Returns an outcome for each
@@ -81,56 +78,6 @@ impl Store {
         write.commit().await?;
         Ok(received.into_iter().map(|(outcome, _)| outcome).collect())
     }
-
-    /// Stores a message about a run, and returns the number of items that it marks as gone. The same transaction adds the
-    /// alerts of `rules` to the outbox, and `turned` if the site has broken or recovered with this result.
-    pub async fn store_run(
-        &self,
-        token: &Token,
-        message: &RunMessage,
-        rules: &Rules,
-        turned: Option<Notice>,
-    ) -> Result<u64, DatabaseError> {
-        let mut write = self.write(token).await?;
-        let Some(StartedRun { site, gone }) = start_run(&mut write, message, rules).await? else {
-            return write.commit().await.map(|()| 0);
-        };
-        if let Some(result) = &message.result {
-            runs::finish(&mut write, &site, message.started_at_ms, result, turned).await?;
-        }
-        write.commit().await.map(|()| gone)
-    }
-}
-
-/// A run whose start is stored.
-pub(crate) struct StartedRun {
-    /// The present name of its site.
-    pub(crate) site: String,
-    /// Number of the items that the message has marked as gone.
-    pub(crate) gone: u64,
-}
-
-/// Stores all of a message but its result. Returns none if the site is removed.
-pub(crate) async fn start_run(
-    write: &mut Write,
-    message: &RunMessage,
-    rules: &Rules,
-) -> Result<Option<StartedRun>, DatabaseError> {
-    value::check_key("site", &message.site)?;
-    let site = value::text(&message.site);
-    // This also locks out other messages about runs.
-    let mut update = update::read(write, value::keys(message.gone.iter())?, rules).await?;
-    let names = names::for_messages(write, &[(&site, message.started_at_ms)]).await?;
-    let site = names.present(&site);
-    if names.is_late(site, message.started_at_ms) {
-        return Ok(None);
-    }
-
-    update.follow_renames(&names);
-    let gone = update.leave(site, message.started_at_ms);
-    update::save(write, update).await?;
-    runs::start(write, site, message.started_at_ms).await?;
-    Ok(Some(StartedRun { site: site.to_owned(), gone }))
 }
 
 /// Logs the new message that is furthest in the future, if any is.

@@ -23,7 +23,7 @@ use crate::lists::last;
 use crate::lists::versions;
 use crate::mails::outbox;
 use crate::query::value;
-use crate::sites::runs;
+use crate::sites::runs::RunRows;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -186,14 +186,18 @@ impl ListReading<'_> {
 /// Begins a run of the feed.
 async fn start(write: &mut Write, list: &mut PriceList) -> Result<(), DatabaseError> {
     history::lock(write).await?;
-    let before = runs::read(&mut write.session, &list.settings.name).await?.unwrap_or_default();
+    let mut runs = RunRows::read(write, &[&list.settings.name]).await?;
+    let before = runs.get(&list.settings.name);
     list.started_at_ms = before.next_start_ms(write.now_ms);
-    runs::start(write, &list.settings.name, list.started_at_ms).await
+    runs.start(&list.settings.name, list.started_at_ms);
+    runs.save(write).await
 }
 
 /// Ends the run, which causes its summary.
 async fn finish(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Result<(), DatabaseError> {
-    runs::finish(write, &list.settings.name, list.started_at_ms, &list.run_result(write.now_ms), None).await?;
+    let mut runs = RunRows::read(write, &[&list.settings.name]).await?;
+    runs.finish(&list.settings.name, list.started_at_ms, &list.run_result(write.now_ms))?;
+    runs.save(write).await?;
     insert_mail(write, list, mail).await
 }
 

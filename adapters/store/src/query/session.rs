@@ -1,5 +1,7 @@
 //! A connection that takes statements in PostgreSQL's SQL.
 
+use std::collections::HashMap;
+
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
 use sqlx::AssertSqlSafe;
@@ -52,6 +54,11 @@ impl Rows {
     /// Returns each row as a struct.
     pub(crate) fn all<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
         self.0.rows.into_iter().map(|found| row::named(&found)).collect()
+    }
+
+    /// Returns each row as a struct, by the text in its first column.
+    pub(crate) fn by_key<T: DeserializeOwned>(self) -> Result<HashMap<String, T>, DatabaseError> {
+        self.0.rows.iter().map(|found| Ok((row::single(found)?, row::named(found)?))).collect()
     }
 
     /// Returns the first row as a struct.

@@ -11,7 +11,9 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, EXAMPLES_MAX};
 use crate::mails::outbox;
+use crate::query::value;
 use crate::store::Store;
+use crate::write::Write;
 
 /// Returns the sites whose summary is due by the time `$1` plus `$2`. A renamed one waits until its changes have its name.
 const DUE: &str = "
@@ -41,6 +43,14 @@ const ANY_CORRECTION: &str = r#"
 const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
     WHERE name = $1 AND digested = $2 AND COALESCE(result_started_at_ms, 0) = $5";
+
+/// The list of all kinds lets the search use the index.
+const SKIP_EMPTY: &str = "
+    UPDATE sites SET digest_due_at_ms = NULL
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))
+    AND (SELECT 1 FROM changes_packed
+        WHERE site = sites.name AND kind IN ('new', 'changed', 'gone', 'back') AND id > sites.digested LIMIT 1) IS NULL
+    AND NOT EXISTS (SELECT 1 FROM alerts WHERE held_for = sites.name)";
 
 /// The changes of a site since its last summary.
 #[derive(Debug)]
@@ -127,4 +137,14 @@ impl Store {
         }
         write.commit().await
     }
+}
+
+/// Cancels the summaries of those `sites` that have no change to report, and no alert that waits. Returns whether that is so
+/// for all of them.
+pub(crate) async fn skip_empty(write: &mut Write, sites: &[&str]) -> Result<bool, DatabaseError> {
+    if sites.is_empty() {
+        return Ok(true);
+    }
+    let skipped = write.session.run(SKIP_EMPTY, &[&value::keys(sites.iter())?]).await?.changed();
+    Ok(skipped == sites.len() as u64)
 }

@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use symphony_model::{
     alert::{Channel, Notice, Rules, Watch},
-    records::Token,
     run::{RunMessage, RunResult},
     text::fnv,
     watchlist::{Check, HealthNotice, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite},
@@ -12,11 +11,9 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised;
-use crate::items::{messages, update};
+use crate::items::update;
 use crate::mails::{channels, outbox};
 use crate::query::value;
-use crate::sites::runs;
-use crate::store::Store;
 use crate::watchlist::list::{self, ProductSet};
 use crate::watchlist::row;
 use crate::write::Write;
@@ -44,27 +41,9 @@ pub struct ProductRun<'a> {
     pub word: &'a (dyn Fn(HealthNotice, &ProductView, &[ProductView]) -> Notice + Sync),
 }
 
-impl Store {
-    /// Works like [`Store::store_run`] for the result of a tracked product.
-    pub async fn store_product_run(&self, token: &Token, run: &ProductRun<'_>) -> Result<u64, DatabaseError> {
-        let started_at_ms = run.message.started_at_ms;
-        let mut write = self.write(token).await?;
-        let Some(started) = messages::start_run(&mut write, run.message, run.rules).await? else {
-            return write.commit().await.map(|()| 0);
-        };
-
-        let before = runs::read(&mut write.session, &started.site).await?.unwrap_or_default();
-        let is_new = before.finished(started_at_ms, run.result, write.now_ms).is_some();
-        if is_new && started.site == run.site.name {
-            Box::pin(run.check(&mut write, before.result_started_at_ms)).await?;
-        }
-        runs::finish(&mut write, &started.site, started_at_ms, run.result, None).await?;
-        write.commit().await.map(|()| started.gone)
-    }
-}
-
 impl ProductRun<'_> {
-    async fn check(&self, write: &mut Write, previous_at_ms: Option<i64>) -> Result<(), DatabaseError> {
+    /// Applies the result to the product, and returns whether the product has changed.
+    pub(crate) async fn check(&self, write: &mut Write, previous_at_ms: Option<i64>) -> Result<bool, DatabaseError> {
         let name = &self.site.name;
         let before = row::read_or_create(write, self.site).await?;
         let mut product = before.clone();
@@ -96,10 +75,11 @@ impl ProductRun<'_> {
         raised::insert(write, alert.as_slice()).await?;
         self.report_health(write, &mut product, &before.summary).await?;
 
-        if product != before {
+        let has_changed = product != before;
+        if has_changed {
             row::save(write, self.site, &product).await?;
         }
-        Ok(())
+        Ok(has_changed)
     }
 
     /// Notes in the other products of a new notice that it has named them.

@@ -5,6 +5,7 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, batch_row};
 use crate::store::Store;
+use crate::write::Write;
 
 const SELECT: &str = "SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms FROM turns";
 
@@ -38,9 +39,15 @@ impl Store {
         if schedules.is_empty() {
             return Ok(());
         }
-        let rows = value::rows(&schedules.iter().map(|schedule| new_schedule(schedule)).collect::<Vec<_>>())?;
-        self.write(token).await?.finish(SAVE, &[&rows]).await.map(drop)
+        let mut write = self.write(token).await?;
+        save(&mut write, schedules).await?;
+        write.commit().await
     }
+}
+
+pub(crate) async fn save(write: &mut Write, schedules: &[&SiteSchedule]) -> Result<(), DatabaseError> {
+    let rows: Vec<_> = schedules.iter().map(|schedule| new_schedule(schedule)).collect();
+    write.session.run(SAVE, &[&value::rows(&rows)?]).await.map(drop)
 }
 
 fn new_schedule(schedule: &SiteSchedule) -> NewSchedule<'_> {

@@ -51,6 +51,18 @@ impl Reader {
         std::mem::take(&mut self.batch)
     }
 
+    /// Returns the next message if it has arrived, and is about a run.
+    pub(super) fn next_run(&mut self) -> Option<Entry<RunMessage>> {
+        self.fill().now_or_never();
+        match std::mem::take(&mut self.batch) {
+            Batch { items, end: Some(BatchEnd::Run(run)), .. } if items.is_empty() => Some(run),
+            other => {
+                self.batch = other;
+                None
+            }
+        }
+    }
+
     /// Reads until the batch takes no more.
     pub(super) async fn fill(&mut self) {
         while self.batch.end.is_none() && self.batch.items.len() < self.len_max && self.batch.size < BATCH_SIZE_MAX {

@@ -2,11 +2,14 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use symphony_model::run::RunMessage;
+use symphony_model::run::{RunBatch, RunMessage};
 use symphony_protocols::broker::Delivery;
 use tokio::time::Instant;
 
 use super::entry::Entry;
+
+/// Largest message about a run that shares a request, in bytes. Larger ones list many items, and take a while each.
+const SHARED_RUN_SIZE_MAX: usize = 2048;
 
 /// Messages in the order of the queue.
 #[derive(Default)]
@@ -74,6 +77,17 @@ impl Held {
 
     pub(super) fn into_deliveries(self) -> Vec<Delivery> {
         self.parts.into_iter().flat_map(Part::into_deliveries).collect()
+    }
+
+    /// Returns copies of the first messages, if they are about runs and several can share a request.
+    pub(super) fn leading_runs(&self, blockers: &Blockers) -> Option<RunBatch> {
+        let shareable = |part: &Part| {
+            let Part { messages: Messages::Run(run), has_failed: false } = part else { return None };
+            let is_small = run.delivery.message.body.len() <= SHARED_RUN_SIZE_MAX;
+            (is_small && !blockers.block_run(run)).then(|| run.content.clone())
+        };
+        let messages: Vec<_> = self.parts.iter().take(RunBatch::MESSAGES_MAX).map_while(shareable).collect();
+        (messages.len() > 1).then_some(RunBatch { messages })
     }
 
     /// Takes the next request, and returns whether it must wait. A part in which only some items must wait is divided.

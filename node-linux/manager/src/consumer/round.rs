@@ -11,8 +11,9 @@
 
 use std::collections::VecDeque;
 
+use futures_util::future::join_all;
 use metrics::counter;
-use symphony_model::run::RunMessage;
+use symphony_model::run::{RunBatch, RunMessage};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -66,9 +67,13 @@ impl Round<'_> {
     async fn pass(&mut self) {
         let mut left = VecDeque::new();
         let mut blockers = Blockers::default();
-        while !self.is_over
-            && let Some((part, must_wait)) = self.held.pop(&blockers)
-        {
+        let mut may_batch_runs = true;
+        while !self.is_over {
+            if may_batch_runs && let Some(batch) = self.held.leading_runs(&blockers) {
+                may_batch_runs = Box::pin(self.upload_runs(batch)).await;
+                continue;
+            }
+            let Some((part, must_wait)) = self.held.pop(&blockers) else { break };
             let unstored = if must_wait || (part.has_failed && !self.is_retry) {
                 Some(part)
             } else {
@@ -114,6 +119,26 @@ impl Round<'_> {
         };
         let id = items.first()?.message_id().to_owned();
         self.judge(failed(Messages::Items(items)), &id, self.has_stored_items, &reason).await
+    }
+
+    /// Uploads the first held messages, and returns whether they are stored. Otherwise they stay, to be tried one by one.
+    async fn upload_runs(&mut self, batch: RunBatch) -> bool {
+        let count = batch.messages.len();
+        match self.uploader.post(&Request::Runs(batch), self.give_up, self.shutdown).await {
+            Response::Results(_) => {}
+            Response::Unsupported { .. } | Response::Refused(_) | Response::Failed(_) => return false,
+            Response::None(why) => {
+                self.outcome = why;
+                self.is_over = true;
+                return false;
+            }
+        }
+
+        counter!("symphony_manager_run_messages_total", "outcome" => "stored").increment(count as u64);
+        let stored: Vec<_> = self.held.parts.drain(..count).flat_map(Part::into_deliveries).collect();
+        join_all(stored.into_iter().map(acknowledge::ack_run)).await;
+        self.outcome = Uploaded::Done;
+        true
     }
 
     /// Returns the message if it has failed. A stored run does not show that the leader can store items.

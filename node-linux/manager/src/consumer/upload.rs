@@ -15,7 +15,7 @@ use symphony_model::{
     api::{ItemResult, ItemsResponse},
     change::reading::ItemBatch,
     records::{Incoming, Leader, Outcome},
-    run::RunMessage,
+    run::{RunBatch, RunMessage},
 };
 use symphony_protocols::{
     backoff::Backoff,
@@ -85,6 +85,7 @@ pub(super) enum Uploaded {
 pub(super) enum Request<'a> {
     Items(ItemBatch),
     Run(&'a RunMessage),
+    Runs(RunBatch),
 }
 
 /// Outcome of one request, after all its attempts.
@@ -215,7 +216,7 @@ impl Uploader {
                     self.leader_health.up();
                     return Response::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title)));
                 }
-                Err(ClientError::Refused { status: 404 | 405, .. }) if matches!(request, Request::Run(_)) => {
+                Err(ClientError::Refused { status: 404 | 405, .. }) if !matches!(request, Request::Items(_)) => {
                     return Response::Unsupported { term: leader.token.term };
                 }
                 Err(ClientError::NotLeader { term, leader: other }) => {
@@ -254,6 +255,7 @@ impl Uploader {
         match request {
             Request::Items(items) => results_of(items, self.send_items(url, term, items).await?.results),
             Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
+            Request::Runs(batch) => self.client.store_runs(url, term, batch).await.map(|_| Vec::new()),
         }
     }
 
@@ -314,13 +316,14 @@ impl Request<'_> {
         match self {
             Self::Items(_) => "items",
             Self::Run(_) => "run",
+            Self::Runs(_) => "runs",
         }
     }
 
     fn items(&self) -> usize {
         match self {
             Self::Items(request) => request.items.len(),
-            Self::Run(_) => 0,
+            Self::Run(_) | Self::Runs(_) => 0,
         }
     }
 }

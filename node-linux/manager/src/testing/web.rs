@@ -16,7 +16,7 @@ use axum::{
 use symphony_model::{
     api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
     records::{Leader, Outcome, Token},
-    run::{RunMessage, RunResponse},
+    run::{RunBatch, RunMessage, RunResponse},
 };
 use symphony_protocols::http::Problem;
 use tokio::{net::TcpListener, time::sleep};
@@ -87,6 +87,7 @@ impl StandIn {
         let router = Router::new()
             .route("/v1/items", post(items))
             .route("/v1/runs", post(runs))
+            .route("/v1/runs/batch", post(run_batch))
             .route("/v1/files", post(files))
             .route("/leader", get(leader))
             .route("/readyz", get(readiness))
@@ -180,14 +181,24 @@ async fn items(
     Json(ItemsResponse { term, results }).into_response()
 }
 
-async fn runs(State((_, script)): State<SharedScript>, headers: HeaderMap, Json(run): Json<RunMessage>) -> Response {
+async fn runs(state: State<SharedScript>, headers: HeaderMap, Json(run): Json<RunMessage>) -> Response {
+    run_batch(state, headers, Json(RunBatch { messages: vec![run] })).await
+}
+
+/// Fails like the first message that would fail alone.
+async fn run_batch(
+    State((_, script)): State<SharedScript>,
+    headers: HeaderMap,
+    Json(batch): Json<RunBatch>,
+) -> Response {
     let mut script = script.lock().unwrap();
-    script.posts.push((headers[TERM_HEADER].to_str().unwrap().parse().unwrap(), vec![run.site.clone()]));
-    match script.poison.iter().find(|(site, _)| *site == run.site).map(|(_, mood)| mood.clone()) {
+    let sites: Vec<_> = batch.messages.into_iter().map(|run| run.site).collect();
+    script.posts.push((headers[TERM_HEADER].to_str().unwrap().parse().unwrap(), sites.clone()));
+    match script.poison.iter().find(|(site, _)| sites.contains(site)).map(|(_, mood)| mood.clone()) {
         Some(Mood::Status(status)) => StatusCode::from_u16(status).unwrap().into_response(),
         Some(_) => Problem::content(StatusCode::UNPROCESSABLE_ENTITY, "bad").into_response(),
         None => {
-            script.stored.push(run.site);
+            script.stored.extend(sites);
             Json(RunResponse { term: script.term, gone: 0 }).into_response()
         }
     }

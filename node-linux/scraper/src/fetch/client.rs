@@ -1,6 +1,7 @@
 //! Fetches a URL, with validators, a limited body, backoff, and respect for Retry-After.
 
 mod body;
+mod connections;
 mod cookies;
 mod proxy;
 pub(crate) mod script_request;
@@ -13,31 +14,34 @@ use std::{
 };
 
 use reqwest::{
-    Certificate, Client, ClientBuilder, RequestBuilder, Response, StatusCode,
+    Client, RequestBuilder, Response, StatusCode,
     header::{
         ACCEPT, ACCEPT_ENCODING, COOKIE, DATE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION,
         RETRY_AFTER,
     },
-    redirect,
 };
 use symphony_config::{self as config, Site};
-use symphony_protocols::{
-    backoff::Backoff,
-    tls::{Tls, system_authorities},
-    unix_time::now_ms,
-};
+use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;
 
-use self::{body::Ending, cookies::Cookies, proxy::Proxies};
+use self::{
+    body::Ending,
+    connections::{ClientSettings, Connections},
+    cookies::Cookies,
+    proxy::Proxies,
+};
 use super::{
     compression,
     destinations::{Destinations, NotPublic},
+    host_cache::HostCache,
     rate_limit::{Paused, RateLimiter},
+    robots::SiteRobots,
     sitemap,
 };
 use crate::{
     ScrapeError,
     extract::content::Obstacle,
+    hash::Hash128,
     memory::{MEDIUM_BODY_SIZE_MAX, PAGE_SIZE_MAX},
     page::{FetchedPage, Validators},
     plan::SitePlan,
@@ -53,8 +57,6 @@ pub(crate) const ROBOTS_SIZE_MAX: usize = 512 * 1024;
 /// Largest price list, in bytes. The leader accepts no larger file.
 pub(crate) const LIST_SIZE_MAX: usize = 64 * 1024 * 1024;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-const READ_TIMEOUT: Duration = Duration::from_secs(20);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const BACKOFF_FIRST: Duration = Duration::from_millis(500);
 const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
@@ -64,9 +66,6 @@ const POLITE_DELAY: Duration = Duration::from_secs(1);
 
 /// Largest picture in a preview, in bytes.
 const PICTURE_SIZE_MAX: usize = 1 << 20;
-
-/// Most headers of a response. Some shops repeat `Set-Cookie` or `Link` hundreds of times.
-const RESPONSE_HEADERS_MAX: usize = 5_000;
 
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_ANY: &str = "*/*";
@@ -139,10 +138,8 @@ pub(crate) struct Reply {
 /// Fetches from one site.
 #[derive(Clone)]
 pub(crate) struct Fetcher {
-    /// Connects to the site itself.
-    direct: Client,
-    /// Connects to the proxies; none if there is no usable one.
-    proxied: Option<Client>,
+    connections: Arc<Connections>,
+    pub(super) robots: Arc<SiteRobots>,
     proxies: Arc<Proxies>,
     destinations: Arc<Destinations>,
     pub(crate) pace: Arc<RateLimiter>,
@@ -163,6 +160,17 @@ impl Fetcher {
     /// # Errors
     /// [`ScrapeError::Configuration`].
     pub(crate) fn new(site: &Site, plan: &SitePlan, tls: &Tls, pace: Arc<RateLimiter>) -> Result<Self, ScrapeError> {
+        Self::sharing(&Arc::default(), site, plan, tls, pace)
+    }
+
+    /// Works like [`Fetcher::new`], and shares connections and robots.txt with other runs.
+    pub(crate) fn sharing(
+        hosts: &Arc<HostCache>,
+        site: &Site,
+        plan: &SitePlan,
+        tls: &Tls,
+        pace: Arc<RateLimiter>,
+    ) -> Result<Self, ScrapeError> {
         let wrong = |reason: String| ScrapeError::Configuration { site: site.name.clone(), reason };
         let headers = site.headers.iter().map(|(name, value)| {
             config::header(name, value.expose()).map_err(|reason| wrong(format!("headers.{name}: {reason}")))
@@ -180,14 +188,17 @@ impl Fetcher {
         let delay = site.delay.unwrap_or(if is_polite { POLITE_DELAY } else { Duration::ZERO });
         pace.raise_delay(delay);
         let no_client = |error: reqwest::Error| wrong(format!("no HTTP client: {}", error.without_url()));
-        let direct = Client::builder().no_proxy().dns_resolver(Arc::clone(&destinations));
         let proxies = Proxies::from_site(site);
-        let usable = proxies.usable().map_err(no_client)?;
-        // This client resolves only the name of a proxy, which may well have a private address.
-        let proxied = (!usable.is_empty()).then(|| usable.into_iter().fold(Client::builder(), ClientBuilder::proxy));
+        let key = request_settings(site, &destinations);
+        let settings = ClientSettings {
+            tls: tls.clone(),
+            destinations: Arc::clone(&destinations),
+            proxies: proxies.usable().map_err(no_client)?,
+            user_agent: site.user_agent.clone(),
+        };
         Ok(Self {
-            direct: client(direct, site, tls).map_err(no_client)?,
-            proxied: proxied.map(|builder| client(builder, site, tls)).transpose().map_err(no_client)?,
+            connections: Arc::new(Connections::new(Arc::clone(hosts), key, settings).map_err(no_client)?),
+            robots: Arc::new(SiteRobots::new(Arc::clone(hosts), key)),
             proxies: Arc::new(proxies),
             destinations,
             pace,
@@ -204,6 +215,11 @@ impl Fetcher {
     /// Returns a fetcher for something that is not worth a second attempt.
     pub(crate) fn without_retries(&self) -> Self {
         Self { retries: 0, ..self.clone() }
+    }
+
+    /// Makes the next run fetch each robots.txt again that this one has used.
+    pub(crate) fn forget_robots(&self) {
+        self.robots.forget();
     }
 
     /// Sends the request until it succeeds or the attempts are used up.
@@ -232,8 +248,11 @@ impl Fetcher {
                 break Err(GaveUp::Paused(paused));
             }
             requested_at_ms = now_ms();
+            let may_be_stale = self.connections.are_inherited();
             let failure = match attempt().await {
                 Ok(value) => break Ok(value),
+                // A connection that has died between two runs says nothing about the site, and costs no retry.
+                Err(failure) if may_be_stale && failure.is_unanswered && self.connections.renew().is_ok() => continue,
                 Err(failure) => failure,
             };
             if let Some(rest) = failure.retry_after {
@@ -256,7 +275,8 @@ impl Fetcher {
 
     async fn attempt(&self, url: &Url, validators: &Validators, resource: Resource) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
-        let response = self.request(client, url, validators, resource).send().await.map_err(Failure::from_error)?;
+        let response =
+            self.request(client, url, validators, resource).send().await.map_err(Failure::from_send_error)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
@@ -293,7 +313,9 @@ impl Fetcher {
     async fn client_for(&self, url: &Url) -> Result<&Client, Failure> {
         self.destinations.check(url).map_err(Failure::permanent)?;
         let needs_proxy = self.proxies.applies_to(url).map_err(Failure::permanent)?;
-        let Some(proxied) = self.proxied.as_ref().filter(|_| needs_proxy) else { return Ok(&self.direct) };
+        let Some(proxied) = self.connections.clients().proxied.as_ref().filter(|_| needs_proxy) else {
+            return Ok(&self.connections.clients().direct);
+        };
         self.destinations.check_name(url).await.map_err(Failure::permanent)?;
         Ok(proxied)
     }
@@ -325,24 +347,11 @@ impl Fetcher {
     }
 }
 
-fn client(builder: ClientBuilder, site: &Site, tls: &Tls) -> Result<Client, reqwest::Error> {
-    let authorities =
-        system_authorities().iter().chain(tls.authorities()).map(|authority| Certificate::from_der(authority));
-    builder
-        .tls_certs_only(authorities.collect::<Result<Vec<_>, _>>()?)
-        .user_agent(site.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
-        .no_gzip()
-        // Browsers read such responses, so shops do not notice that they send them.
-        .http1_allow_obsolete_multiline_headers_in_responses(true)
-        .http1_allow_spaces_after_header_name_in_responses(true)
-        .http1_ignore_invalid_headers_in_responses(true)
-        .http1_max_headers(RESPONSE_HEADERS_MAX)
-        // The crawl follows redirects, because each target has its own robots.txt and is visited once.
-        .redirect(redirect::Policy::none())
-        .connect_timeout(CONNECT_TIMEOUT)
-        .read_timeout(READ_TIMEOUT)
-        .timeout(REQUEST_TIMEOUT)
-        .build()
+/// Returns a hash of a site's hosts, and of the settings that change where its requests go or how they look.
+fn request_settings(site: &Site, destinations: &Destinations) -> Hash128 {
+    let proxy = site.proxy.as_ref().map(config::Secret::expose);
+    let headers: Vec<_> = site.headers.iter().map(|(name, value)| (name, value.expose())).collect();
+    Hash128::digest(&(site.hosts(), destinations, proxy, site.is_in_process, &site.user_agent, headers))
 }
 
 /// The end of all attempts, and when the last began.
@@ -361,6 +370,8 @@ enum GaveUp {
 struct Failure {
     reason: String,
     retry_after: Option<Duration>,
+    /// Whether a connection was open, and has brought no response.
+    is_unanswered: bool,
     /// Whether another attempt would also fail.
     permanent: bool,
     is_blocked: bool,
@@ -368,7 +379,7 @@ struct Failure {
 
 impl Failure {
     fn permanent(reason: impl ToString) -> Self {
-        Self { reason: reason.to_string(), retry_after: None, permanent: true, is_blocked: false }
+        Self { reason: reason.to_string(), retry_after: None, permanent: true, is_blocked: false, is_unanswered: false }
     }
 
     /// Fails if the status says that the site may answer another time.
@@ -378,6 +389,7 @@ impl Failure {
             return Err(Self {
                 reason: status.to_string(),
                 retry_after: retry_after(response.headers()),
+                is_unanswered: false,
                 permanent: false,
                 is_blocked: status == StatusCode::TOO_MANY_REQUESTS,
             });
@@ -387,7 +399,12 @@ impl Failure {
 
     fn from_error(error: reqwest::Error) -> Self {
         let permanent = last_cause(&error).is::<NotPublic>();
-        Self { reason: cause(error), retry_after: None, permanent, is_blocked: false }
+        Self { reason: cause(error), retry_after: None, permanent, is_blocked: false, is_unanswered: false }
+    }
+
+    /// Describes a request without a response, which may be sent again.
+    fn from_send_error(error: reqwest::Error) -> Self {
+        Self { is_unanswered: !error.is_connect(), ..Self::from_error(error) }
     }
 }
 

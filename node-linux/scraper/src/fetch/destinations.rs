@@ -4,7 +4,7 @@
 //! the host name is not enough, because its owner can change the address at any time. So names are checked when they
 //! are resolved for a connection, and addresses in URLs before that.
 
-use std::{collections::HashSet, net::IpAddr};
+use std::{collections::BTreeSet, net::IpAddr};
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use symphony_config::{is_listed, is_local, is_public};
@@ -12,9 +12,10 @@ use thiserror::Error;
 use url::{Host, Url};
 
 /// The allowed addresses of a site.
+#[derive(serde::Serialize)]
 pub(crate) struct Destinations {
     /// Hosts that may have private addresses.
-    private_hosts: HashSet<String>,
+    private_hosts: BTreeSet<String>,
     /// Whether all hosts may have private addresses.
     private_network: bool,
     /// The setting that would allow a private address.
@@ -46,7 +47,7 @@ impl Destinations {
     /// Allows public addresses, and the hosts of `api.private_hosts` if a start page is on one of them. So a site that
     /// starts only on the internet cannot lead the scraper to these hosts.
     pub(crate) fn public_or_listed(start: &[Url], listed: &[String]) -> Self {
-        let mut private_hosts = HashSet::new();
+        let mut private_hosts = BTreeSet::new();
         if start.iter().any(|url| is_listed(url, listed)) {
             private_hosts.extend(listed.iter().map(|host| host.to_ascii_lowercase()));
         }

@@ -48,6 +48,8 @@ pub(crate) struct VisitContext {
     pub(crate) fetcher: Arc<Fetcher>,
     pub(crate) cache: Option<Arc<PageCache>>,
     pub(crate) cache_check: CacheCheck,
+    /// Whether the cache gets only the pages that are worth a write.
+    pub(crate) saves_writes: bool,
     pub(crate) price_drops: Option<PriceDrops>,
     /// None unless the site needs it.
     pub(crate) browser: Option<Browser>,
@@ -241,6 +243,10 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
         context.sitemap_is_stale.store(true, Ordering::Relaxed);
     }
 
+    // Without validators and a sitemap, the line of a page saves no request.
+    let is_uncached = matches!(known, Known::Nothing) && page.validators.is_empty() && modified_at_ms(target).is_none();
+    let may_keep_line = context.saves_writes && is_uncached;
+
     match (&context.price_drops, known) {
         (Some(price_drops), Known::Nothing | Known::Cached(_) | Known::Doubted(_)) if price_drops.any(&content) => {
             return Continue(content);
@@ -256,6 +262,9 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
     let modified_at_ms = modified_at_ms(target).filter(|_| content.has_items());
     let evidence = PageDigest::new(&page.body, &content);
     let page = CachedPage { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
+    if may_keep_line && context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, &page)) {
+        return Break(VisitOutcome::Fetched(page.content));
+    }
     Break(VisitOutcome::Fetched(store(context, target, page)))
 }
 

@@ -156,7 +156,7 @@ mod tests {
     /// Returns the JSON and the CSV of each part.
     fn files(items: &[Item], statistics: &Statistics) -> Vec<(Value, String)> {
         let folder = tempfile::tempdir().unwrap();
-        let mut spool = Spool::create(&folder.path().join("items")).unwrap();
+        let mut spool = Spool::new(folder.path().join("items"));
         let mut summary = Summary::default();
         let spans: Vec<_> = items.iter().map(|item| spool.push(&item.to_message().unwrap()).unwrap()).collect();
         items.iter().for_each(|item| summary.add(item));

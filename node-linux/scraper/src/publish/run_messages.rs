@@ -60,7 +60,7 @@ pub(crate) struct RunReporter<'a> {
 /// What a run leaves behind.
 #[derive(Default)]
 pub(crate) struct RunEnd {
-    /// The figures and reports. [`RunReporter::end`] adds the times.
+    /// The figures and reports. [`RunReporter::add_times`] completes them.
     pub(crate) result: RunResult,
     /// All items that are gone; none unless the crawl was complete.
     pub(crate) gone: Vec<Hash128>,
@@ -111,22 +111,25 @@ impl<'a> RunReporter<'a> {
         if self.removals_confirmed.initialized() { Vec::new() } else { self.removals.clone() }
     }
 
+    /// Returns whether the start is in the queue, which precedes every item.
+    pub(crate) fn has_published(&self) -> bool {
+        self.start.initialized()
+    }
+
     /// Makes one attempt to publish the start. The first item makes the next.
     pub(crate) async fn try_start(&self, shutdown: &CancellationToken) {
         let _ = shutdown.run_until_cancelled(timeout(START_TIMEOUT, self.start())).await;
     }
 
-    /// Publishes the gone items and then the result. The next run is due after `every`. Returns whether the broker has
-    /// confirmed all.
-    pub(crate) async fn end(
-        &self,
-        RunEnd { mut result, gone }: RunEnd,
-        every: Option<Duration>,
-        stop: &CancellationToken,
-    ) -> bool {
+    /// Completes the result of a run that ends now. The next run is due after `every`.
+    pub(crate) fn add_times(&self, result: &mut RunResult, every: Option<Duration>) {
         result.finished_at_ms = now_ms().max(self.started_at_ms);
         result.next_at_ms =
             every.and_then(|every| result.finished_at_ms.checked_add(every.as_millis().try_into().ok()?));
+    }
+
+    /// Publishes the gone items and then the result. Returns whether the broker has confirmed all.
+    pub(crate) async fn end(&self, RunEnd { mut result, gone }: RunEnd, stop: &CancellationToken) -> bool {
         result.reports.truncate(REPORTS_MAX);
         let publish = async {
             let chunks: Vec<_> = gone.chunks(RunMessage::GONE_MAX).enumerate().collect();

@@ -2,7 +2,7 @@
 //! had the site before, and whatever was lost or restored since.
 //!
 //! The queue keeps the order of messages. Once the start of the run is stored, every earlier message is stored or lost,
-//! and the database is what the run must compare with.
+//! and the database is what the run must compare with. The grant of a routine run has that already.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -71,8 +71,11 @@ impl Baseline<'_> {
         opened: &mut Opened,
         reporter: &mut RunReporter<'_>,
     ) -> io::Result<Option<Compared>> {
-        let Some(page) = self.in_time(self.first_page(opened, reporter)).await else { return Ok(None) };
-        let BaselinePage { mut items, mut next, notes, now_ms } = page?;
+        let page = match opened.routine.take() {
+            Some(routine) => Some(routine.baseline),
+            None => self.in_time(self.first_page(opened, reporter)).await.transpose()?,
+        };
+        let Some(BaselinePage { mut items, mut next, notes, now_ms }) = page else { return Ok(None) };
         let mut offered = HashSet::new();
         let mut differing = Vec::new();
         loop {
@@ -134,6 +137,24 @@ impl Baseline<'_> {
         if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
             tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the picture");
         }
+    }
+
+    /// Waits a while for the start of a routine check to be stored. The leader then knows that its result is on the way, and
+    /// puts its alert into one message with those of the shop's other products.
+    pub(super) async fn wait_for_start(&self, reporter: &RunReporter<'_>) {
+        if self.runner.job.product.is_none() {
+            return;
+        }
+        reporter.try_start(&self.runner.job.stop).await;
+
+        let request = WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
+        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let stored = async {
+            while let Ok(WorkAnswer::Waiting) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
+                sleep(backoff.next_wait_without_jitter()).await;
+            }
+        };
+        let _ = timeout(START_AGAIN_AFTER, stored).await;
     }
 
     /// Publishes the start of the run, and waits until it is stored.

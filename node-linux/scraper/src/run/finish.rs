@@ -22,6 +22,7 @@ use crate::{
         journal,
         pending_removals::{self, PendingRemovals},
         seen::ItemFile,
+        seen_time,
     },
 };
 
@@ -30,6 +31,8 @@ pub(super) struct Finished {
     pub(super) findings: Findings,
     pub(super) failure: Option<ScrapeError>,
     pub(super) end: RunEnd,
+    /// Whether the next poll takes its result to the leader.
+    pub(super) skips_queue: bool,
 }
 
 /// When a run has started on this machine.
@@ -60,7 +63,9 @@ impl SiteRunner {
         let has_cut = !statistics.limits_reached.is_empty();
         let unread =
             if failure.is_none() { gone::unread(&diff, plan, &history, &routes, &absent, has_cut) } else { Vec::new() };
-        let Unseen { unconfirmed: items_unconfirmed, gone } = gone::mark(&mut diff, plan, &absent, complete, now_ms());
+        let seen_at_ms = seen_time::rounded(&diff.ledger, |id| diff.seen.values(id).is_some(), now_ms());
+        let Unseen { unconfirmed: items_unconfirmed, gone } =
+            gone::mark(&mut diff, plan, &absent, complete, seen_at_ms);
 
         statistics = Statistics {
             complete: complete && items_unconfirmed == 0,
@@ -80,7 +85,7 @@ impl SiteRunner {
         }
 
         let stored_routes = history.write(folder, &routes, &ledger, sitemap_is_stale)?;
-        journal::compact(folder, &ledger)?;
+        let has_new_journal = journal::compact(folder, &ledger)?;
         if let Some(mut removals) = removals {
             removals
                 .extend((!absent.gone.is_empty()).then(|| (ledger.run_start_ms, absent.gone.into_iter().collect())));
@@ -92,18 +97,20 @@ impl SiteRunner {
 
         let published = seen.ids().filter_map(|id| ledger.published.get(&id));
         let data = Hash128::from_members(["[", "]"], published.map(|published| format!("\"{}\"", published.content)));
-        let item_file = seen.finish(&ledger)?;
         let mut reports = Vec::new();
         if failure.is_none() && self.job.is_from_file {
+            let item_file = seen.finish(&ledger)?;
             let report = self.report(started, &statistics, &item_file);
             reports = Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?;
+        } else if has_new_journal || !seen.are_stored(&ledger)? {
+            seen.finish(&ledger)?;
         }
 
         if !reports.is_empty() {
             self.shared.waiting.add(folder.clone());
         }
         let end = RunEnd { result: RunResult { reports, unread, product, ..statistics.result() }, gone };
-        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, stored_routes, reader)))
+        Ok((Finished { findings, failure, end, skips_queue: false }, Notes::new(plan, &ledger, stored_routes, reader)))
     }
 
     fn report<'a>(&'a self, started: StartTime, statistics: &'a Statistics, item_file: &'a ItemFile) -> Report<'a> {

@@ -77,7 +77,7 @@ impl SiteRunner {
         publisher: &Publisher<'_>,
         is_compared: bool,
     ) -> io::Result<Option<Crawled>> {
-        let Opened { mut journal, ledger, upgrade, history } = opened;
+        let Opened { mut journal, ledger, upgrade, history, .. } = opened;
         let Prepared { differ, context, history } = self.prepare(ledger, upgrade, history, is_compared).await?;
         let may_retire = self.job.comparison.is_some();
 
@@ -156,7 +156,7 @@ impl SiteRunner {
             if plan.explores() {
                 history.find_children(&folder, &ledger)?;
             }
-            io::Result::Ok((Differ::new(&folder, plan, ledger, upgrade, meter)?, history))
+            io::Result::Ok((Differ::new(&folder, plan, ledger, upgrade, meter), history))
         };
         let (mut differ, history) = task::blocking(prepare).await??;
         differ.is_uncompared = !is_compared && self.shared.settings.run_messages;
@@ -167,6 +167,7 @@ impl SiteRunner {
             fetcher: Arc::clone(&self.fetcher),
             cache: Some(cache),
             cache_check,
+            saves_writes: self.job.routine.is_some(),
             price_drops,
             browser: self
                 .plan

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
@@ -111,7 +111,7 @@ impl Slots {
 
     /// Starts a run that may fetch until `lease_end`. Does nothing if its folder or one of its hosts is in use.
     pub(super) fn start(&mut self, start: Start, lease_end: Option<Instant>) {
-        let Start { site, settings, every, is_from_file, comparison, grant } = start;
+        let Start { site, settings, every, is_from_file, comparison, mut grant } = start;
         let hosts = settings.as_ref().map(Site::hosts).unwrap_or_default();
         let folder = folder::site_path(&self.shared.settings.state, &site.id, is_from_file);
         if !self.has_capacity(&hosts) || self.all().any(|slot| slot.job.folder == folder || slot.site.name == site.name)
@@ -133,7 +133,21 @@ impl Slots {
         let stop = self.shutdown.child_token();
         let name = site.name.clone();
         let product = grant.as_ref().and_then(|grant| grant.product.clone());
-        let job = Arc::new(Job { name, folder, every, is_from_file, label, comparison, product, pace, budget, stop });
+        let routine = grant.as_mut().and_then(|grant| grant.routine.take());
+        let job = Arc::new(Job {
+            name,
+            folder,
+            every,
+            is_from_file,
+            label,
+            comparison,
+            product,
+            pace,
+            budget,
+            stop,
+            routine,
+            outcome: OnceLock::new(),
+        });
         let settings = settings.map(|mut settings| {
             settings.id = Some(site.id.clone());
             settings
@@ -172,7 +186,10 @@ impl Slot {
 
     /// Describes the run to the leader, at its end.
     pub(super) fn ended(&self) -> Ended {
+        let outcome = self.job.outcome.get();
         Ended {
+            started_at_ms: outcome.map(|outcome| outcome.started_at_ms),
+            unchanged: outcome.and_then(|outcome| outcome.unchanged.clone()),
             run: self.running(),
             was_stopped: self.job.stop.is_cancelled(),
             wanted_at_ms: self.grant.as_ref().map(|grant| grant.wanted_at_ms),

@@ -22,7 +22,7 @@ use super::{
     page_items::PageItems,
     reader_upgrade::ReaderUpgrade,
     seen::SeenItems,
-    spool::{self, Span, Spool},
+    spool::{Span, Spool},
 };
 use crate::{
     extract::content::{FoundItem, Placement},
@@ -111,16 +111,12 @@ impl Differ {
         ledger: Ledger,
         mut upgrade: ReaderUpgrade,
         meter: Meter,
-    ) -> io::Result<Self> {
+    ) -> Self {
         upgrade.begin(&ledger);
-        let held = folder.join("held.part");
-        let spool = Spool::create(&held)?;
-        // The open file stays usable, and its space is freed however the run ends.
-        spool::remove(&held)?;
-        Ok(Self {
+        Self {
             plan,
             meter,
-            spool,
+            spool: Spool::temporary(folder.join("held.part")),
             held: Vec::new(),
             lost_fields: LostFields::default(),
             identities: Identities::new(folder),
@@ -132,14 +128,14 @@ impl Differ {
             is_correction: false,
             diff: RunDiff {
                 ledger,
-                seen: SeenItems::create(folder)?,
+                seen: SeenItems::new(folder),
                 upgrade,
                 unreadable: HashSet::new(),
                 named_variant: None,
                 statistics: Statistics::default(),
                 findings: Findings::default(),
             },
-        })
+        }
     }
 
     /// Compares the items of a page, and sends those that must be published.
@@ -175,7 +171,7 @@ impl Differ {
         let mut held = std::mem::take(&mut self.held);
         held.sort_by_key(|(hold, _)| *hold);
         for (hold, span) in held {
-            let mut candidate: Candidate = serde_json::from_slice(&span.read(self.spool.flush()?)?)?;
+            let mut candidate: Candidate = serde_json::from_slice(&self.spool.read(span)?)?;
             let RunDiff { ledger, seen, findings, unreadable, statistics, .. } = &mut self.diff;
             let found = &mut candidate.found;
             let known = ledger.find(found);

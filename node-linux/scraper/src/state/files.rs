@@ -5,7 +5,7 @@
 
 use std::{
     fs::{self, File},
-    io::{self, BufWriter, Write},
+    io::{self, BufRead as _, BufReader, BufWriter, Write},
     path::Path,
     sync::Arc,
 };
@@ -29,6 +29,30 @@ pub(crate) fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Res
         return Err(error);
     }
     path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+}
+
+/// Works like [`replace`], unless the file has this content already. Returns whether it has written.
+pub(crate) fn update(path: &Path, write: impl Fn(&mut dyn Write) -> io::Result<()>) -> io::Result<bool> {
+    let is_same = File::open(path).is_ok_and(|file| {
+        let mut comparer = Comparer(BufReader::new(file));
+        write(&mut comparer).is_ok() && comparer.0.fill_buf().is_ok_and(<[u8]>::is_empty)
+    });
+    if is_same { Ok(false) } else { replace(path, write).map(|()| true) }
+}
+
+/// Takes only the bytes that come next in a file.
+struct Comparer(BufReader<File>);
+
+impl Write for Comparer {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let equal = self.0.fill_buf()?.iter().zip(bytes).take_while(|(stored, new)| stored == new).count();
+        self.0.consume(equal);
+        Ok(equal)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Appends to a file. With `synced`, the data are on the disk when this returns.
@@ -100,4 +124,22 @@ pub(crate) fn remove_parts(folder: &Path) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_update_writes_exactly_if_the_content_differs() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("file");
+        let long = "x".repeat(20_000);
+        let mut before = None;
+        for content in ["", "", "ab", "ab", "abc", "ab", "ac", &long, &long, ""] {
+            let has_written = update(&path, |file| write!(file, "{content}")).unwrap();
+            assert_eq!(has_written, before.replace(content) != Some(content));
+            assert_eq!(fs::read_to_string(&path).unwrap(), content);
+        }
+    }
 }

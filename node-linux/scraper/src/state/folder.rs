@@ -9,7 +9,7 @@
 //! - `untold.json`: gone items that the queue has not confirmed;
 //! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
 //!   same items, nothing is uploaded;
-//! - `run-start`: the time at which the latest run started;
+//! - `run-start`: the time at which the latest run started, except routine runs;
 //! - `mark`: a part of the file names that distinguishes this scraper from others.
 //!
 //! Beside these folders, `scraper.json` has the id of this scraper and those of renamed sites, and `queue-mark`

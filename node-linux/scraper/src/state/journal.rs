@@ -31,7 +31,7 @@ const FILE: &str = "journal.jsonl";
 
 const FORMAT: u64 = 1;
 
-/// An append-only file. It is rewritten when it is opened and at the end of a run.
+/// An append-only file. It is compacted when it is opened and at the end of a run.
 pub(crate) struct Journal {
     file: Arc<File>,
 }
@@ -45,7 +45,12 @@ impl Journal {
         let mut ledger = Ledger::default();
         ledger.unknown_lines = UnknownLines::scan(&folder.join(FILE), |line| apply(&mut ledger, line))?;
         compact(folder, &ledger)?;
-        Ok((Self { file: Arc::new(File::options().append(true).open(folder.join(FILE))?) }, ledger))
+        let file = File::options().append(true).open(folder.join(FILE))?;
+        if !ledger.pending.is_empty() {
+            // The process that has written these items may have died before it synced them.
+            file.sync_data()?;
+        }
+        Ok((Self { file: Arc::new(file) }, ledger))
     }
 
     /// Writes items that will be published. When this returns, they are on the disk.
@@ -79,12 +84,12 @@ pub(crate) fn check_format(folder: &Path) -> Result<(), LaterFormat> {
 }
 
 /// Rewrites the journal with one line for each item, and the lines that it does not understand. A [`Journal`] that is
-/// open must not be used afterwards. Blocks.
+/// open must not be used afterwards. Returns whether that has changed the file. Blocks.
 ///
 /// # Errors
 /// Errors of the file system. The journal stays as it was.
-pub(crate) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<()> {
-    files::replace(&folder.join(FILE), |file| {
+pub(crate) fn compact(folder: &Path, ledger: &Ledger) -> io::Result<bool> {
+    files::update(&folder.join(FILE), |file| {
         push(file, &Line::Format(FORMAT))?;
         ledger.unknown_lines.write(file)?;
         let forgot = ledger.forgot_at_ms.map(Line::Forgot);

@@ -33,6 +33,8 @@ pub(crate) struct Ledger {
     pub(crate) run_start_ms: i64,
     /// How far the database's clock is ahead of this machine's, if the run goes by the former.
     pub(crate) clock_offset_ms: Option<i64>,
+    /// The time that the journal has for the items of the previous run, if [that is rounded](super::seen_time).
+    pub(crate) rounded_seen_at_ms: Option<i64>,
     /// The lines that are not understood, or only in part.
     pub(crate) unknown_lines: UnknownLines,
     /// The items of those lines. They are never forgotten, because such a line would bring an old state back.

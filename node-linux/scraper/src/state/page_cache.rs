@@ -25,6 +25,9 @@ use crate::{
 /// Most bytes of pages that are kept from one run to the next. A run may add as many.
 const SIZE_MAX: u64 = 256 * 1024 * 1024;
 
+/// Time for which a line is kept although its page has other bytes. Many pages have a new token in every response.
+const REFRESH_AFTER_MS: i64 = 24 * 3600 * 1000;
+
 /// The file that names the version of the reader which has filled the cache.
 pub(super) const RECORD_FILE: &str = "reader.json";
 
@@ -62,7 +65,15 @@ impl PageDigest {
 /// The line of a page that must be fetched in every run.
 #[derive(Serialize)]
 struct Uncached<'a> {
+    fetched_at_ms: i64,
     evidence: &'a PageDigest,
+}
+
+/// The members that both kinds of lines have.
+#[derive(Deserialize)]
+struct LineSummary {
+    fetched_at_ms: i64,
+    evidence: PageDigest,
 }
 
 /// The cache of a site, during one run.
@@ -124,6 +135,15 @@ impl PageCache {
         self.lock().lines.remove(&page_id);
     }
 
+    /// Returns whether the line of a page is recent, and has the same items.
+    pub(crate) fn has_recent_equal(&self, page_id: PageId, page: &CachedPage) -> bool {
+        let stored: Option<LineSummary> = self.find(page_id).and_then(|line| self.load(page_id, line));
+        stored.is_some_and(|stored| {
+            let age_ms = page.fetched_at_ms.saturating_sub(stored.fetched_at_ms);
+            (0..REFRESH_AFTER_MS).contains(&age_ms) && stored.evidence.items == page.evidence.items
+        })
+    }
+
     /// Adds a page, unless the cache is full. If no request could tell that it is unchanged, only its evidence is kept.
     pub(crate) fn store(&self, page_id: PageId, page: &CachedPage) -> io::Result<()> {
         if self.lock().size > 2 * SIZE_MAX {
@@ -134,7 +154,10 @@ impl PageCache {
         let mut line = Vec::with_capacity(4096);
         line.push(b'\n');
         if page.validators.is_empty() && page.modified_at_ms.is_none() {
-            serde_json::to_writer(&mut line, &(page_id, Uncached { evidence: &page.evidence }))?;
+            serde_json::to_writer(
+                &mut line,
+                &(page_id, Uncached { fetched_at_ms: page.fetched_at_ms, evidence: &page.evidence }),
+            )?;
         } else {
             serde_json::to_writer(&mut line, &(page_id, page))?;
         }
@@ -158,7 +181,7 @@ impl PageCache {
         }
         lines.sort_unstable_by_key(|(known, span)| (!known, span.offset));
         let temporary = self.path.with_added_extension("part");
-        let mut kept = Spool::create(&temporary)?;
+        let mut kept = Spool::new(temporary.clone());
         let mut bytes_left = SIZE_MAX;
         for (_, span) in lines {
             let Some(left) = bytes_left.checked_sub(span.length as u64 + 1) else { break };

@@ -183,7 +183,7 @@ impl RouteHistory {
             }
         }
 
-        files::replace(&folder.join(FILE), |file| {
+        files::update(&folder.join(FILE), |file| {
             self.unknown_lines.write(file)?;
             let lines = pages.iter().map(|(page_id, page)| Line::Page(*page_id, *page));
             let mut lines = sitemap_is_stale.then_some(Line::SitemapIsStale).into_iter().chain(lines);

@@ -5,7 +5,10 @@
 
 use std::{io, path::Path};
 
-use symphony_model::clock::is_far_ahead;
+use symphony_model::{
+    clock::{is_ahead, is_far_ahead},
+    work::Routine,
+};
 
 use super::{files, ledger::Ledger};
 
@@ -15,11 +18,25 @@ const FILE: &str = "run-start";
 pub(crate) fn advance(folder: &Path, ledger: &Ledger, earliest_ms: i64) -> io::Result<i64> {
     let path = folder.join(FILE);
     let before = files::read(&path)?.and_then(|content| str::from_utf8(&content).ok()?.trim().parse().ok());
-    let published = ledger.published.values().map(|published| published.scraped_at_ms);
-    let pending = ledger.pending.values().map(|publication| publication.item.scraped_at_ms);
-    let at_ms = published.chain(pending).chain(before).map(|at_ms| at_ms.saturating_add(1)).fold(earliest_ms, i64::max);
+    let at_ms = after(before, ledger, earliest_ms);
     write(folder, at_ms)?;
     Ok(at_ms)
+}
+
+/// Returns the first time from `earliest_ms` on that follows the start of the previous run, and all messages.
+fn after(previous_ms: Option<i64>, ledger: &Ledger, earliest_ms: i64) -> i64 {
+    let published = ledger.published.values().map(|published| published.scraped_at_ms);
+    let pending = ledger.pending.values().map(|publication| publication.item.scraped_at_ms);
+    published.chain(pending).chain(previous_ms).map(|at_ms| at_ms.saturating_add(1)).fold(earliest_ms, i64::max)
+}
+
+/// Returns the start of a routine run, which needs no file because the leader knows the previous one. Returns none if
+/// items wait in the journal or the clocks disagree, so that the run must pass its start through the queue.
+pub(crate) fn for_routine(routine: &Routine, ledger: &Ledger, now_ms: i64) -> Option<i64> {
+    let start_ms = after(Some(routine.previous_start_ms), ledger, now_ms);
+    let database_now_ms = routine.baseline.now_ms;
+    let clocks_agree = !is_ahead(start_ms, database_now_ms) && !is_ahead(database_now_ms, now_ms);
+    (clocks_agree && ledger.pending.is_empty()).then_some(start_ms)
 }
 
 /// Returns whether a run must go by the database's clock. An old start alone is no reason: it may have waited in the
@@ -37,6 +54,20 @@ pub(crate) fn write(folder: &Path, at_ms: i64) -> io::Result<()> {
 mod tests {
     use super::*;
     use crate::state::ledger::tests::{item, publication};
+
+    #[test]
+    fn a_routine_run_needs_clocks_that_agree_and_a_journal_without_waiting_items() {
+        let baseline =
+            symphony_model::work::BaselinePage { items: Vec::new(), next: None, notes: None, now_ms: 60_000 };
+        let routine = Routine { previous_start_ms: 59_000, baseline, may_skip_queue: false };
+        let mut ledger = Ledger::default();
+        let starts = [60_100, 58_000, 50_000, 70_000].map(|now_ms| for_routine(&routine, &ledger, now_ms));
+        assert_eq!(starts, [Some(60_100), Some(59_001), None, None]);
+
+        let waiting = publication(&mut ledger, item("a", "1", 2000));
+        ledger.pending.insert(waiting.id(), waiting);
+        assert_eq!(for_routine(&routine, &ledger, 60_100), None);
+    }
 
     #[test]
     fn a_run_keeps_its_own_clock_while_that_is_near_the_database() {

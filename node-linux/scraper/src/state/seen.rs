@@ -36,10 +36,10 @@ pub(crate) struct ItemFile {
 }
 
 impl SeenItems {
-    pub(crate) fn create(folder: &Path) -> io::Result<Self> {
+    pub(crate) fn new(folder: &Path) -> Self {
         let path = folder.join(FILE);
-        let spool = Spool::create(&path.with_added_extension("part"))?;
-        Ok(Self { path, spool, items: BTreeMap::new(), summary: Summary::default() })
+        let spool = Spool::new(path.with_added_extension("part"));
+        Self { path, spool, items: BTreeMap::new(), summary: Summary::default() }
     }
 
     /// Returns the values of an item that was seen.
@@ -62,6 +62,16 @@ impl SeenItems {
     /// Finds items as earlier runs have seen them.
     pub(crate) fn earlier(&self, wanted: &HashSet<Hash128>) -> io::Result<EarlierItems> {
         EarlierItems::scan(&self.path, wanted)
+    }
+
+    /// Returns whether the items are few, and the file of earlier runs has all of them as they are now.
+    pub(crate) fn are_stored(&self, ledger: &Ledger) -> io::Result<bool> {
+        if self.spool.has_file() {
+            return Ok(false);
+        }
+        let earlier = self.earlier(&self.ids().collect())?;
+        let stored = |id| earlier.get(id, ledger.published.get(&id)?.content);
+        Ok(self.ids().all(|id| stored(id).is_some()))
     }
 
     /// Replaces the file of earlier runs, and keeps its items that are still known.

@@ -2,9 +2,9 @@
 
 use std::{
     fs::{self, File},
-    io::{self, BufRead as _, BufReader, BufWriter, Write as _},
+    io::{self, BufRead as _, BufReader, Write as _},
     os::unix::fs::FileExt as _,
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 /// Size of the buffers for reading and writing, in bytes.
@@ -25,32 +25,66 @@ impl Span {
     }
 }
 
-/// A new file of lines. It is not synced.
+/// A new file of lines. It is not synced, and not created until the buffer is full or flushed.
 pub(crate) struct Spool {
-    writer: BufWriter<File>,
+    path: PathBuf,
+    is_temporary: bool,
+    file: Option<File>,
+    buffer: Vec<u8>,
     size: u64,
 }
 
 impl Spool {
-    /// Creates the file. One that exists is removed first, because a run that was cancelled may still write to it.
-    pub(crate) fn create(path: &Path) -> io::Result<Self> {
-        remove(path)?;
-        let file = File::options().read(true).write(true).create_new(true).open(path)?;
-        Ok(Self { writer: BufWriter::with_capacity(BUFFER_SIZE, file), size: 0 })
+    pub(crate) fn new(path: PathBuf) -> Self {
+        Self { path, is_temporary: false, file: None, buffer: Vec::new(), size: 0 }
+    }
+
+    /// Returns a spool whose file loses its name at once, so that its space is freed however the process ends.
+    pub(crate) fn temporary(path: PathBuf) -> Self {
+        Self { is_temporary: true, ..Self::new(path) }
+    }
+
+    pub(crate) fn has_file(&self) -> bool {
+        self.file.is_some()
     }
 
     pub(crate) fn push(&mut self, line: &[u8]) -> io::Result<Span> {
-        self.writer.write_all(line)?;
-        self.writer.write_all(b"\n")?;
+        if self.buffer.len() >= BUFFER_SIZE {
+            self.flush()?;
+        }
+        self.buffer.extend_from_slice(line);
+        self.buffer.push(b'\n');
         let span = Span { offset: self.size, length: line.len() };
         self.size += line.len() as u64 + 1;
         Ok(span)
     }
 
+    /// Returns a line that was pushed.
+    pub(crate) fn read(&mut self, span: Span) -> io::Result<Vec<u8>> {
+        let start = usize::try_from(span.offset).ok().filter(|_| !self.has_file());
+        match start.and_then(|start| self.buffer.get(start..start + span.length)) {
+            Some(line) => Ok(line.to_vec()),
+            None => span.read(self.flush()?),
+        }
+    }
+
     /// Writes the buffered lines, and returns the file for reading.
     pub(crate) fn flush(&mut self) -> io::Result<&File> {
-        self.writer.flush()?;
-        Ok(self.writer.get_ref())
+        let file = self.file.take().map_or_else(|| self.create(), Ok)?;
+        let file = self.file.insert(file);
+        file.write_all(&self.buffer)?;
+        self.buffer.clear();
+        Ok(file)
+    }
+
+    /// Creates the file. One that exists is removed first, because a run that was cancelled may still write to it.
+    fn create(&self) -> io::Result<File> {
+        remove(&self.path)?;
+        let file = File::options().read(true).write(true).create_new(true).open(&self.path)?;
+        if self.is_temporary {
+            remove(&self.path)?;
+        }
+        Ok(file)
     }
 }
 

@@ -74,7 +74,7 @@ async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<
         }
         WorkRequest::Identify { names } => known_sites(&defined, names),
         WorkRequest::Poll(poll) => {
-            web.scheduler.poll(fence, &poll).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
+            web.scheduler.poll(fence, &poll, &web.alerting).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
         }
         WorkRequest::Baseline { site, .. } if defined.site(&site.id).is_some_and(|it| it.is_busy) => {
             WorkAnswer::Waiting

@@ -66,3 +66,14 @@ async fn a_run_that_can_never_be_stored_is_a_dead_letter_and_holds_no_item_back(
     assert_eq!(web.set(|script| script.stored.clone()), ["a", "run3"]);
     running.stop().await;
 }
+
+#[tokio::test]
+async fn runs_share_a_request_and_go_one_by_one_if_that_fails() {
+    for (poison, sizes) in [(&[][..], &[3][..]), (&[("run2", Mood::Status(404))], &[3, 1, 1, 1])] {
+        let (running, web) = consumer(&["run1", "run2", "run3"], poison, long()).await;
+        running.finished(3).await;
+        assert_eq!(web.posts().iter().map(|(_, sites)| sites.len()).collect::<Vec<_>>(), sizes);
+        assert_eq!(web.stored().len(), 3 - poison.len());
+        running.stop().await;
+    }
+}

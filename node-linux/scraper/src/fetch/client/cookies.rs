@@ -20,6 +20,10 @@ const COOKIES_MAX: usize = 300;
 pub(crate) struct Cookies(Mutex<CookieStore>);
 
 impl Cookies {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lock().iter_any().next().is_none()
+    }
+
     /// Forgets all cookies.
     pub(crate) fn clear(&self) {
         self.lock().clear();

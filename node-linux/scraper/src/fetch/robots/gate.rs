@@ -1,6 +1,6 @@
-//! Decides whether robots.txt allows a request. The rules of each origin are fetched once in a run.
+//! Decides whether robots.txt allows a request. The rules of each origin stay the same during a crawl.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use url::Url;
 
@@ -16,7 +16,7 @@ const RULES_SIZE_MAX: usize = 8 * 1024 * 1024;
 
 /// The rules by origin, or why they could not be fetched.
 #[derive(Default)]
-pub(crate) struct RobotsGate(HashMap<String, Result<Rules, String>>);
+pub(crate) struct RobotsGate(HashMap<String, Result<Arc<Rules>, String>>);
 
 impl RobotsGate {
     /// Returns why the URL may not be fetched, if that is so. Cancel safe.
@@ -28,7 +28,7 @@ impl RobotsGate {
     ) -> Result<(), String> {
         let origin = origin(url);
         if !self.0.contains_key(&origin) {
-            let rules = robots::fetch(fetcher, url, statistics).await;
+            let rules = robots::get(fetcher, url, statistics).await;
             match &rules {
                 Ok(rules) => fetcher.pace.raise_delay(rules.crawl_delay.unwrap_or_default()),
                 Err(reason) => {
@@ -41,7 +41,7 @@ impl RobotsGate {
                     statistics.complete = false;
                 }
             }
-            if self.0.values().flatten().map(Rules::size).sum::<usize>() > RULES_SIZE_MAX {
+            if self.0.values().flatten().map(|rules| rules.size()).sum::<usize>() > RULES_SIZE_MAX {
                 self.0.clear();
             }
             self.0.insert(origin.clone(), rules);

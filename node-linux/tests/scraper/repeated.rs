@@ -1,0 +1,92 @@
+//! What the runs of one scraper share: robots.txt and connections.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{
+    http::{StatusCode, header},
+    response::IntoResponse as _,
+};
+use symphony::{
+    config,
+    scraper::{Progress, run_sites},
+};
+use symphony_adapters::tls::{self, Tls};
+use tokio::{
+    io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
+    net::{TcpListener, TcpStream},
+    sync::watch,
+};
+use tokio_util::sync::CancellationToken;
+
+use crate::{PATIENCE, automatic::product, recorder::Folder, tracked::Tracked};
+
+/// Lets one scraper read a site until at least three runs have ended.
+async fn three_runs(tracked: &Tracked) {
+    tls::install_provider();
+    let every = Some(Duration::from_millis(1));
+    let scraper = config::Scraper { every, state: tracked.state.path().to_owned(), ..config::Scraper::default() };
+    let sites = [tracked.settings.clone()];
+    let tls = Tls::new(None).unwrap();
+    let (sender, mut progress) = watch::channel(Progress::default());
+    let broker = Arc::clone(&tracked.broker);
+    tokio::select! {
+        result = run_sites(&scraper, &sites, &tls, broker, Folder::new(), sender, CancellationToken::new()) => unreachable!("{result:?}"),
+        waited = tokio::time::timeout(PATIENCE, progress.wait_for(|it| it.runs_finished >= 3)) => drop(waited.unwrap()),
+    }
+}
+
+#[tokio::test]
+async fn robots_txt_is_kept_unless_it_is_refused_sets_a_cookie_or_excludes_the_start() {
+    for (status, cookie, rules, is_kept) in [
+        (StatusCode::OK, None, "User-agent: *\nDisallow: /cart", true),
+        (StatusCode::NOT_FOUND, None, "", true),
+        (StatusCode::FORBIDDEN, None, "", false),
+        (StatusCode::OK, Some("session=1"), "", false),
+        (StatusCode::OK, None, "User-agent: *\nDisallow: /", false),
+    ] {
+        let tracked = Tracked::new("").await;
+        tracked.site.page("/", product("a", "1"));
+        tracked.site.handle("/robots.txt", move |_| {
+            (status, cookie.map(|it| [(header::SET_COOKIE, it)]), rules).into_response()
+        });
+        three_runs(&tracked).await;
+        assert_eq!(tracked.site.hits("/robots.txt").len() == 1, is_kept, "{status} {cookie:?} {rules}");
+    }
+}
+
+#[tokio::test]
+async fn a_connection_that_has_died_between_two_runs_fails_no_run() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut tracked = Tracked::new("").await;
+    tracked.settings.start = vec![format!("http://{}/", listener.local_addr().unwrap())];
+    tracked.settings.retries = 0;
+    let paths = watch::Sender::new(Vec::new());
+    let serve = async {
+        loop {
+            tokio::spawn(answer_one_page(listener.accept().await.unwrap().0, paths.clone()));
+        }
+    };
+    tokio::select! {
+        () = serve => {}
+        () = three_runs(&tracked) => {}
+    }
+    assert_eq!(paths.borrow()[..4], ["/robots.txt", "/", "/", "/"]);
+}
+
+/// Answers requests until it has sent the page, and closes the connection at the request after that.
+async fn answer_one_page(stream: TcpStream, paths: watch::Sender<Vec<String>>) {
+    let (reader, mut writer) = stream.into_split();
+    let mut lines = BufReader::new(reader).lines();
+    let mut is_used_up = false;
+    while let Ok(Some(line)) = lines.next_line().await {
+        let Some(path) = line.strip_prefix("GET ").and_then(|rest| rest.split(' ').next()) else { continue };
+        if std::mem::replace(&mut is_used_up, path == "/") {
+            return;
+        }
+        paths.send_modify(|paths| paths.push(path.to_owned()));
+        let page = product("a", "1");
+        let response =
+            format!("HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: {}\r\n\r\n{page}", page.len());
+        let _ = writer.write_all(response.as_bytes()).await;
+    }
+}

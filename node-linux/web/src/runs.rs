@@ -1,0 +1,113 @@
+//! Stores the messages about runs, with the wording of the notices that they may cause.
+
+use std::collections::BTreeMap;
+
+use symphony_model::{
+    alert::{Channel, Notice},
+    records::Token,
+    run::{RunMessage, RunResult},
+    schedule::SiteSchedule,
+    watchlist::{HealthNotice, ProductView},
+};
+use symphony_store::{DatabaseError, ProductRun, RunReport, Store};
+
+use crate::{alerting::Alerting, definitions::Defined};
+
+/// Stores messages for the leader with the token `fence`.
+pub(crate) struct RunWriter<'a> {
+    pub(crate) database: &'a Store,
+    pub(crate) alerting: &'a Alerting,
+    pub(crate) defined: &'a Defined,
+    pub(crate) fence: &'a Token,
+}
+
+impl RunWriter<'_> {
+    /// Stores messages of the queue, and returns the number of items that they mark as gone.
+    pub(crate) async fn store(&self, messages: &[RunMessage]) -> Result<u64, DatabaseError> {
+        let Self { database, alerting, defined, fence } = self;
+        let word = |notice, product: &_, others: &_| alerting.notices().product_health(notice, product, others);
+
+        // Unread items are compared with the result before. So such a message begins a new transaction.
+        let mut gone = 0;
+        let parts: Vec<_> = messages.chunk_by(|_, next| result_with_unread_items(next).is_none()).collect();
+        for part in parts {
+            if let Some(first) = part.first()
+                && let Some(result) = result_with_unread_items(first)
+                && let name = defined.present_name(&first.site)
+                && defined.product(name).is_none()
+            {
+                self.report_unread(name, first.started_at_ms, result).await?;
+            }
+            gone += database.store_runs(fence, &self.reports(part, &word), &defined.rules).await?;
+        }
+        Ok(gone)
+    }
+
+    /// See [`Store::store_unchanged_runs`].
+    pub(crate) async fn store_unchanged(
+        &self,
+        messages: &[RunMessage],
+        schedules: &[&SiteSchedule],
+    ) -> Result<(), DatabaseError> {
+        let Self { database, alerting, defined, fence } = self;
+        let word = |notice, product: &_, others: &_| alerting.notices().product_health(notice, product, others);
+        database.store_unchanged_runs(fence, &self.reports(messages, &word), &defined.rules, schedules).await
+    }
+
+    fn reports<'a>(
+        &'a self,
+        messages: &'a [RunMessage],
+        word: &'a (dyn Fn(HealthNotice, &ProductView, &[ProductView]) -> Notice + Sync),
+    ) -> Vec<RunReport<'a>> {
+        let Self { alerting, defined, .. } = self;
+        let report = |message: &'a RunMessage| {
+            let Some(result) = &message.result else { return RunReport::Site(message, None) };
+            let name = defined.present_name(&message.site);
+            match defined.product(name) {
+                Some(site) => RunReport::Product(ProductRun {
+                    message,
+                    result,
+                    site,
+                    sites: &defined.products,
+                    rules: &defined.rules,
+                    word,
+                }),
+                None => RunReport::Site(message, Some(Box::new(alerting.notices().site_condition(name, result)))),
+            }
+        };
+        messages.iter().map(report).collect()
+    }
+
+    /// Reports the watched items, and those of start pages, that a run is the first not to read. The keys make a repeated
+    /// message harmless.
+    async fn report_unread(&self, site: &str, started_at_ms: i64, result: &RunResult) -> Result<(), DatabaseError> {
+        let Self { database, alerting, fence, .. } = self;
+        let before = database.site_runs(site).await?.unwrap_or_default();
+        if before.finished(started_at_ms, result, 0).is_none() {
+            return Ok(());
+        }
+        let unread = before.newly_unread(result);
+        let mut by_recipient: BTreeMap<String, (Channel, Vec<String>)> = BTreeMap::new();
+        for item in unread.iter().filter(|item| item.is_start) {
+            by_recipient.entry(String::new()).or_default().1.push(item.id.clone());
+        }
+        for watch in database.watches_of(&unread.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await? {
+            by_recipient.entry(watch.recipient.clone()).or_insert((watch.channel(), Vec::new())).1.push(watch.item_id);
+        }
+        for (place, (channel, ids)) in by_recipient.values().enumerate() {
+            let items = database.items_with_ids(ids).await?;
+            let items: Vec<_> = items.iter().collect();
+            if !items.is_empty() {
+                let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
+                database
+                    .report(fence, &key, &alerting.notices().unread_products(site, &items, result), channel)
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn result_with_unread_items(message: &RunMessage) -> Option<&RunResult> {
+    message.result.as_ref().filter(|result| !result.unread.is_empty())
+}

@@ -1,0 +1,83 @@
+//! Holds the results of checks that have found nothing new, so that they share a commit.
+//!
+//! The schedules of their sites wait with them. If the process dies, both are lost, and the checks are repeated.
+
+use std::collections::BTreeMap;
+
+use symphony_model::{
+    run::RunMessage,
+    schedule::SiteSchedule,
+    work::{Ended, Grant},
+};
+
+/// Longest wait of a result. Pages show the check this much later.
+const WAIT_MAX_MS: i64 = 5_000;
+
+/// Number of results that are stored without further waiting. Their transaction delays a poll.
+const RESULTS_MAX: usize = 50;
+
+#[derive(Default)]
+pub(super) struct HeldResults {
+    /// By the ids of their sites.
+    results: BTreeMap<String, RunMessage>,
+    since_ms: Option<i64>,
+}
+
+impl HeldResults {
+    /// Takes the result of a run, if it has come with the poll.
+    pub(super) fn add(&mut self, site_name: &str, ended: &Ended, now_ms: i64) {
+        if let Ended { run, started_at_ms: Some(started_at_ms), unchanged: Some(result), .. } = ended {
+            let message = RunMessage {
+                site: site_name.to_owned(),
+                started_at_ms: *started_at_ms,
+                gone: Vec::new(),
+                result: Some(result.clone()),
+            };
+            self.results.insert(run.site.clone(), message);
+            self.since_ms.get_or_insert(now_ms);
+        }
+    }
+
+    /// Returns whether the results and the `unsaved` schedules may wait for a later poll. A result is stored before the next
+    /// run of its site begins.
+    pub(super) fn may_wait(&self, unsaved: &[&SiteSchedule], grants: &[Grant], now_ms: i64) -> bool {
+        self.since_ms.is_some_and(|since_ms| now_ms - since_ms < WAIT_MAX_MS)
+            && self.results.len() < RESULTS_MAX
+            && unsaved.iter().all(|schedule| self.results.contains_key(&schedule.site))
+            && !grants.iter().any(|grant| self.results.contains_key(&grant.site.id))
+    }
+
+    pub(super) fn take(&mut self) -> Vec<RunMessage> {
+        std::mem::take(self).results.into_values().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use symphony_model::{run::RunResult, work::Running};
+
+    use super::*;
+
+    #[test]
+    fn a_result_waits_briefly_and_never_past_another_write_or_the_next_run_of_its_site() {
+        let mut held = HeldResults::default();
+        let run = Running { site: "lamp".into(), ..Running::default() };
+        held.add(
+            "Lamp",
+            &Ended { run, started_at_ms: Some(1), unchanged: Some(RunResult::default()), ..Ended::default() },
+            0,
+        );
+        let may_wait = |unsaved: &str, granted: &str, now_ms| {
+            let schedule = SiteSchedule { site: unsaved.into(), ..SiteSchedule::default() };
+            let grant =
+                json!({"site": {"id": granted, "name": ""}, "version": 1, "wanted_at_ms": 0, "is_large": false});
+            held.may_wait(&[&schedule], &[serde_json::from_value(grant).unwrap()], now_ms)
+        };
+
+        assert!(may_wait("lamp", "desk", 4_999));
+        assert!(!may_wait("lamp", "desk", 5_000));
+        assert!(!may_wait("desk", "desk", 0));
+        assert!(!may_wait("lamp", "lamp", 0));
+    }
+}
