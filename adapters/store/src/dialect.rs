@@ -140,6 +140,7 @@ static SQLITE: Dialect = Dialect {
         ("AS BYTEA", "AS BLOB"),
         ("json_agg(", "json_group_array("),
         ("json_build_array(", "json_array("),
+        ("json_build_object(", "json_object("),
         ("OVERRIDING SYSTEM VALUE", ""),
         ("gen_random_uuid()", "hex(randomblob(16))"),
     ],

@@ -10,6 +10,7 @@ use crate::{
     item::Item,
     run::RunResult,
     shop,
+    watchlist::ProductSummary,
 };
 
 /// What a shop or a feed is to the user.
@@ -131,6 +132,13 @@ impl Sources {
         let Some(facts) = self.sites.get_mut(site) else { return };
         facts.after_run = Staleness::after(&run, late_at_ms);
         facts.unread = run.unread.into_iter().map(|item| item.id).collect();
+    }
+
+    /// Takes the state of a tracked product, after its run. A run can succeed although its price is not to be trusted.
+    pub fn add_product(&mut self, site: &str, summary: &ProductSummary) {
+        if let Some(facts) = self.sites.get_mut(site).filter(|_| summary.is_unreadable()) {
+            facts.after_run = Some(Staleness::Unreadable);
+        }
     }
 
     /// Returns the names of the sites and feeds.

@@ -221,6 +221,11 @@ impl Product {
 }
 
 impl ProductSummary {
+    /// Returns whether the last check has failed, and the product is not gone.
+    pub(crate) fn is_unreadable(&self) -> bool {
+        self.failing.as_ref().is_some_and(|failing| !failing.is_gone)
+    }
+
     pub(super) fn cause(&self) -> Option<ProblemCause> {
         self.failing.as_ref().map(|failing| failing.failure.cause)
     }

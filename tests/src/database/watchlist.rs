@@ -23,6 +23,7 @@ use super::{
 promises![
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
+    a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
     a_watch_and_the_alert_of_its_product_are_one_alert,
 ];
 
@@ -55,7 +56,8 @@ impl Tracked {
     async fn check(&self, at_ms: i64, cause: Option<ProblemCause>) -> Vec<String> {
         let Self { database, store, token, site, rules } = self;
         let product = ProductResult { settings: site.hashes, failure: cause.map(Into::into), named_variant: None };
-        let result = &RunResult { finished_at_ms: at_ms, product: Some(product), ..RunResult::default() };
+        let result =
+            &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
         let message = &run(at_ms, &[], Some(result.clone()));
         let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
         let word = &|_, product: &ProductView, _: &_| text(format!("{:?}", product.health)).into();
@@ -86,6 +88,15 @@ async fn a_product_begins_with_the_history_of_its_item(url: String) {
     assert_eq!(store.product_histories(&["shop"]).await.unwrap()["shop"].steps.len(), 2);
     assert_eq!(store.product_labels().await.unwrap()["shop"].own_title, Some(product.title));
     assert_eq!(store.product_picture("shop").await.unwrap().as_deref(), Some("data:"));
+}
+
+async fn a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer(url: String) {
+    let tracked = Tracked::open(&url).await;
+    for (at_ms, cause) in [(10, Some(ProblemCause::PickLost)), (11, None)] {
+        tracked.check(at_ms, cause).await;
+        let sources = tracked.store.all_sources().await.unwrap();
+        assert_eq!(sources.staleness("shop", &item(1).id).is_some(), cause.is_some());
+    }
 }
 
 async fn a_repeated_result_is_one_check(url: String) {

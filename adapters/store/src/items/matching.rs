@@ -15,7 +15,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::items::sources;
-use crate::query::session::Session;
+use crate::query::session::{Rows, Session};
 use crate::query::value::{self, Values};
 
 /// The columns of a [`CandidateRow`].
@@ -115,13 +115,17 @@ async fn joined(
     session: &mut Session,
     ids: impl Iterator<Item = &String>,
 ) -> Result<HashMap<String, String>, DatabaseError> {
+    keys_by_item(session.run(JOINED, &[&value::keys(ids)?]).await?)
+}
+
+/// Reads rows of the table `matches`.
+pub(crate) fn keys_by_item(rows: Rows) -> Result<HashMap<String, String>, DatabaseError> {
     #[derive(Deserialize)]
     struct JoinedRow {
         item_id: String,
         product: String,
     }
-    let rows = session.run(JOINED, &[&value::keys(ids)?]).await?.all()?;
-    Ok(rows.into_iter().map(|JoinedRow { item_id, product }| (item_id, product)).collect())
+    Ok(rows.all()?.into_iter().map(|JoinedRow { item_id, product }| (item_id, product)).collect())
 }
 
 /// Returns by their ids the items that these numbers lead to. Those of `own_site` may be left out.

@@ -6,6 +6,7 @@ use symphony_model::{
     listing::sources::{SourceRole, Sources},
     records::Token,
     run::{Condition, RunResult},
+    watchlist::ProductSummary,
 };
 use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 
@@ -27,6 +28,16 @@ const TROUBLED_RUNS: &str = "
     SELECT name, result, overdue_at_ms FROM sites
     WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND result IS NOT NULL
     AND (condition <> $2 OR overdue_at_ms < $3 OR judged_at_ms <> stored_at_ms)";
+
+const TROUBLED_PRODUCTS: &str = "
+    SELECT name, summary FROM tracked_products
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND has_problem = 1";
+
+#[derive(Deserialize)]
+struct SummaryRow {
+    name: String,
+    summary: ProductSummary,
+}
 
 #[derive(Deserialize)]
 struct RoleRow {
@@ -84,6 +95,9 @@ pub(crate) async fn read(session: &mut Session, sites: Vec<String>) -> Result<So
     for RunRow { name, result, overdue_at_ms } in runs {
         let is_late = overdue_at_ms.is_some_and(|at_ms| at_ms < now_ms);
         sources.add_run(&name, result, is_late.then_some(now_ms));
+    }
+    for SummaryRow { name, summary } in session.run(TROUBLED_PRODUCTS, &[&names]).await?.all()? {
+        sources.add_product(&name, &summary);
     }
     Ok(sources)
 }

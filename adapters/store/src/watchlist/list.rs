@@ -10,15 +10,26 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::items::matching;
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;
 use crate::watchlist::row;
 
+/// The rows travel as one JSON array. The driver's work for 3,000 single rows takes longer than all the rest of a page.
 const SELECT: &str = "
-    SELECT product.name, own_title, summary, result_started_at_ms AS last_check_at_ms,
-        COALESCE(started_at_ms <> result_started_at_ms, false) AS is_running
+    SELECT CAST(json_agg(json_build_object(
+        'name', product.name, 'own_title', own_title, 'summary', json(summary), 'last_check_at_ms', result_started_at_ms,
+        'is_running', json(CASE WHEN started_at_ms <> result_started_at_ms THEN 'true' ELSE 'false' END))) AS TEXT) AS products
     FROM tracked_products AS product LEFT JOIN sites ON sites.name = product.name";
+
+const LABELS: &str = "
+    SELECT CAST(json_agg(json_build_object('name', name, 'url_key', url_key, 'shop', shop, 'own_title', own_title)) AS TEXT)
+    FROM tracked_products";
+
+const SOME_LABELS: &str = "
+    SELECT name, url_key, shop, own_title FROM tracked_products
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 /// Chooses the products with a problem, and those that may be overdue at the time `$1`.
 const SUSPECT: &str = "
@@ -72,9 +83,13 @@ impl Store {
 
     /// Returns the labels of all products by their names.
     pub async fn product_labels(&self) -> Result<HashMap<String, ProductLabel>, DatabaseError> {
-        let labels: Vec<ProductLabel> =
-            self.read("SELECT name, url_key, shop, own_title FROM tracked_products", &[]).await?.all()?;
+        let labels: Vec<ProductLabel> = self.read(LABELS, &[]).await?.value()?.unwrap_or_default();
         Ok(labels.into_iter().map(|label| (label.name.clone(), label)).collect())
+    }
+
+    /// Returns the labels of those `sites` that are or were products, by their names.
+    pub async fn labels_of_products(&self, sites: &[&str]) -> Result<HashMap<String, ProductLabel>, DatabaseError> {
+        self.read(SOME_LABELS, &[&value::keys(sites.iter())?]).await?.by_key()
     }
 
     /// Returns the histories of some products by their names.
@@ -110,8 +125,7 @@ impl Store {
 
     /// Returns the keys by which users have joined or parted items, by the ids of those.
     pub async fn joined_items(&self) -> Result<HashMap<String, String>, DatabaseError> {
-        let rows = self.read("SELECT item_id, product FROM matches", &[]).await?.all()?;
-        Ok(rows.into_iter().map(|JoinedRow { item_id, product }| (item_id, product)).collect())
+        matching::keys_by_item(self.read("SELECT item_id, product FROM matches", &[]).await?)
     }
 
     /// Returns the sites whose alerts wait for the summary of their run.
@@ -125,12 +139,6 @@ impl Store {
     }
 }
 
-#[derive(Deserialize)]
-struct JoinedRow {
-    item_id: String,
-    product: String,
-}
-
 pub(super) async fn rows(session: &mut Session, set: ProductSet<'_>) -> Result<Vec<ProductRow>, DatabaseError> {
     let (condition, values) = match set {
         ProductSet::All => ("", Values::new(&[])?),
@@ -139,5 +147,5 @@ pub(super) async fn rows(session: &mut Session, set: ProductSet<'_>) -> Result<V
         ProductSet::FailingAtShop(shop) => ("WHERE shop = $1 AND has_problem = 1", Values::new(&[&shop])?),
         ProductSet::Suspect(now_ms) => (SUSPECT, Values::new(&[&now_ms])?),
     };
-    session.run_composed(format!("{SELECT} {condition}"), values).await?.all()
+    Ok(session.run_composed(format!("{SELECT} {condition}"), values).await?.value()?.unwrap_or_default())
 }

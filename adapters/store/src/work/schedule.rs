@@ -1,5 +1,7 @@
 //! When each site is due. The table has the name `turns`.
 
+use std::collections::HashMap;
+
 use symphony_model::{records::Token, schedule::SiteSchedule};
 use symphony_protocols::sql::DatabaseError;
 
@@ -8,6 +10,10 @@ use crate::store::Store;
 use crate::write::Write;
 
 const SELECT: &str = "SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms FROM turns";
+
+const SELECT_SOME: &str = "
+    SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms FROM turns
+    WHERE site = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 const SAVE: &str = "
     INSERT INTO turns (site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms)
@@ -32,6 +38,11 @@ impl Store {
     /// Returns the schedules of all sites.
     pub async fn schedules(&self) -> Result<Vec<SiteSchedule>, DatabaseError> {
         self.read(SELECT, &[]).await?.all()
+    }
+
+    /// Returns the schedules of some sites, by their ids.
+    pub async fn schedules_of(&self, ids: &[&str]) -> Result<HashMap<String, SiteSchedule>, DatabaseError> {
+        self.read(SELECT_SOME, &[&value::keys(ids.iter())?]).await?.by_key()
     }
 
     /// Replaces the schedules of some sites. Without any, it writes nothing.

@@ -51,7 +51,10 @@ async fn close_summaries(web: &WebState, token: &Token, rounds: &mut Rounds) -> 
     for summary in &mut summaries {
         let mut mail = None;
         if summary.changes.total() > 0 && config.mails_runs(defined.has_rules()) {
-            let labels = Labels::read(database).await?;
+            let values = summary.changes.first.iter().map(|change| &change.values);
+            let rivals = values.flat_map(|values| values.undercuts.iter().chain(&values.undercut_by));
+            let sites: Vec<_> = rivals.map(|offer| offer.site.as_str()).chain([summary.site.as_str()]).collect();
+            let labels = Labels::read_some(database, &sites).await?;
             labels.apply_to_changes(&mut summary.changes.first);
             mail = Some(alerting.notices().run_summary(summary, labels.shop(&summary.site)));
         }

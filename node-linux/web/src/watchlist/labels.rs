@@ -5,12 +5,17 @@ use std::collections::HashMap;
 use symphony_model::{change::Change, item::Item};
 use symphony_store::{DatabaseError, ProductLabel, Store};
 
-/// The labels of all products that are or were tracked.
+/// The labels of products that are or were tracked.
 pub(crate) struct Labels(HashMap<String, ProductLabel>);
 
 impl Labels {
     pub(crate) async fn read(database: &Store) -> Result<Self, DatabaseError> {
         database.product_labels().await.map(Self)
+    }
+
+    /// Reads only the labels of some sites.
+    pub(crate) async fn read_some(database: &Store, sites: &[&str]) -> Result<Self, DatabaseError> {
+        database.labels_of_products(sites).await.map(Self)
     }
 
     /// Returns the shop of a product's site; none for another site.

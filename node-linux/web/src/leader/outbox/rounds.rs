@@ -62,7 +62,9 @@ impl Rounds {
         summaries: &[RunSummary],
     ) -> Result<bool, DatabaseError> {
         // A check ends in the schedule before its result is stored, so the rows are read second.
-        let schedules = database.schedules().await?;
+        let ids: Vec<_> =
+            defined.products.values().filter(|site| site.shop == shop).map(|site| site.id.as_str()).collect();
+        let schedules = database.schedules_of(&ids).await?;
         let rows = database.product_rows(ProductSet::AtShop(shop)).await?;
         let now_ms = database.now_ms().await?;
         let (held, others): (Vec<_>, Vec<_>) =
@@ -70,7 +72,6 @@ impl Rounds {
         let start_ms = held.iter().filter_map(|row| row.last_check_at_ms).min().unwrap_or_default();
         let round = self.0.entry(shop.to_owned()).or_insert(Round { start_ms, waiting_since: Instant::now() });
 
-        let schedules: HashMap<_, _> = schedules.iter().map(|schedule| (&schedule.site, schedule)).collect();
         let is_awaited = |row: &ProductRow| {
             let Some(site) = defined.product(&row.name).filter(|site| !site.is_paused) else { return false };
             schedules.get(&site.id).is_some_and(|schedule| row.is_awaited(site, schedule, round.start_ms..=now_ms))

@@ -98,7 +98,7 @@ async fn content(
     let now_ms = time::now_ms();
 
     let (offers, _) = same_product::read(&web.database, item).await?;
-    let labels = Labels::read(&web.database).await?;
+    let labels = Labels::read_some(&web.database, &[&item.site]).await?;
     let source = labels.shop(&item.site).unwrap_or(&item.site);
     let others = other_lines(web, item, &offers, view).await?;
     let chart = Chart { source, steps: &steps, others: &others, target: None, end_ms: None };
@@ -145,7 +145,8 @@ pub(crate) async fn other_lines(
         return Ok(OtherLines { lines: Vec::new(), switch });
     }
 
-    let labels = Labels::read(&web.database).await?;
+    let sites: Vec<_> = rivals.iter().map(|rival| rival.stored.item.site.as_str()).collect();
+    let labels = Labels::read_some(&web.database, &sites).await?;
     let mut lines = Vec::new();
     for rival in rivals {
         let site = &rival.stored.item.site;
