@@ -1,5 +1,6 @@
 //! Reads CSV and similar text, with semicolons, tabs, commas or vertical bars between the cells.
 
+mod joined_rows;
 mod quotes;
 
 use std::io::Read;
@@ -17,6 +18,9 @@ const SEPARATORS: [(u8, &str); 4] = [(b';', "semicolons"), (b'\t', "tabs"), (b',
 const REREAD_SIZE_MAX: usize = 256 << 20;
 
 const STRAY_MARK: &str = "it has a quotation mark that is not closed: remove it, or close it";
+
+const JOINED_ROWS: &str =
+    "a quotation mark seems to join it with the next lines: remove the mark, or the line breaks in its cell";
 
 /// Returns the separators that a text with this start may have.
 pub(crate) fn separators(head: &str) -> impl Iterator<Item = u8> + use<> {
@@ -74,7 +78,7 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
         }
         if !row.cells.is_empty() {
             row.width = split.width;
-            row.fault = split.is_damaged.then_some(STRAY_MARK);
+            row.fault = split.is_damaged.then_some(STRAY_MARK).or(split.seems_joined.then_some(JOINED_ROWS));
         }
         row.pass_to(visit)?;
         start += match rest.get(split.len..).unwrap_or_default() {

@@ -1,11 +1,13 @@
 //! Splits the start of a text into the cells of a row (RFC 4180), and finds stray quotation marks.
 //!
 //! A CSV parser forgives too much: a mark that is never closed joins rows, and gives one item the price of another.
+//! A row that is valid by the RFC is never split in another way.
 
 use std::borrow::Cow;
 
 use memchr::{memchr, memchr2, memchr3, memmem};
 
+use super::joined_rows::seem_joined;
 use crate::cell::COLUMNS_MAX;
 
 /// The cells of a row.
@@ -21,6 +23,8 @@ pub(crate) struct Split<'a> {
     pub(crate) examined_len: usize,
     /// Whether a quotation mark may have moved its cells.
     pub(crate) is_damaged: bool,
+    /// Whether it is valid, but one of its cells seems to hold other rows.
+    pub(crate) seems_joined: bool,
     /// Whether a quotation mark stands where the RFC allows none.
     is_irregular: bool,
 }
@@ -40,27 +44,20 @@ pub(crate) fn split(text: &[u8], separator: u8, usual_width: usize) -> Split<'_>
     let Some(first) = memchr2(b'\r', b'\n', all).and_then(|end| all.get(..end)) else { return row };
     let first = split_escaped(first, separator);
     let last = all.rsplit(|byte| b"\r\n".contains(byte)).next().unwrap_or_default();
-    if row.is_damaged || are_rows(&first, &split_escaped(last, separator), [row.width, usual_width], separator) {
+    let last = split_escaped(last, separator);
+
+    let have_width = |width| width > 1 && first.width == width && last.width == width;
+    let seems_joined = have_width(row.width) && seem_joined(all, &last, separator);
+    // The RFC gives all rows the same number of cells.
+    let fits_only_as_lines = row.width != usual_width && have_width(usual_width);
+    if row.is_damaged || fits_only_as_lines || (row.is_irregular && seems_joined) {
         return Split { examined_len: row.examined_len, is_damaged: true, ..first };
     }
-    row
+    Split { seems_joined, ..row }
 }
 
-/// Returns whether the first and the last line of a row are rather two rows, with an inch mark in the second.
-/// `widths` are the numbers of cells that a row is likely to have.
-fn are_rows(first: &Split<'_>, last: &Split<'_>, widths: [usize; 2], separator: u8) -> bool {
-    let is_amount = |text: &[u8]| {
-        let digits = text.iter().filter(|byte| byte.is_ascii_digit()).count();
-        digits > 0 && text.iter().filter(|byte| byte.is_ascii_alphabetic()).count() <= 3
-    };
-    let has_amount = |column| last.cells.iter().any(|(own, text)| *own == column && is_amount(text));
-    // Sentences have commas, so their number alone may be chance.
-    let is_alike = (separator != b',' && first.width > 2)
-        || first.cells.iter().any(|(column, text)| is_amount(text) && has_amount(*column));
-    first.width > 1 && first.width == last.width && widths.contains(&first.width) && is_alike
-}
-
-fn split_escaped(text: &[u8], separator: u8) -> Split<'_> {
+/// Returns the first row of a text, with the kind of escapes that fits it.
+pub(super) fn split_escaped(text: &[u8], separator: u8) -> Split<'_> {
     let row = split_with(text, separator, Escape::Doubled);
     if row.is_irregular && memmem::find(text.get(..row.len).unwrap_or_default(), b"\\\"").is_some() {
         let other = split_with(text, separator, Escape::Backslash);
