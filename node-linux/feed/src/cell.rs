@@ -1,6 +1,6 @@
 //! Cells and rows, which the readers of all formats produce, and the visitor that receives them.
 
-use std::{borrow::Cow, ops::ControlFlow};
+use std::{borrow::Cow, ops::ControlFlow, sync::Arc};
 
 use symphony_extract::locale::Sign;
 
@@ -11,6 +11,9 @@ pub(crate) const COLUMNS_MAX: usize = 256;
 
 /// The size of a row from which the texts of its cells are cut, in bytes. Such a row is too large to become an item.
 const CUT_SIZE: usize = 96 * 1024;
+
+/// The largest share by which rounding may change a price. 0.0149, shown as 0.01, would lose a third.
+const ROUNDING_MAX: f64 = 0.005;
 
 /// The text of a formula without a result.
 pub(crate) const NO_RESULT: &str = "#FORMULA";
@@ -26,6 +29,8 @@ pub(crate) struct Cell {
     pub(crate) is_number: bool,
     /// The currency that its format shows.
     pub(crate) sign: Option<Sign>,
+    /// The text that its format shows beside the number, if that is more than a currency: `€/100 m`.
+    pub(crate) label: Option<Arc<str>>,
     /// The decimal places that its format shows. The text has all of them: see [`Self::rounded`].
     pub(crate) places: Option<u8>,
     /// Whether its format shows it as a percentage. The text of 15 % is `0.15`.
@@ -106,19 +111,27 @@ impl Cell {
         Self { text: line, ..Self::default() }
     }
 
-    /// Returns the text, rounded to the places that the format shows, unless that makes it zero.
-    pub(crate) fn rounded(&self) -> Cow<'_, str> {
-        let rounded = self.places.and_then(|places| {
-            let (whole, fraction) = self.text.split_once('.')?;
-            // Digits are rounded, because 1.005 is less than that as a float.
-            let tenths: u64 = format!("{whole}{}", fraction.get(..=usize::from(places))?).parse().ok()?;
-            let units = Some(tenths.checked_add(5)? / 10).filter(|units| *units > 0)?;
-            let digits = format!("{units:0>len$}", len = usize::from(places) + 1);
-            let (whole, fraction) = digits.split_at_checked(digits.len() - usize::from(places))?;
-            Some(if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction}") })
-        });
-        rounded.map_or(Cow::Borrowed(&self.text), Cow::Owned)
+    /// Returns the text, rounded to the places that the format shows, but to no fewer than `places_min`.
+    ///
+    /// A number that this would change by more than [`ROUNDING_MAX`] keeps all of its places.
+    pub(crate) fn rounded(&self, places_min: usize) -> Cow<'_, str> {
+        let is_close = |rounded: &String| match (rounded.parse::<f64>(), self.text.parse::<f64>()) {
+            (Ok(rounded), Ok(exact)) => (rounded - exact).abs() <= exact * ROUNDING_MAX,
+            _ => false,
+        };
+        let rounded = self.places.and_then(|shown| round(&self.text, places_min.max(shown.into())));
+        rounded.filter(is_close).map_or(Cow::Borrowed(&self.text), Cow::Owned)
     }
+}
+
+/// Rounds the digits of a number, because 1.005 is less than that as a float. Returns none if it has no further places.
+fn round(number: &str, places: usize) -> Option<String> {
+    let (whole, fraction) = number.split_once('.')?;
+    let tenths: u64 = format!("{whole}{}", fraction.get(..=places)?).parse().ok()?;
+    let units = tenths.checked_add(5)? / 10;
+    let digits = format!("{units:0>len$}", len = places + 1);
+    let (whole, fraction) = digits.split_at_checked(digits.len() - places)?;
+    Some(if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction}") })
 }
 
 /// Returns the ASCII character for one of full width, and any other as it is.
@@ -163,6 +176,13 @@ impl Row {
             *place = cell;
         }
         Ok(())
+    }
+
+    /// Empties the cell of a column.
+    pub(crate) fn remove(&mut self, column: usize) {
+        let removed = self.cells.get_mut(column).map(std::mem::take).unwrap_or_default();
+        self.size = self.size.saturating_sub(removed.text.len());
+        while self.cells.pop_if(|cell| cell.text.is_empty()).is_some() {}
     }
 
     /// Shows the row to a visitor unless it is empty, and clears it.

@@ -13,6 +13,7 @@ pub(crate) enum Doubt {
     NoPrice,
     OtherPrice,
     Bulk,
+    Label,
     Rounded,
     Hidden,
     Charge,
@@ -45,7 +46,8 @@ impl Doubt {
             Self::Bulk => {
                 "the unit may be 100 or 1,000 pieces: set `columns.price_unit` to divide by it, or `price_per = 1`"
             }
-            Self::Rounded => "the price is rounded to the places that its cell shows",
+            Self::Label => "the price's number format may name a unit: set `price_per` to its pieces, or to 1",
+            Self::Rounded => "the price is rounded to the places of its cell or currency",
             Self::Hidden => "hidden rows are read like the others",
             Self::Charge => "a note with an amount, such as a charge, is left out",
             Self::Scale => "a note says that prices are in cents or for several pieces: set `price_per` to divide them",

@@ -33,7 +33,7 @@ impl Currency {
     }
 
     /// Returns the number of decimal digits.
-    pub(crate) fn minor_digits(self) -> usize {
+    pub fn minor_digits(self) -> usize {
         match self.0 {
             "CLP" | "ISK" | "JPY" | "KRW" | "PYG" | "UGX" | "VND" | "XAF" | "XOF" | "XPF" => 0,
             "BHD" | "IQD" | "JOD" | "KWD" | "LYD" | "OMR" | "TND" => 3,

@@ -9,6 +9,7 @@ mod excel_xml;
 mod grid;
 pub(crate) mod html;
 mod number;
+mod number_format;
 mod ods;
 mod ods_styles;
 mod rich_text;

@@ -22,7 +22,7 @@ use crate::{
     remarks::Doubt,
     values::{
         identifier::{gtin, intact},
-        price::{Price, Unit, amount_of, has_amount, sign_of},
+        price::{Price, Unit, amount_of, has_amount, has_unclear_label, sign_of},
         stock,
     },
     vocabulary::price_heading::{Scale, pieces_of_unit, starts_suffix},
@@ -232,7 +232,9 @@ impl Layout {
                 .transpose()?;
             let is_per = |cell: &&Cell| cell.text.split(' ').next().is_some_and(starts_suffix);
             let in_words = || pieces_of_unit(&row.cell(choice.sales_unit?).filter(is_per)?.text);
-            let in_cell = price.unit.map(|unit| unit.divisor).filter(|it| *it > 1);
+            let is_in_cents = price.unit == Some(Unit::CENT);
+            let in_cell = price.unit.map(|unit| unit.divisor).filter(|it| *it > 1 && !is_in_cents);
+            scale.is_in_cents |= is_in_cents;
             scale.per = in_cell.or(in_column).or_else(in_words).or(scale.per);
         }
         Ok(scale)
@@ -311,7 +313,9 @@ impl Layout {
         doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
         if let Some((column, price)) = price {
             doubt(Doubt::Currency, !price.is_certain);
-            doubt(Doubt::Rounded, row.cell(column).is_some_and(|cell| cell.rounded() != cell.text));
+            doubt(Doubt::Rounded, price.is_rounded);
+            let is_scale_set = self.price.as_ref().is_some_and(|it| it.is_scale_set);
+            doubt(Doubt::Label, !is_scale_set && row.cell(column).is_some_and(has_unclear_label));
             doubt(Doubt::Bulk, self.has_bulk_unit(row));
             doubt(Doubt::OtherPrice, self.price.as_ref().is_some_and(|it| it.fallback == Some(column)));
             if let Some(Unit { text: unit, divisor: 1 }) = price.unit {

@@ -8,13 +8,16 @@ use crate::{
     cell::{Cell, NOT_COMPUTED, Row},
     refusal::excerpt,
     vocabulary::{
-        price_heading::{pieces_of_suffix, starts_suffix},
+        price_heading::{currency_in, pieces_of_suffix, starts_suffix},
         says_no_price,
     },
 };
 
 /// Longest text that is read as a price, in bytes.
 const PRICE_SIZE_MAX: usize = 80;
+
+/// The words after an amount in cents.
+const CENTS: [&str; 5] = ["cents", "cent", "Cent", "ct", "¢"];
 
 /// A price as a cell has it.
 pub(crate) struct CellPrice<'c> {
@@ -26,7 +29,7 @@ pub(crate) struct CellPrice<'c> {
 }
 
 /// The unit after an amount, such as `100 m` in `12.50/100 m`.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Unit<'c> {
     pub(crate) text: &'c str,
     /// The amount is divided by this to give the price of one piece.
@@ -56,7 +59,18 @@ pub(crate) struct PriceColumn {
 pub(crate) struct Price<'c> {
     pub(crate) money: Money,
     pub(crate) is_certain: bool,
+    pub(crate) is_rounded: bool,
     pub(crate) unit: Option<Unit<'c>>,
+}
+
+impl<'c> Unit<'c> {
+    /// The unit of an amount in cents.
+    pub(crate) const CENT: Self = Self { text: "", divisor: 100 };
+
+    /// Reads what follows a price, such as `/100 m`.
+    fn parse(suffix: &'c str) -> Option<Self> {
+        Some(Self { text: suffix.trim_start_matches(['/', ' ']), divisor: pieces_of_suffix(suffix)? })
+    }
 }
 
 impl PriceStatistics {
@@ -129,9 +143,15 @@ impl PriceColumn {
         let Some(currency) = exact.or(usual).or_else(|| stated().next().is_none().then_some(Currency::UNKNOWN)) else {
             return Err(format!("{:?} has another currency than the row's column of currencies: correct one", text()));
         };
+
+        // Only the currency tells how far a number may be rounded.
+        let rounded = cell.rounded(currency.minor_digits());
+        let number = cell.is_number.then(|| Amount::from_number(&rounded)?.value(None));
+        let amount = number.flatten().unwrap_or(amount);
         Ok(Some(Price {
             money: Money { amount, currency: currency.code().to_owned() },
             is_certain: exact.is_some(),
+            is_rounded: rounded != cell.text,
             unit,
         }))
     }
@@ -164,29 +184,56 @@ pub(crate) fn amount_of(cell: &Cell) -> Option<CellPrice<'_>> {
     if cell.is_percent || cell.text.len() > PRICE_SIZE_MAX {
         return None;
     } else if cell.is_number {
-        let text = cell.rounded();
-        let places = cell.places.map_or_else(|| places(&text), |shown| usize::from(shown).max(places(&text)));
-        return Some(CellPrice { amount: Amount::from_number(&text)?, sign: cell.sign, places, unit: None });
+        return amount_of_number(cell);
     }
 
     // A star points to a footnote.
     let text = cell.text.trim_end_matches(['*', ' ']);
     let digit = text.find(|char: char| char.is_ascii_digit())?;
     let in_cents = || {
-        let number = ["cents", "cent", "Cent", "ct", "¢"].iter().find_map(|unit| text.strip_suffix(unit))?;
-        Some(CellPrice {
-            unit: Some(Unit { text: "", divisor: 100 }),
-            ..split(number.trim_end()).filter(|it| it.sign.is_none())?
-        })
+        let number = CENTS.iter().find_map(|unit| text.strip_suffix(unit))?;
+        Some(CellPrice { unit: Some(Unit::CENT), ..split(number.trim_end()).filter(|it| it.sign.is_none())? })
     };
     split(text).or_else(in_cents).or_else(|| {
-        let mut gaps = text.match_indices(['/', ' ']).filter(|(at, _)| *at > digit).map(|(at, _)| text.split_at(at));
-        let starts = |rest: &str| rest.starts_with('/') || rest.split_whitespace().next().is_some_and(starts_suffix);
-        let (price, suffix) = gaps.find(|(_, rest)| starts(rest))?;
+        let (price, suffix) = split_suffix(text, digit)?;
         let written = split(price.trim_end_matches(['*', ' ']))?;
-        let unit = Unit { text: suffix.trim_start_matches(['/', ' ']), divisor: pieces_of_suffix(suffix)? };
-        Some(CellPrice { unit: Some(unit), ..written })
+        Some(CellPrice { unit: Some(Unit::parse(suffix)?), ..written })
     })
+}
+
+/// Returns whether the format of a number shows a text that is not understood, and may change the price.
+pub(crate) fn has_unclear_label(cell: &Cell) -> bool {
+    let has_meaning = |char: char| char.is_alphanumeric() || matches!(char, '%' | '‰');
+    cell.label.as_deref().is_some_and(|label| label.contains(has_meaning) && read_label(label).1.is_none())
+}
+
+fn amount_of_number(cell: &Cell) -> Option<CellPrice<'_>> {
+    let text = cell.rounded(Currency::UNKNOWN.minor_digits());
+    let places = places(&text).max(cell.places.unwrap_or_default().into());
+    let (sign, unit) = cell.label.as_deref().map(read_label).unwrap_or_default();
+    Some(CellPrice { amount: Amount::from_number(&text)?, sign: cell.sign.or(sign), places, unit })
+}
+
+/// Returns the currency and the unit in the text of a number format, such as `€/100 m`.
+fn read_label(label: &str) -> (Option<Sign>, Option<Unit<'_>>) {
+    if CENTS.contains(&label) {
+        return (None, Some(Unit::CENT));
+    }
+    let parts = if is_suffix(label) { Some(("", label)) } else { split_suffix(label, 0) };
+    let sign = parts.and_then(|(before, _)| Sign::whole(before.trim()));
+    let unit =
+        parts.filter(|(before, _)| before.is_empty() || sign.is_some()).and_then(|(_, suffix)| Unit::parse(suffix));
+    (sign.or_else(|| currency_in(label)), unit)
+}
+
+/// Splits a text before the first suffix, such as `/kg` or ` net`, that starts after a place.
+fn split_suffix(text: &str, after: usize) -> Option<(&str, &str)> {
+    let gaps = text.match_indices(['/', ' ']).filter(|(at, _)| *at > after);
+    gaps.map(|(at, _)| text.split_at(at)).find(|(_, rest)| is_suffix(rest))
+}
+
+fn is_suffix(text: &str) -> bool {
+    text.starts_with('/') || text.split_whitespace().next().is_some_and(starts_suffix)
 }
 
 fn places(number: &str) -> usize {

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{
     Contents,
     grid::{Grid, Span},
-    number::{Epoch, Format, Style},
+    number::{Epoch, Style},
+    number_format::Format,
     rich_text::{RichText, TextStyle},
 };
 use crate::{
@@ -51,13 +52,13 @@ impl ExcelXml {
             match token {
                 Token::Open("Style", tag) => {
                     name = tag.get("ID").unwrap_or_default().into_owned();
-                    style = tag.get("Parent").and_then(|parent| styles.get(&*parent).copied()).unwrap_or_default();
+                    style = tag.get("Parent").and_then(|parent| styles.get(&*parent).cloned()).unwrap_or_default();
                 }
                 Token::Open("Font", tag) => style.is_struck = tag.is("StrikeThrough"),
                 Token::Open("NumberFormat", tag) => style.format = format(&tag.get("Format").unwrap_or_default()),
                 Token::Close("Style") => {
-                    contents.budget.take_entry(&[&name])?;
-                    styles.insert(std::mem::take(&mut name), style);
+                    contents.budget.take_entry(&[&name, style.format.label.as_deref().unwrap_or_default()])?;
+                    styles.insert(std::mem::take(&mut name), std::mem::take(&mut style));
                 }
                 Token::Open("Worksheet", tag) => contents.add_sheet(&tag.get("Name").unwrap_or_default(), false)?,
                 Token::Text("SheetHidden" | "SheetVeryHidden") => {
@@ -86,7 +87,7 @@ impl ExcelXml {
 
 impl XmlSheet {
     fn add(&mut self, token: Token<'_>, styles: &BTreeMap<String, Style>, grid: &mut Grid<'_>) -> Step {
-        let style = |tag: Tag<'_>| tag.get("StyleID").and_then(|name| styles.get(&*name).copied());
+        let style = |tag: Tag<'_>| tag.get("StyleID").and_then(|name| styles.get(&*name).cloned());
         let column = |tag: Tag<'_>| tag.number::<usize>("Index").and_then(|number| number.checked_sub(1));
         match (token, self.text_styles.last().copied()) {
             (Token::Text(text), Some(text_style)) => self.text.push(text, text_style)?,
@@ -103,8 +104,8 @@ impl XmlSheet {
             }
             (Token::Open("Cell", tag), _) => {
                 self.column = column(tag).unwrap_or(self.column);
-                let column_style = self.column_styles.get(self.column).copied();
-                self.style = style(tag).or(self.row_style).or(column_style).unwrap_or_default();
+                let column_style = self.column_styles.get(self.column).cloned();
+                self.style = style(tag).or_else(|| self.row_style.clone()).or(column_style).unwrap_or_default();
                 let further = |name| tag.number(name).unwrap_or_default();
                 self.span = Span { down: further("MergeDown"), right: further("MergeAcross") };
                 self.has_formula = tag.get("Formula").is_some();
@@ -119,7 +120,8 @@ impl XmlSheet {
                 self.rows = tag.number("Span").unwrap_or(0_u32).saturating_add(1);
                 grid.start_row(tag.number("Index").unwrap_or(grid.number().saturating_add(1)), tag.is("Hidden"))?;
             }
-            (Token::Close("Row"), _) => grid.end_row(self.rows)?,
+            // The next row may have the same index, and replace cells of this one.
+            (Token::Close("Row"), _) if self.rows > 1 => grid.end_row(self.rows)?,
             (Token::Open("Column", tag), _) => {
                 let first = column(tag).unwrap_or(self.column_styles.len()).min(COLUMNS_MAX);
                 let last = first.saturating_add(tag.number("Span").unwrap_or_default()).min(COLUMNS_MAX);
@@ -129,14 +131,17 @@ impl XmlSheet {
                     grid.hide(first..=last);
                 }
             }
-            (Token::Close("Table" | "Worksheet"), _) => return Err(Stop::Enough),
+            (Token::Close("Table" | "Worksheet"), _) => {
+                grid.end_row(1)?;
+                return Err(Stop::Enough);
+            }
             _ => {}
         }
         Ok(())
     }
 
     fn take_cell(&mut self) -> Cell {
-        let style = self.style;
+        let style = &self.style;
         let cell = self.text.take_cell(self.style.is_struck);
         match self.kind.take().as_deref() {
             None | Some("Number") if self.has_formula && cell.text.is_empty() => style.no_result(),
@@ -153,6 +158,8 @@ fn format(code: &str) -> Format {
     Format::parse(match code {
         "Fixed" | "Standard" | "Currency" => "0.00",
         "Euro Currency" => "0.00 €",
+        "Short Time" | "Medium Time" | "Long Time" => "h:mm",
+        "General Date" => "yyyy",
         "Percent" => "0%",
         "General Number" | "Scientific" | "Yes/No" | "True/False" | "On/Off" => "",
         code => code,

@@ -67,7 +67,8 @@ impl<'a> Grid<'a> {
     /// Ends the current row, unless it has this number.
     pub(super) fn start_row(&mut self, number: u32, is_hidden: bool) -> Step {
         if number < self.row.number {
-            return Err(Refusal::damaged("its rows are out of order").into());
+            let remedy = "open the file in a spreadsheet, and save it again";
+            return Err(Refusal(format!("row {number} is out of order, or written twice: {remedy}")).into());
         }
         if number > self.row.number {
             self.end_row(1)?;
@@ -78,8 +79,13 @@ impl<'a> Grid<'a> {
         Ok(())
     }
 
-    /// Adds a cell to the current row, unless it is empty or a merged cell covers it.
+    /// Adds a cell to the current row, unless it is empty or a merged cell covers it. It replaces an earlier one.
     pub(super) fn set(&mut self, column: usize, mut cell: Cell, span: Span) -> Step {
+        if self.row.cell(column).is_some() {
+            self.row.remove(column);
+            self.merged.remove(&column);
+        }
+
         let covers = |(left, merged): (&usize, &MergedCell)| column - left <= merged.cell.columns_merged.into();
         if cell.text.is_empty() || self.merged.range(..=column).next_back().is_some_and(covers) {
             return Ok(());

@@ -184,7 +184,8 @@ impl OdsSheet<'_, '_> {
             "number-columns-spanned",
         ]);
         let own = own.map(|name| self.styles.cell_style(&name));
-        let mut style = own.or(self.row_style).or(self.column_styles.get(self.column).copied()).unwrap_or_default();
+        let mut style =
+            own.or_else(|| self.row_style.clone()).or(self.column_styles.get(self.column).cloned()).unwrap_or_default();
         if kind.as_deref() == Some("currency") {
             let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::from_currency);
             style.format.sign = currency.or(style.format.sign);

@@ -2,10 +2,9 @@
 
 use std::{collections::BTreeMap, iter::successors};
 
-use symphony_extract::locale::Sign;
-
 use super::{
-    number::{Format, Style},
+    number::Style,
+    number_format::{DIGITS_MAX, Format},
     rich_text::TextStyle,
 };
 use crate::{
@@ -23,7 +22,7 @@ const PARENTS_MAX: usize = 10;
 #[derive(Default)]
 pub(super) struct Styles {
     styles: BTreeMap<String, NamedStyle>,
-    formats: BTreeMap<String, Format>,
+    formats: BTreeMap<String, NamedFormat>,
     /// The style that is being read.
     style: Option<(String, NamedStyle)>,
     /// The format that is being read.
@@ -35,6 +34,20 @@ struct OpenFormat {
     format: Format,
     /// The text around the number, such as `€`.
     shown: String,
+    positive: Option<Section>,
+}
+
+/// A format with sections, such as `0.00;-0.00;0`, is its last section, and refers to the others (16.3).
+struct NamedFormat {
+    format: Format,
+    positive: Option<Section>,
+}
+
+/// The first section of a format that applies to positive numbers.
+struct Section {
+    name: String,
+    /// Whether it applies to all of them.
+    is_for_all: bool,
 }
 
 #[derive(Default)]
@@ -72,24 +85,33 @@ impl Styles {
                 style.hides_sheet = tag.get("display").as_deref() == Some("false");
             }
             (Token::Close("style"), ..) => self.styles.extend(self.style.take()),
-            (Token::Open("number-style" | "currency-style", tag), ..) => {
+            (Token::Open("number-style" | "currency-style" | "text-style", tag), ..) => {
                 let name = tag.get("name").unwrap_or_default();
                 budget.take_entry(&[&name])?;
-                self.format =
-                    Some(OpenFormat { name: name.into_owned(), format: Format::default(), shown: String::new() });
+                self.format = Some(OpenFormat {
+                    name: name.into_owned(),
+                    format: Format::default(),
+                    shown: String::new(),
+                    positive: None,
+                });
             }
             (Token::Open("number", tag), _, Some(OpenFormat { format, .. })) => {
                 format.places = tag.number("decimal-places").filter(|_| tag.get("display-factor").is_none());
                 let digits = tag.number::<u8>("min-integer-digits").filter(|_| format.places.unwrap_or(0) == 0);
-                format.digits = digits.unwrap_or_default().min(30);
+                format.digits = digits.unwrap_or_default().min(DIGITS_MAX);
+            }
+            (Token::Open("map", tag), _, Some(OpenFormat { positive: positive @ None, .. })) => {
+                let name = tag.get("apply-style-name").unwrap_or_default();
+                budget.take_entry(&[&name])?;
+                *positive = Section::parse(&name, &tag.get("condition").unwrap_or_default());
             }
             (Token::Text(text), _, Some(OpenFormat { shown, .. })) => append(shown, text)?,
-            (Token::Close("number-style" | "currency-style"), ..) => {
-                if let Some(OpenFormat { name, format, shown }) = self.format.take() {
-                    let shown = shown.replace(['.', ',', '-', '(', ')'], "");
-                    let sign = Sign::whole(shown.trim());
-                    let is_percent = shown.trim() == "%";
-                    self.formats.insert(name, Format { sign, is_percent, ..format });
+            (Token::Close("number-style" | "currency-style" | "text-style"), ..) => {
+                if let Some(OpenFormat { name, format, shown, positive }) = self.format.take() {
+                    budget.take(shown.len())?;
+                    let format =
+                        Format { digits: format.digits, places: format.places, ..Format::from_shown_text(&shown) };
+                    self.formats.insert(name, NamedFormat { format, positive });
                 }
             }
             _ => {}
@@ -101,7 +123,7 @@ impl Styles {
     pub(super) fn cell_style(&self, name: &str) -> Style {
         let format = self.chain(name).find_map(|style| style.format.as_ref()).and_then(|name| self.formats.get(name));
         Style {
-            format: format.copied().unwrap_or_default(),
+            format: format.map(|format| self.for_positive_numbers(format)).unwrap_or_default(),
             is_struck: self.text_style(name) == Some(TextStyle::Struck),
         }
     }
@@ -115,7 +137,29 @@ impl Styles {
         self.chain(name).any(|style| style.hides_sheet)
     }
 
+    fn for_positive_numbers(&self, last: &NamedFormat) -> Format {
+        let Some(section) = &last.positive else { return last.format.clone() };
+        let Some(NamedFormat { format, .. }) = self.formats.get(&section.name) else {
+            return Format { places: None, ..last.format.clone() };
+        };
+        // Other leading zeros would give items other ids.
+        Format { digits: last.format.digits, places: format.places.filter(|_| section.is_for_all), ..format.clone() }
+    }
+
     fn chain(&self, name: &str) -> impl Iterator<Item = &NamedStyle> {
         successors(self.styles.get(name), |style| self.styles.get(style.parent.as_ref()?)).take(PARENTS_MAX)
+    }
+}
+
+impl Section {
+    /// Reads a condition such as `value()>=0`. Returns none if no positive number meets it.
+    fn parse(name: &str, condition: &str) -> Option<Self> {
+        let is_for_all = match condition.replace(' ', "").trim_start_matches("value()") {
+            "<0" | "<=0" | "=0" => return None,
+            ">0" | ">=0" | "!=0" | "<>0" => true,
+            // LibreOffice compares with the largest float if the only other section is for texts.
+            other => other.starts_with("<=1.79") && other.ends_with("308"),
+        };
+        Some(Self { name: name.to_owned(), is_for_all })
     }
 }

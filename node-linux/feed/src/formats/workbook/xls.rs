@@ -14,7 +14,8 @@ use super::{
     Contents,
     biff::Records,
     grid::{CellRef, Grid, Spans},
-    number::{Epoch, Format, Style},
+    number::{Epoch, Style},
+    number_format::Format,
     password,
     rich_text::{RichText, TextStyle, Texts},
 };
@@ -178,7 +179,7 @@ impl Globals {
             }
         }
         for (font, id) in styles {
-            let format = formats.get(&id).copied().unwrap_or_else(|| Format::built_in(id.into()));
+            let format = formats.get(&id).cloned().unwrap_or_else(|| Format::built_in(id.into()));
             let is_struck = fonts.get(usize::from(font)) == Some(&TextStyle::Struck);
             contents.budget.push(&mut shared.styles, Style { format, is_struck })?;
         }
@@ -301,7 +302,7 @@ impl XlsSheet {
     fn visit(&self, shared: &Globals, grid: &mut Grid<'_>) -> Step {
         self.hidden_columns.iter().for_each(|columns| grid.hide(columns.clone()));
         for (CellHeader { row, column, style }, value) in &self.cells {
-            let style = shared.styles.get(usize::from(*style)).copied().unwrap_or_default();
+            let style = shared.styles.get(usize::from(*style)).cloned().unwrap_or_default();
             let cell = match *value {
                 CellValue::Number(bytes) => style.number(f64::from_le_bytes(bytes), shared.epoch),
                 CellValue::SharedText(place) => shared.texts.cell(place, style.is_struck)?,

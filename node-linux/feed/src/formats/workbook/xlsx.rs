@@ -7,7 +7,8 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 use super::{
     Contents,
     grid::{CellRef, Grid, Spans},
-    number::{Epoch, Format, Style},
+    number::{Epoch, Style},
+    number_format::Format,
     rich_text::{RichText, TextStyle, Texts},
 };
 use crate::{
@@ -182,12 +183,12 @@ impl OpenCell {
                 _ => {}
             }
         }
-        self.style = shared.styles.get(style).copied().unwrap_or_default();
+        self.style = shared.styles.get(style).cloned().unwrap_or_default();
         row
     }
 
     fn end(&mut self, shared: &Shared) -> Result<Cell, Refusal> {
-        let style = self.style;
+        let style = &self.style;
         let value = self.value.trim();
         Ok(match self.kind.as_str() {
             _ if self.runs.text.len() > 0 => self.runs.text.take_cell(style.is_struck),
@@ -265,8 +266,9 @@ fn read_styles(zip: &mut Zip, part: &str, budget: &mut MemoryBudget) -> Result<V
             }
             (_, Token::Close(name)) if name == section => section = "",
             ("numFmts", Token::Open("numFmt", tag)) => {
-                budget.take_entry(&[])?;
-                formats.insert(tag.number("numFmtId"), Format::parse(&tag.get("formatCode").unwrap_or_default()));
+                let code = tag.get("formatCode").unwrap_or_default();
+                budget.take_entry(&[&code])?;
+                formats.insert(tag.number("numFmtId"), Format::parse(&code));
             }
             ("fonts", Token::Open("font", _)) => budget.push(&mut struck_fonts, false)?,
             ("fonts", Token::Open("strike", tag)) => {
@@ -274,7 +276,7 @@ fn read_styles(zip: &mut Zip, part: &str, budget: &mut MemoryBudget) -> Result<V
             }
             ("cellXfs", Token::Open("xf", tag)) => {
                 let id = tag.number("numFmtId");
-                let format = formats.get(&id).copied().or_else(|| id.map(Format::built_in)).unwrap_or_default();
+                let format = formats.get(&id).cloned().or_else(|| id.map(Format::built_in)).unwrap_or_default();
                 let is_struck = tag.number::<usize>("fontId").and_then(|font| struck_fonts.get(font)) == Some(&true);
                 budget.push(&mut styles, Style { format, is_struck })?;
             }

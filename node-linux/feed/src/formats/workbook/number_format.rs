@@ -1,0 +1,177 @@
+//! Parses the code of a number format, such as `#,##0.00 "€"` (ECMA-376, part 1, 18.8.31).
+
+use std::sync::Arc;
+
+use symphony_extract::locale::Sign;
+
+/// Longest code of a format, in characters.
+const CODE_LEN_MAX: usize = 255;
+
+/// Most digits to which a number is filled with zeros.
+pub(super) const DIGITS_MAX: u8 = 30;
+
+/// What a number format adds to a number.
+#[derive(Clone, Default)]
+pub(super) struct Format {
+    pub(super) sign: Option<Sign>,
+    /// The text beside the number, if that is more than a currency.
+    pub(super) label: Option<Arc<str>>,
+    /// Digits to which it is filled with leading zeros.
+    pub(super) digits: u8,
+    pub(super) places: Option<u8>,
+    pub(super) is_percent: bool,
+    pub(super) time: Option<TimeFormat>,
+}
+
+/// How a number of days is shown.
+#[derive(Clone, Copy)]
+pub(super) enum TimeFormat {
+    Date,
+    /// Such as `h:mm`.
+    Clock,
+    /// Such as `[h]:mm`, whose hours go beyond 24.
+    Duration,
+}
+
+/// The section of a code for positive numbers.
+#[derive(Default)]
+struct Section {
+    /// What is shown as it is.
+    shown: String,
+    /// What may stand for a part of the number, in lower case.
+    pattern: String,
+    has_condition: bool,
+    is_duration: bool,
+}
+
+impl Format {
+    /// Returns a format that a workbook need not define (18.8.30).
+    pub(super) fn built_in(id: u32) -> Self {
+        Self::parse(match id {
+            1 | 3 | 5 | 6 | 37 | 38 | 41 | 42 => "0",
+            2 | 4 | 7 | 8 | 39 | 40 | 43 | 44 => "0.00",
+            9 | 10 => "0%",
+            18..=21 | 32 | 33 | 45 | 47 => "h:mm",
+            46 => "[h]:mm",
+            14..=17 | 22 | 27..=31 | 34..=36 | 50..=58 => "yyyy",
+            _ => "",
+        })
+    }
+
+    /// Reads a code such as `00000`, `0.00 "€/100 m"` or `[$€-407] 0.00`.
+    pub(super) fn parse(code: &str) -> Self {
+        let section = Section::parse(code);
+        if let Some(time) = section.time() {
+            return Self { time: Some(time), ..Self::default() };
+        }
+
+        let format = Self::from_shown_text(&section.shown);
+        let is_percent = format.is_percent || section.pattern.contains('%');
+        let positive = code.split(';').next().unwrap_or_default();
+        let zeros = if positive.bytes().all(|byte| byte == b'0') { positive.len() } else { 0 };
+        Self {
+            digits: u8::try_from(zeros).unwrap_or(u8::MAX).min(DIGITS_MAX),
+            places: section.places().filter(|_| !is_percent),
+            is_percent,
+            ..format
+        }
+    }
+
+    /// Returns the format that shows this text beside a number.
+    pub(super) fn from_shown_text(shown: &str) -> Self {
+        let is_ornament = |char: char| ".,'-–—+()@".contains(char);
+        let bare = shown.replace(is_ornament, "");
+        let bare = bare.trim();
+        let words: Vec<_> = shown.split_whitespace().filter(|word| !word.chars().all(is_ornament)).collect();
+        let label: String = words.join(" ").trim_start_matches(is_ornament).chars().take(CODE_LEN_MAX).collect();
+
+        let sign = Sign::whole(bare).or_else(|| Sign::whole(&label));
+        let is_percent = bare == "%";
+        let has_label = sign.is_none() && !is_percent && !label.is_empty();
+        Self { sign, is_percent, label: has_label.then(|| label.into()), ..Self::default() }
+    }
+}
+
+impl Section {
+    fn parse(code: &str) -> Self {
+        let code: String = code.chars().take(CODE_LEN_MAX).collect();
+        // These stand for the number with all of its places. Some writers translate the name.
+        let names =
+            ["General", "GENERAL", "general", "Standard", "Estándar", "Geral", "Основной", "G/標準", "G/通用格式"];
+        let code = names.iter().fold(code, |code, name| code.replace(name, "@"));
+
+        let mut section = Self::default();
+        let mut chars = code.chars().peekable();
+        while let Some(char) = chars.next() {
+            match char {
+                // The formats of negative numbers follow.
+                ';' => break,
+                // These reserve the width of the next character, or fill the cell with it.
+                '_' | '*' => section.shown.extend(chars.next().map(|_| ' ')),
+                '\\' => section.shown.extend(chars.next()),
+                '"' => section.shown.extend(chars.by_ref().take_while(|char| *char != '"')),
+                '[' => section.add_bracket(&chars.by_ref().take_while(|char| *char != ']').collect::<String>()),
+                'E' | 'e' if chars.next_if(|next| matches!(next, '+' | '-')).is_some() => {
+                    section.pattern.push_str("e+");
+                }
+                // The denominator of a fraction such as `# ?/100` is no unit.
+                '/' if section.pattern.ends_with(is_digit) && section.is_before_fraction() => {
+                    while chars.next_if(char::is_ascii_digit).is_some() {}
+                    section.pattern.push_str("/?");
+                }
+                '1'..='9' => {
+                    section.shown.push(char);
+                    section.shown.extend(std::iter::from_fn(|| chars.next_if(char::is_ascii_digit)));
+                }
+                '0' | '#' | '?' | '.' | ',' | '@' => section.pattern.push(char),
+                char => {
+                    section.shown.push(char);
+                    section.pattern.push(char.to_ascii_lowercase());
+                }
+            }
+        }
+        section
+    }
+
+    /// Returns whether the digits so far can end in a numerator.
+    fn is_before_fraction(&self) -> bool {
+        !self.pattern.contains('.') && (self.pattern.ends_with(['?', '#']) || self.shown.trim().is_empty())
+    }
+
+    /// Adds what stands in brackets: a currency, a condition, a unit of a duration, or a colour.
+    fn add_bracket(&mut self, inside: &str) {
+        self.shown.extend(inside.strip_prefix('$').and_then(|rest| rest.split('-').next()));
+        self.has_condition |= inside.starts_with(['<', '>', '=']);
+        self.is_duration |= !inside.is_empty() && inside.chars().all(|char| "hmsHMS".contains(char));
+    }
+
+    /// Returns the decimal places, if every positive number is plainly shown with them.
+    fn places(&self) -> Option<u8> {
+        let pattern = &self.pattern;
+        // A comma after the digits divides by 1,000.
+        let is_scaled = pattern.rsplit(is_digit).next().is_some_and(|end| end.starts_with(','));
+        let is_plain = !self.has_condition && !is_scaled && !pattern.contains("e+") && !pattern.contains("/?");
+        let fraction = pattern.split_once('.').map_or("", |(_, fraction)| fraction);
+        u8::try_from(fraction.matches(is_digit).count()).ok().filter(|_| is_plain && pattern.contains(is_digit))
+    }
+
+    fn time(&self) -> Option<TimeFormat> {
+        let pattern = &self.pattern;
+        // Only seconds have decimal places.
+        let has_digits = pattern.split("ss.0").next().is_some_and(|start| start.contains(is_digit));
+        if self.is_duration {
+            Some(TimeFormat::Duration)
+        } else if has_digits || pattern.contains('@') || pattern.contains("standard") {
+            None
+        } else if pattern.contains(['h', 's']) && !pattern.contains(['d', 'y']) {
+            Some(TimeFormat::Clock)
+        } else {
+            pattern.contains(['d', 'm', 'y']).then_some(TimeFormat::Date)
+        }
+    }
+}
+
+/// Returns whether a character of a code stands for a digit.
+fn is_digit(char: char) -> bool {
+    matches!(char, '0' | '#' | '?')
+}
