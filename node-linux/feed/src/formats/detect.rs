@@ -77,7 +77,7 @@ pub fn is_list(path: &str, head: &[u8]) -> bool {
 
 /// Refuses a format that is known by its first bytes, and is not read.
 pub(crate) fn refuse_unsupported(head: &[u8]) -> Result<(), Refusal> {
-    if let [0x09, 0x00 | 0x02 | 0x04 | 0x08, 0x04 | 0x06 | 0x08 | 0x10, 0x00, ..] = head {
+    if let [0x09, 0x00 | 0x02 | 0x04, 0x04 | 0x06 | 0x08 | 0x10, 0x00, ..] = head {
         return Err(unsupported("a worksheet of Excel 4 or older"));
     }
     let found = UNSUPPORTED.iter().find(|(place, bytes, _)| head.get(*place..).is_some_and(|it| it.starts_with(bytes)));

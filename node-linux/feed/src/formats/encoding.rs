@@ -8,7 +8,7 @@ use super::{archive::Source, charset::Charset, memory_budget::MemoryBudget};
 use crate::refusal::Refusal;
 
 /// Most bytes of cells with other characters than ASCII that are examined.
-const SAMPLE_SIZE_MAX: usize = 256 * 1024;
+pub(super) const SAMPLE_SIZE_MAX: usize = 256 * 1024;
 
 /// The usual characters of lists in English, German, French and Spanish. A few of them could as well be Czech or Polish
 /// letters in another code page, and a detector cannot tell from a short list.
@@ -69,18 +69,23 @@ fn detect(source: &mut Source, setting: Option<Charset>) -> Result<Charset, Refu
         return Ok(Charset::Web(encoding));
     }
 
-    let windows = Charset::Web(WINDOWS_1252).decode(&sample);
     // Excel also offers "CSV (MS-DOS)" and "CSV (Macintosh)". The latter has no line feeds.
     let mut older = [Charset::Dos, Charset::Web(MACINTOSH)];
     if !head.contains(&b'\n') {
         older.reverse();
     }
-    let fits = |charset: &Charset| Some(charset.decode(&sample)).is_some_and(|it| is_western(&it) && !is_garbled(&it));
-    Ok(match is_garbled(&windows).then(|| older.into_iter().find(fits)).flatten() {
+    Ok(guess(&sample, older))
+}
+
+/// Returns the likely encoding of some cells. The `older` ones are tried if the Western one of Windows garbles words.
+pub(super) fn guess(sample: &[u8], older: [Charset; 2]) -> Charset {
+    let windows = Charset::Web(WINDOWS_1252).decode(sample);
+    let fits = |charset: &Charset| Some(charset.decode(sample)).is_some_and(|it| is_western(&it) && !is_garbled(&it));
+    match is_garbled(&windows).then(|| older.into_iter().find(fits)).flatten() {
         Some(charset) => charset,
         None if is_western(&windows) => Charset::Web(WINDOWS_1252),
-        None => Charset::Web(symphony_extract::encoding::guess(&sample, None)),
-    })
+        None => Charset::Web(symphony_extract::encoding::guess(sample, None)),
+    }
 }
 
 /// Returns the code page that XML or HTML declares.
@@ -92,7 +97,8 @@ fn declared(head: &[u8]) -> Option<&'static Encoding> {
     Encoding::for_label_no_replacement(label.as_bytes()).filter(|encoding| encoding.output_encoding() != UTF_8)
 }
 
-fn is_western(text: &str) -> bool {
+/// Returns whether a text has only the usual characters of Western lists.
+pub(super) fn is_western(text: &str) -> bool {
     text.chars().all(|char| char.is_ascii() || WESTERN.contains(char))
 }
 

@@ -11,7 +11,7 @@ const HELD_SIZE_MAX: u64 = 80 << 20;
 /// Longest line of a text file, and longest text or tag of any other format, in bytes.
 pub(crate) const LINE_SIZE_MAX: usize = 1 << 20;
 
-/// Largest directory of a ZIP or XLS file, in bytes. Its entries take ten times as much memory.
+/// Largest directory of a ZIP file, in bytes. Its entries take ten times as much memory.
 const DIRECTORY_SIZE_MAX: u64 = 1 << 20;
 
 /// The memory that reading a file may still use.

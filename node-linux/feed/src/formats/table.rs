@@ -42,7 +42,7 @@ impl Table {
         let packing = source.describe();
         let charset = settings.encoding.as_deref().and_then(Charset::from_label);
         let workbook = |workbook| Self::Workbook(Box::new(workbook), packing);
-        if head.starts_with(archive::ZIP) || head.starts_with(workbook::XLS) {
+        if head.starts_with(archive::ZIP) || workbook::is_xls(&head) {
             let (content, budget) = source.into_bytes()?;
             return Workbook::open(content, charset, budget).map(workbook);
         }
@@ -53,7 +53,8 @@ impl Table {
         let controls = head.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
         match TextFormat::detect(&head) {
             TextFormat::Separated if controls > 2 + head.len() / 50 => {
-                Err(detect::unsupported("binary data of an unknown kind"))
+                let refusal = detect::unsupported("binary data of an unknown kind");
+                Err(Refusal(format!("{refusal}; if it is text, set `encoding`, such as \"utf-16le\"")))
             }
             TextFormat::Separated => Ok(Self::Text(Box::new(text))),
             TextFormat::Json => Err(detect::unsupported("JSON")),
@@ -94,7 +95,10 @@ impl Table {
             Self::Text(text) => format!("text with {name}, {}", text.describe()),
             Self::Html(text) => format!("the tables of a web page, {}", text.describe()),
             Self::Xml(products) => products.describe(),
-            Self::Workbook(_, packing) => format!("workbook, {name}{packing}"),
+            Self::Workbook(workbook, packing) => match workbook.charset() {
+                Some(charset) => format!("workbook, {name}, {}{packing}", charset.name()),
+                None => format!("workbook, {name}{packing}"),
+            },
         }
     }
 

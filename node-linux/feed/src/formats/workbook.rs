@@ -1,10 +1,12 @@
 //! Reads the sheets of a workbook as its user sees them.
 //!
-//! - `xlsx`, `xls` (with `biff`), `ods` (with `ods_styles`), `excel_xml`, `html`: the formats.
-//! - `number`, `rich_text`: from a value and its style to a cell.
+//! - `xlsx`, `xls` (with `compound`, `biff`, `code_page`), `ods` (with `ods_styles`), `excel_xml`, `html`: the formats.
+//! - `number`, `number_format`, `rich_text`: from a value and its style to a cell.
 //! - `grid`: from cells to rows.
 
 mod biff;
+mod code_page;
+mod compound;
 mod excel_xml;
 mod grid;
 pub(crate) mod html;
@@ -18,16 +20,13 @@ mod xlsx;
 
 use bytes::Bytes;
 
-pub(crate) use self::number::plain as plain_number;
 use self::{excel_xml::ExcelXml, grid::Grid, ods::Ods, xls::Xls, xlsx::Xlsx};
+pub(crate) use self::{number::plain as plain_number, xls::is_xls};
 use super::{archive::Zip, charset::Charset, detect::unsupported, encoding::Text, memory_budget::MemoryBudget};
 use crate::{
     cell::Visitor,
     refusal::{Refusal, quoted},
 };
-
-/// The first bytes of an XLS file, and of a workbook with a password.
-pub(crate) const XLS: &[u8] = b"\xd0\xcf\x11\xe0";
 
 /// Most sheets that are searched for headings.
 const SHEETS_MAX: usize = 100;
@@ -72,7 +71,7 @@ impl Workbook {
     /// Opens an XLS or ZIP file. `charset` is the setting, for XLS files before Excel 97.
     pub(crate) fn open(content: Bytes, charset: Option<Charset>, budget: MemoryBudget) -> Result<Self, Refusal> {
         Self::with(budget, |contents| {
-            if content.starts_with(XLS) {
+            if is_xls(&content) {
                 return Xls::open(content, charset, contents).map(Reader::Xls);
             }
             let zip = Zip::open(content)?;
@@ -115,12 +114,18 @@ impl Workbook {
         let names: Vec<_> = sheets.map(|sheet| sheet.name.clone()).collect();
         let fault = match names.len() {
             0 if self.sheets.is_empty() => return Err(Refusal::damaged("it has no sheet")),
+            0 if wanted.is_none() => "only hidden sheets",
             0 => "no such sheet",
             1..=SHEETS_MAX => return Ok(names),
             _ => "more than 100 sheets",
         };
         let names = quoted(self.sheets.iter().map(|sheet| &sheet.name));
         Err(Refusal(format!("the workbook has {fault}: set `sheet` to one of {names}")))
+    }
+
+    /// Returns the encoding of an XLS file before Excel 97.
+    pub(crate) fn charset(&self) -> Option<Charset> {
+        if let Reader::Xls(reader) = &self.reader { reader.charset() } else { None }
     }
 
     /// Returns the names of the hidden sheets.

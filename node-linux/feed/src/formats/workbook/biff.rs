@@ -1,25 +1,54 @@
 //! Reads the records of an XLS file, and the texts in them (MS-XLS, 2.1.4 and 2.5.293).
 
-use std::io::{BufReader, Read, Seek};
+use std::io::Read as _;
 
-use super::rich_text::{RichText, TextStyle};
+use super::{
+    compound::StreamReader,
+    rich_text::{RichText, TextStyle},
+};
 use crate::{formats::charset::Charset, refusal::Refusal};
+
+// The types of records (2.3).
+pub(super) const FORMULA: u16 = 0x06;
+pub(super) const EOF: u16 = 0x0a;
+pub(super) const DATE_1904: u16 = 0x22;
+pub(super) const FILE_PASS: u16 = 0x2f;
+pub(super) const FONT: u16 = 0x31;
+pub(super) const CODE_PAGE: u16 = 0x42;
+pub(super) const COL_INFO: u16 = 0x7d;
+pub(super) const BOUND_SHEET: u16 = 0x85;
+pub(super) const MUL_RK: u16 = 0xbd;
+pub(super) const MUL_BLANK: u16 = 0xbe;
+pub(super) const R_STRING: u16 = 0xd6;
+pub(super) const XF: u16 = 0xe0;
+pub(super) const MERGE_CELLS: u16 = 0xe5;
+pub(super) const SST: u16 = 0xfc;
+pub(super) const LABEL_SST: u16 = 0xfd;
+pub(super) const BLANK: u16 = 0x201;
+pub(super) const NUMBER: u16 = 0x203;
+pub(super) const LABEL: u16 = 0x204;
+pub(super) const BOOL_ERR: u16 = 0x205;
+pub(super) const STRING: u16 = 0x207;
+pub(super) const ROW: u16 = 0x208;
+pub(super) const RK: u16 = 0x27e;
+pub(super) const FORMAT: u16 = 0x41e;
+pub(super) const BOF: u16 = 0x809;
 
 /// The type of a record that continues the one before.
 const CONTINUE: u16 = 0x3c;
 
 /// A stream of records, with a place in the current one.
-pub(super) struct Records<R> {
-    stream: BufReader<R>,
+pub(super) struct Records<'a> {
+    stream: StreamReader<'a>,
     data: Vec<u8>,
     place: usize,
     /// The code page of the texts before Excel 97; none for Unicode.
     pub(super) charset: Option<Charset>,
 }
 
-impl<R: Read + Seek> Records<R> {
-    pub(super) fn new(stream: R, charset: Option<Charset>) -> Self {
-        Self { stream: BufReader::new(stream), data: Vec::new(), place: 0, charset }
+impl<'a> Records<'a> {
+    pub(super) fn new(stream: StreamReader<'a>, charset: Option<Charset>) -> Self {
+        Self { stream, data: Vec::new(), place: 0, charset }
     }
 
     /// Goes to the next record, and returns its type.
@@ -31,6 +60,11 @@ impl<R: Read + Seek> Records<R> {
         self.stream.read_exact(&mut self.data)?;
         self.place = 0;
         Ok(u16::from_le_bytes([kind_low, kind_high]))
+    }
+
+    /// Returns all bytes of this record.
+    pub(super) fn data(&self) -> &[u8] {
+        &self.data
     }
 
     /// Returns the number of bytes that are left in this record.
@@ -111,16 +145,10 @@ impl<R: Read + Seek> Records<R> {
 
     /// Returns whether more bytes follow, in this record or in one that continues it.
     pub(super) fn has_more(&mut self) -> Result<bool, Refusal> {
-        if self.left() == 0 {
-            let mut kind = [0; 2];
-            self.stream.read_exact(&mut kind)?;
-            self.stream.seek_relative(-2)?;
-            return Ok(u16::from_le_bytes(kind) == CONTINUE);
-        }
-        Ok(true)
+        Ok(self.left() > 0 || self.stream.peek()? == CONTINUE.to_le_bytes())
     }
 
     fn go_on(&mut self) -> Result<(), Refusal> {
-        if self.advance()? == CONTINUE { Ok(()) } else { Err(Refusal::damaged("a record is too short")) }
+        if self.has_more()? { self.advance().map(drop) } else { Err(Refusal::damaged("a record is too short")) }
     }
 }

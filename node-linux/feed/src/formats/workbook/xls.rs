@@ -1,18 +1,21 @@
 //! Reads XLS files of Excel 5 to 2003 (MS-XLS).
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
-    io::{Cursor, Read, Seek, SeekFrom},
     ops::RangeInclusive,
 };
 
 use bytes::Bytes;
-use cfb::CompoundFile;
-use encoding_rs::WINDOWS_1252;
 
 use super::{
     Contents,
-    biff::Records,
+    biff::{
+        BLANK, BOF, BOOL_ERR, BOUND_SHEET, COL_INFO, DATE_1904, EOF, FILE_PASS, FONT, FORMAT, FORMULA, LABEL,
+        LABEL_SST, MERGE_CELLS, MUL_BLANK, MUL_RK, NUMBER, R_STRING, RK, ROW, Records, SST, STRING, XF,
+    },
+    code_page,
+    compound::{CompoundFile, Stream},
     grid::{CellRef, Grid, Spans},
     number::{Epoch, Style},
     number_format::Format,
@@ -21,42 +24,22 @@ use super::{
 };
 use crate::{
     cell::{Step, finish},
-    formats::{
-        charset::Charset,
-        detect::unsupported,
-        memory_budget::{LimitedReader, MemoryBudget},
-    },
+    formats::{charset::Charset, detect::unsupported, memory_budget::MemoryBudget},
     refusal::Refusal,
 };
 
-// The types of records (2.3).
-const FORMULA: u16 = 0x06;
-const EOF: u16 = 0x0a;
-const DATE_1904: u16 = 0x22;
-const FILE_PASS: u16 = 0x2f;
-const FONT: u16 = 0x31;
-const CODE_PAGE: u16 = 0x42;
-const COL_INFO: u16 = 0x7d;
-const BOUND_SHEET: u16 = 0x85;
-const MUL_RK: u16 = 0xbd;
-const R_STRING: u16 = 0xd6;
-const XF: u16 = 0xe0;
-const MERGE_CELLS: u16 = 0xe5;
-const SST: u16 = 0xfc;
-const LABEL_SST: u16 = 0xfd;
-const NUMBER: u16 = 0x203;
-const LABEL: u16 = 0x204;
-const BOOL_ERR: u16 = 0x205;
-const STRING: u16 = 0x207;
-const ROW: u16 = 0x208;
-const RK: u16 = 0x27e;
-const FORMAT: u16 = 0x41e;
-const BOF: u16 = 0x809;
+/// The first bytes of a compound file: an XLS file, or a workbook with a password.
+const COMPOUND: &[u8] = b"\xd0\xcf\x11\xe0";
+
+/// The last version whose texts have a code page: Excel 5 and 95.
+const BIFF5: u16 = 0x500;
+
+/// The type of a part of the stream that is a sheet with cells.
+const WORKSHEET: u16 = 0x10;
 
 /// An open XLS file.
 pub(super) struct Xls {
-    file: CompoundFile<Cursor<Bytes>>,
-    stream: &'static str,
+    stream: Stream,
     shared: Globals,
     /// The sheet that was read last.
     sheet: Option<(usize, XlsSheet)>,
@@ -76,11 +59,20 @@ struct Globals {
 /// A sheet in memory, because its cells may come in any order.
 #[derive(Default)]
 struct XlsSheet {
-    cells: Vec<(CellHeader, CellValue)>,
+    cells: Vec<XlsCell>,
+    /// The greatest row and column so far. Only a cell up to there can replace another.
+    end: (u16, u16),
     texts: Texts,
     spans: Spans,
     hidden_rows: BTreeSet<u16>,
     hidden_columns: Vec<RangeInclusive<usize>>,
+}
+
+struct XlsCell {
+    header: CellHeader,
+    value: CellValue,
+    /// Its place among the cells in the file. A stable sort would need half of their memory again.
+    order: u32,
 }
 
 #[derive(Clone, Copy)]
@@ -90,31 +82,33 @@ struct CellHeader {
     style: u16,
 }
 
+/// A value. Numbers are kept as bytes, which need no padding.
 #[derive(Clone, Copy)]
 enum CellValue {
-    /// The bytes of a float, which need no padding.
+    Blank,
     Number([u8; 8]),
-    SharedText(u32),
-    Text(u32),
+    SharedText([u8; 4]),
+    Text([u8; 4]),
     Bool(bool),
     Error(u8),
     /// A formula whose text should follow.
     Missing,
 }
 
+/// Returns whether a file starts like XLS. Simple exporters write the records without a compound file around them.
+pub(crate) fn is_xls(head: &[u8]) -> bool {
+    head.starts_with(COMPOUND) || head.starts_with(&BOF.to_le_bytes())
+}
+
 impl Xls {
     pub(super) fn open(content: Bytes, charset: Option<Charset>, contents: &mut Contents) -> Result<Self, Refusal> {
-        CompoundFile::open(LimitedReader::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
-        let mut file = CompoundFile::open(Cursor::new(content))?;
-        let Some(stream) = ["Workbook", "Book"].into_iter().find(|name| file.is_stream(name)) else {
-            return Err(match ["EncryptedPackage", "WordDocument"].map(|name| file.is_stream(name)) {
-                [true, _] => password(),
-                [_, true] => unsupported("a Word document"),
-                _ => unsupported("a document of Microsoft Office without sheets"),
-            });
-        };
-        let shared = Globals::read(Records::new(file.open_stream(stream)?, None), charset, contents)?;
-        Ok(Self { file, stream, shared, sheet: None })
+        let stream = workbook_stream(content)?;
+        let shared = Globals::read(&stream, charset, contents)?;
+        Ok(Self { stream, shared, sheet: None })
+    }
+
+    pub(super) fn charset(&self) -> Option<Charset> {
+        self.shared.charset
     }
 
     pub(super) fn visit(&mut self, number: usize, budget: MemoryBudget, grid: &mut Grid<'_>) -> Result<(), Refusal> {
@@ -122,8 +116,8 @@ impl Xls {
         let (_, sheet) = self.sheet.insert(if let Some(known) = known {
             known
         } else {
-            let mut stream = self.file.open_stream(self.stream)?;
-            stream.seek(SeekFrom::Start(self.shared.starts.get(number).copied().unwrap_or_default().into()))?;
+            let start = self.shared.starts.get(number).copied().unwrap_or_default();
+            let stream = self.stream.reader_from(start as usize);
             (number, XlsSheet::read(Records::new(stream, self.shared.charset), budget)?)
         });
         finish(sheet.visit(&self.shared, grid))
@@ -131,30 +125,33 @@ impl Xls {
 }
 
 impl Globals {
-    fn read(
-        mut records: Records<impl Read + Seek>,
-        setting: Option<Charset>,
-        contents: &mut Contents,
-    ) -> Result<Self, Refusal> {
+    fn read(stream: &Stream, setting: Option<Charset>, contents: &mut Contents) -> Result<Self, Refusal> {
         let mut shared = Self::default();
+        let from_start = || Records::new(stream.reader_from(0), None);
+        let mut records = from_start();
+        if records.advance()? != BOF {
+            return Err(Refusal::damaged("its first record is missing"));
+        }
+        if records.u16()? <= BIFF5 {
+            records.charset = Some(setting.unwrap_or_else(|| code_page::detect(from_start())));
+        }
+        let is_single_sheet = records.u16() == Ok(WORKSHEET);
+
         let mut fonts = Vec::new();
         let mut formats = BTreeMap::new();
         let mut styles = Vec::new();
         loop {
             match records.advance()? {
-                BOF if records.u16()? == 0x500 => records.charset = setting.or(Some(Charset::Web(WINDOWS_1252))),
-                CODE_PAGE if records.charset.is_some() && setting.is_none() => {
-                    let stated = codepage::to_encoding(records.u16()?).filter(|it| it.is_ascii_compatible());
-                    records.charset = stated.map(Charset::Web).or(records.charset);
-                }
                 FILE_PASS => return Err(password()),
                 DATE_1904 if records.u16()? == 1 => shared.epoch = Epoch::Year1904,
-                FONT => read_font(&mut records, &mut fonts, &mut contents.budget)?,
+                FONT => read_font(records.data(), &mut fonts, &mut contents.budget)?,
                 FORMAT => {
                     let id = records.u16()?;
                     let len = if records.charset.is_some() { records.u8()?.into() } else { records.u16()? };
+                    let code = records.string(len)?;
+                    contents.budget.take_entry(&[&code])?;
                     // Article numbers get no leading zeros, which would give their items other ids.
-                    formats.insert(id, Format { digits: 0, ..Format::parse(&records.string(len)?) });
+                    formats.insert(id, Format { digits: 0, ..Format::parse(&code) });
                 }
                 XF => contents.budget.push(&mut styles, (records.u16()?, records.u16()?))?,
                 BOUND_SHEET => {
@@ -165,18 +162,15 @@ impl Globals {
                         shared.starts.push(start);
                     }
                 }
-                SST => {
-                    // The counts at its start are often wrong.
-                    let _counts = records.bytes::<8>()?;
-                    let mut text = RichText::default();
-                    while records.has_more()? {
-                        records.rich_text(&fonts, &mut text)?;
-                        shared.texts.add(&mut text, &mut contents.budget)?;
-                    }
-                }
+                SST => shared.read_texts(&mut records, &fonts, &mut contents.budget)?,
                 EOF => break,
                 _ => {}
             }
+        }
+
+        if is_single_sheet && shared.starts.is_empty() {
+            contents.add_sheet("Sheet1", false)?;
+            shared.starts.push(0);
         }
         for (font, id) in styles {
             let format = formats.get(&id).cloned().unwrap_or_else(|| Format::built_in(id.into()));
@@ -185,10 +179,37 @@ impl Globals {
         }
         Ok(Self { charset: records.charset, ..shared })
     }
+
+    fn read_texts(
+        &mut self,
+        records: &mut Records<'_>,
+        fonts: &[TextStyle],
+        budget: &mut MemoryBudget,
+    ) -> Result<(), Refusal> {
+        let _references = records.u32()?;
+        // This count is often wrong, so it only tells padding from a text that is cut off.
+        let mut missing = records.u32()?;
+        let mut text = RichText::default();
+        while records.has_more()? {
+            match records.rich_text(fonts, &mut text) {
+                Err(_) if missing == 0 => break,
+                outcome => outcome?,
+            }
+            self.texts.add(&mut text, budget)?;
+            missing = missing.saturating_sub(1);
+        }
+        Ok(())
+    }
+}
+
+impl CellHeader {
+    fn position(self) -> (u16, u16) {
+        (self.row, self.column)
+    }
 }
 
 impl XlsSheet {
-    fn read(mut records: Records<impl Read + Seek>, mut budget: MemoryBudget) -> Result<Self, Refusal> {
+    fn read(mut records: Records<'_>, mut budget: MemoryBudget) -> Result<Self, Refusal> {
         // A chart in the sheet has its own start and end.
         let mut sheet = Self::default();
         let mut levels = 0_u32;
@@ -202,35 +223,40 @@ impl XlsSheet {
                 _ => {}
             }
         }
-        sheet.cells.sort_unstable_by_key(|(place, _)| (place.row, place.column));
+
+        // Of a cell that is written twice, the last value counts.
+        sheet.cells.sort_unstable_by_key(|cell| (cell.header.position(), Reverse(cell.order)));
+        sheet.cells.dedup_by_key(|cell| cell.header.position());
         sheet.spans.sort();
         Ok(sheet)
     }
 
-    fn add(
-        &mut self,
-        kind: u16,
-        records: &mut Records<impl Read + Seek>,
-        budget: &mut MemoryBudget,
-    ) -> Result<(), Refusal> {
+    fn add(&mut self, kind: u16, records: &mut Records<'_>, budget: &mut MemoryBudget) -> Result<(), Refusal> {
         match kind {
             NUMBER | RK | LABEL_SST | LABEL | R_STRING | BOOL_ERR | FORMULA => {
-                let place = CellHeader { row: records.u16()?, column: records.u16()?, style: records.u16()? };
+                let header = CellHeader { row: records.u16()?, column: records.u16()?, style: records.u16()? };
                 let value = self.value(kind, records, budget)?;
-                value.map_or(Ok(()), |value| budget.push(&mut self.cells, (place, value)))?;
+                self.push(header, value, budget)?;
             }
-            STRING if matches!(self.cells.last(), Some((_, CellValue::Missing))) => {
+            BLANK | MUL_BLANK if records.left() >= 6 => {
+                let row = records.u16()?;
+                let first = records.u16()?;
+                // A style for each cell follows, and then the last column.
+                let count = if kind == BLANK { 1 } else { records.left() / 2 - 1 };
+                for column in (first..=u16::MAX).take(count) {
+                    self.push(CellHeader { row, column, style: 0 }, CellValue::Blank, budget)?;
+                }
+            }
+            STRING if matches!(self.cells.last(), Some(XlsCell { value: CellValue::Missing, .. })) => {
                 let text = self.text(records, budget)?;
-                self.cells.last_mut().into_iter().for_each(|(_, value)| *value = text);
+                self.cells.last_mut().into_iter().for_each(|cell| cell.value = text);
             }
             MUL_RK => {
                 let row = records.u16()?;
                 let first = records.u16()?;
                 for column in (first..=u16::MAX).take(records.left() / 6) {
-                    budget.push(
-                        &mut self.cells,
-                        (CellHeader { row, column, style: records.u16()? }, rk(records.u32()?)),
-                    )?;
+                    let header = CellHeader { row, column, style: records.u16()? };
+                    self.push(header, rk(records.u32()?), budget)?;
                 }
             }
             ROW if records.left() >= 13 => {
@@ -247,7 +273,7 @@ impl XlsSheet {
                     budget.push(&mut self.hidden_columns, first.into()..=last.into())?;
                 }
             }
-            MERGE_CELLS => {
+            MERGE_CELLS if records.left() >= 2 => {
                 for _ in 0..usize::from(records.u16()?).min(records.left() / 8) {
                     let [top, bottom, left, right] =
                         [records.u16()?, records.u16()?, records.u16()?, records.u16()?].map(u32::from);
@@ -263,16 +289,20 @@ impl XlsSheet {
         Ok(())
     }
 
-    fn value(
-        &mut self,
-        kind: u16,
-        records: &mut Records<impl Read + Seek>,
-        budget: &mut MemoryBudget,
-    ) -> Result<Option<CellValue>, Refusal> {
-        Ok(Some(match kind {
+    fn push(&mut self, header: CellHeader, value: CellValue, budget: &mut MemoryBudget) -> Result<(), Refusal> {
+        if matches!(value, CellValue::Blank) && header.position() > self.end {
+            return Ok(());
+        }
+        self.end = self.end.max(header.position());
+        let order = u32::try_from(self.cells.len()).unwrap_or(u32::MAX);
+        budget.push(&mut self.cells, XlsCell { header, value, order })
+    }
+
+    fn value(&mut self, kind: u16, records: &mut Records<'_>, budget: &mut MemoryBudget) -> Result<CellValue, Refusal> {
+        Ok(match kind {
             NUMBER => CellValue::Number(records.bytes()?),
             RK => rk(records.u32()?),
-            LABEL_SST => CellValue::SharedText(records.u32()?),
+            LABEL_SST => CellValue::SharedText(records.bytes()?),
             BOOL_ERR => match records.bytes()? {
                 [value, 0] => CellValue::Bool(value != 0),
                 [code, _] => CellValue::Error(code),
@@ -281,32 +311,29 @@ impl XlsSheet {
                 [0, .., 0xff, 0xff] => CellValue::Missing,
                 [1, _, value, .., 0xff, 0xff] => CellValue::Bool(value != 0),
                 [2, _, code, .., 0xff, 0xff] => CellValue::Error(code),
-                [.., 0xff, 0xff] => return Ok(None),
+                [.., 0xff, 0xff] => CellValue::Blank,
                 number => CellValue::Number(number),
             },
             _ => self.text(records, budget)?,
-        }))
+        })
     }
 
-    fn text(
-        &mut self,
-        records: &mut Records<impl Read + Seek>,
-        budget: &mut MemoryBudget,
-    ) -> Result<CellValue, Refusal> {
+    fn text(&mut self, records: &mut Records<'_>, budget: &mut MemoryBudget) -> Result<CellValue, Refusal> {
         let len = records.u16()?;
         let mut text = RichText::default();
         text.push(&records.string(len)?, TextStyle::Inherited)?;
-        self.texts.add(&mut text, budget).map(CellValue::Text)
+        self.texts.add(&mut text, budget).map(u32::to_le_bytes).map(CellValue::Text)
     }
 
     fn visit(&self, shared: &Globals, grid: &mut Grid<'_>) -> Step {
         self.hidden_columns.iter().for_each(|columns| grid.hide(columns.clone()));
-        for (CellHeader { row, column, style }, value) in &self.cells {
+        for XlsCell { header: CellHeader { row, column, style }, value, .. } in &self.cells {
             let style = shared.styles.get(usize::from(*style)).cloned().unwrap_or_default();
             let cell = match *value {
+                CellValue::Blank => continue,
                 CellValue::Number(bytes) => style.number(f64::from_le_bytes(bytes), shared.epoch),
-                CellValue::SharedText(place) => shared.texts.cell(place, style.is_struck)?,
-                CellValue::Text(place) => self.texts.cell(place, style.is_struck)?,
+                CellValue::SharedText(place) => shared.texts.cell(u32::from_le_bytes(place), style.is_struck)?,
+                CellValue::Text(place) => self.texts.cell(u32::from_le_bytes(place), style.is_struck)?,
                 CellValue::Bool(value) => style.text(&value.to_string()),
                 CellValue::Error(code) => style.text(error(code)),
                 CellValue::Missing => style.no_result(),
@@ -318,15 +345,25 @@ impl XlsSheet {
     }
 }
 
+/// Returns the stream with the records of a file.
+fn workbook_stream(content: Bytes) -> Result<Stream, Refusal> {
+    if !content.starts_with(COMPOUND) {
+        return Ok(Stream::from_whole_file(content));
+    }
+    let file = CompoundFile::open(content)?;
+    let stream = file.stream("Workbook").or_else(|| file.stream("Book"));
+    stream.ok_or_else(|| match ["EncryptedPackage", "WordDocument"].map(|name| file.stream(name).is_some()) {
+        [true, _] => password(),
+        [_, true] => unsupported("a Word document"),
+        _ => unsupported("a document of Microsoft Office without sheets"),
+    })
+}
+
 /// Reads a font record, and adds its style to `fonts`.
-fn read_font(
-    records: &mut Records<impl Read + Seek>,
-    fonts: &mut Vec<TextStyle>,
-    budget: &mut MemoryBudget,
-) -> Result<(), Refusal> {
-    let text_style = match records.bytes::<9>()? {
+fn read_font(record: &[u8], fonts: &mut Vec<TextStyle>, budget: &mut MemoryBudget) -> Result<(), Refusal> {
+    let text_style = match record {
         [_, _, flags, ..] if flags & 0x08 != 0 => TextStyle::Struck,
-        [_, _, _, _, _, _, _, _, 1] => TextStyle::Raised,
+        [_, _, _, _, _, _, _, _, 1, ..] => TextStyle::Raised,
         _ => TextStyle::Plain,
     };
     // No font has the number 4.
