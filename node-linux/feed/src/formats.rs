@@ -3,6 +3,7 @@
 //! - `archive`, `detect`, `encoding`, `charset`: unpack a file, and find its format and its encoding.
 //! - `csv`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
 //! - `memory_budget`: the limits that all readers obey.
+//! - `texts`: the entry point for tests of the readers alone.
 
 mod archive;
 mod charset;
@@ -11,6 +12,7 @@ pub(crate) mod detect;
 mod encoding;
 mod memory_budget;
 pub(crate) mod table;
+pub(crate) mod texts;
 mod workbook;
 mod xml;
 mod xml_products;

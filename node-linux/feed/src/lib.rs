@@ -24,7 +24,10 @@ mod vocabulary;
 
 pub use self::{
     check::{CheckedList, Scope, check, check_changes, check_next},
-    formats::detect::{has_list_name, is_list},
+    formats::{
+        detect::{has_list_name, is_list},
+        texts::{CellTexts, cell_texts},
+    },
     refusal::Refusal,
     rows::diff::{ListedPrice, StoredItems},
 };

@@ -5,7 +5,7 @@
 
 mod samples;
 
-use samples::{compound, ods, read, read_with, records, sheet, xls, xlsx, zipped};
+use samples::{compound, excel_xml, ods, read, read_with, records, sheet, texts, xls, xlsx, zipped};
 use symphony_feed::{Scope, is_list};
 use symphony_model::{feed::FeedSettings, item::Item};
 
@@ -265,7 +265,7 @@ fn text_under_any_ending_is_a_list_but_a_saved_page_is_not() {
 #[test]
 fn a_stray_quotation_mark_makes_only_its_own_row_bad() {
     for (stray, next) in
-        [("\"Hose", "Tap"), ("\"Hose", "Nipple 3/4\""), ("\"Hose", "\"Tap\""), ("\"Hose 1/2\"\"", "\"Tap; red\"")]
+        [("\"Hose", "Tap"), ("\"Hose", "Nipple 3/4\" brass"), ("\"Hose", "\"Tap\""), ("\"Hose 1/2\"\"", "\"Tap; red\"")]
     {
         let (report, items) = read(format!("sku;name;price EUR\na;{stray};20,00\nb;{next};3,00\nc;Cap;4,00\n"));
         assert_eq!(prices(&items), "b 3.00 EUR, c 4.00 EUR", "{stray} {next}");
@@ -275,9 +275,40 @@ fn a_stray_quotation_mark_makes_only_its_own_row_bad() {
 }
 
 #[test]
-fn a_row_without_a_price_does_not_get_that_of_a_later_row_with_an_inch_mark() {
-    let (report, items) = read("sku;name;price EUR\nGarden\na;\"Hose;on request\nb;Tap;2,00\nc;Nipple 3/4\";3,00\n");
-    assert_eq!((prices(&items).as_str(), report.bad_rows), ("b 2.00 EUR, c 3.00 EUR", 1));
+fn a_row_does_not_get_the_price_of_a_later_row_with_an_inch_mark() {
+    for rows in [
+        "a;\"Hose;20.00\nb;Nipple 3/4\";3.00",
+        "a;\"Hose;200\nb;Pipe 2\";300",
+        "a;\"Hose;on request\nb;Nipple 3/4\";3.00",
+        "Garden\na;\"Hose;\nb;Tap;2.00\nc;Nipple 3/4\";3.00",
+        "a;\";20.00\nb;\";3.00",
+    ] {
+        for separator in [";", ","] {
+            let (report, items) = read(format!("sku;name;price EUR\n{rows}\nz;Cap;4.00\n").replace(';', separator));
+            assert_eq!((prices(&items).as_str(), report.bad_rows), ("z 4.00 EUR", 1), "{rows}");
+        }
+    }
+}
+
+#[test]
+fn a_cell_whose_lines_look_like_rows_stays_one_cell() {
+    for name in ["Hose; green\n25 m; with reel", "Set;12.50\r\n102;reel", "Hose; red\n25; size 3", "38;39\n40;41"] {
+        for separator in [";", ",", "\t"] {
+            let list = format!("sku;name;price EUR\n101;\"{name}\";19.50\n103;Mug;2.50\n").replace(';', separator);
+            assert_eq!(clean(list), "101 19.50 EUR, 103 2.50 EUR");
+        }
+    }
+}
+
+#[test]
+fn of_a_cell_that_is_written_twice_the_last_value_counts() {
+    let sheet = br#"<sheetData><row r="1"><c r="A1"><v>1</v></c><c r="C1"><v>2</v></c></row>
+        <row r="1"><c r="A1"><v>3</v></c><c r="C1"/></row></sheetData><mergeCell ref="A1:B1"/>"#;
+    assert_eq!(texts(&xlsx(sheet, b"", b"")), "3");
+
+    let rows = r#"<Row><Cell><Data>1</Data></Cell><Cell><Data>2</Data></Cell></Row>
+        <Row Index="1"><Cell><Data>3</Data></Cell><Cell/></Row>"#;
+    assert_eq!(texts(&excel_xml("", rows)), "3");
 }
 
 #[test]

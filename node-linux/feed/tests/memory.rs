@@ -62,6 +62,11 @@ fn a_small_file_takes_little_memory() {
             xls(&records(0x600, &[], &[(0x27e, &[0, 0, 0, 0, 0, 0, 6, 0, 0, 0]), (0x27e, &far_cell)])),
             "no column",
         ),
+        (
+            "cells written again",
+            records(0x600, &[], &[(0x27e, &far_cell[..]), (0xbe, &[0; 8000])].repeat(300)),
+            "16 MiB",
+        ),
         ("repeated rows", repeated(u32::MAX, 1), "16 MiB"),
         ("repeated cells", repeated(1, u32::MAX), "16 MiB"),
         ("directory", zipped(&names.iter().map(|name| (name.as_str(), &b""[..])).collect::<Vec<_>>()), "1 MiB"),

@@ -5,9 +5,10 @@
 
 mod samples;
 
-use std::{fs, path::Path};
+use std::{collections::BTreeSet, fs, path::Path};
 
 use proptest::{prelude::*, sample::Index};
+use samples::fuzzing;
 
 /// Pieces that mean something in one of the formats.
 const PIECES: [&[u8]; 12] =
@@ -22,6 +23,13 @@ fn corpus() -> Vec<Vec<u8>> {
     inputs
 }
 
+#[test]
+fn the_corpus_has_a_valid_list_for_each_reader() {
+    let valid = corpus().into_iter().filter(|input| !samples::read(fuzzing::file(input)).1.is_empty());
+    let readers: BTreeSet<_> = valid.map(|input| fuzzing::reader(&input)).collect();
+    assert_eq!(readers, ["csv", "xls", "xlsx", "ods", "excel-xml", "html", "xml"].into());
+}
+
 proptest! {
     #[test]
     fn no_damage_panics(file: Index, changes in prop::collection::vec((any::<[Index; 3]>(), 0..8_usize), 0..4)) {
@@ -34,6 +42,6 @@ proptest! {
             let len = if len > 3 { piece.len() } else { len };
             content.splice(start..content.len().min(start + len), piece.iter().copied());
         }
-        samples::fuzz(&content);
+        fuzzing::read_list(&content);
     }
 }

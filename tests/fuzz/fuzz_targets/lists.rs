@@ -1,8 +1,22 @@
-//! Reads any bytes as a price list, in all formats.
+//! Reads any bytes as a price list. With `FUZZ_READER`, such as `xls`, only the reader of that format runs.
 
 #![no_main]
 
 #[path = "../../../node-linux/feed/tests/samples/mod.rs"]
 mod samples;
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| samples::fuzz(bytes));
+use std::{env, sync::LazyLock};
+
+use libfuzzer_sys::{Corpus, fuzz_target};
+use samples::fuzzing;
+
+static READER: LazyLock<String> = LazyLock::new(|| env::var("FUZZ_READER").unwrap_or_default());
+
+fuzz_target!(|input: &[u8]| -> Corpus {
+    match READER.as_str() {
+        "" => fuzzing::read_list(input),
+        reader if reader == fuzzing::reader(input) => fuzzing::read_cells(input),
+        _ => return Corpus::Reject,
+    }
+    Corpus::Keep
+});

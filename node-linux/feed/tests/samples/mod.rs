@@ -3,16 +3,22 @@
 // Helpers of tests may panic, and each test uses some of them.
 #![allow(clippy::unwrap_used, dead_code)]
 
+pub(crate) mod fuzzing;
+
 use std::{
     io::{Cursor, Write as _},
     ops::ControlFlow,
 };
 
-use symphony_feed::{Scope, check};
+use symphony_feed::{CellTexts, Scope, cell_texts, check};
 use symphony_model::{
     feed::{FeedSettings, ListReport},
     item::Item,
 };
+
+// The parts of XLSX that lead to its only sheet.
+const WORKBOOK: &[u8] = br#"<workbook><sheet name="A" r:id="a"/><calcPr fullCalcOnLoad="1"/></workbook>"#;
+const LINKS: &[u8] = br#"<Relationship Id="a" Type="/worksheet" Target="a.xml"/>"#;
 
 /// Reads a file, and checks that its report counts its items.
 pub(crate) fn read_with(content: Vec<u8>, settings: &FeedSettings, scope: Scope) -> (ListReport, Vec<Item>) {
@@ -34,22 +40,14 @@ pub(crate) fn read(content: impl Into<Vec<u8>>) -> (ListReport, Vec<Item>) {
     read_with(content.into(), &FeedSettings::default(), Scope::Whole)
 }
 
-/// Reads any bytes. They become the parts of a workbook if they start like these, so that no checksum protects them.
-pub(crate) fn fuzz(bytes: &[u8]) {
-    let content = match bytes {
-        [b'<', b'w', ..] => {
-            let mut parts = bytes.splitn(3, |byte| *byte == 0);
-            let [sheet, texts, styles] = std::array::from_fn(|_| parts.next().unwrap_or_default());
-            xlsx(sheet, texts, styles)
-        }
-        [0x09, 0x08, ..] => xls(bytes),
-        _ => bytes.to_vec(),
-    };
-    // A few bytes can repeat a row a million times. A glance reads few of them.
-    let (report, _) = read_with(content.clone(), &FeedSettings::default(), Scope::Glance);
-    if report.refusal.is_none() && report.items + report.bad_rows + report.skipped_rows < 100 {
-        read(content);
-    }
+/// Returns the cells of a workbook with one sheet.
+pub(crate) fn only_sheet(file: &[u8]) -> CellTexts {
+    cell_texts(file.to_vec().into()).unwrap().into_values().next().unwrap().unwrap()
+}
+
+/// Returns the texts of those cells, with bars between them.
+pub(crate) fn texts(file: &[u8]) -> String {
+    only_sheet(file).into_values().collect::<Vec<_>>().join("|")
 }
 
 pub(crate) fn zipped(files: &[(&str, &[u8])]) -> Vec<u8> {
@@ -64,10 +62,14 @@ pub(crate) fn zipped(files: &[(&str, &[u8])]) -> Vec<u8> {
 
 /// Returns a workbook with one sheet.
 pub(crate) fn xlsx(sheet: &[u8], texts: &[u8], styles: &[u8]) -> Vec<u8> {
+    xlsx_with_workbook(sheet, texts, styles, WORKBOOK, LINKS)
+}
+
+fn xlsx_with_workbook(sheet: &[u8], texts: &[u8], styles: &[u8], workbook: &[u8], links: &[u8]) -> Vec<u8> {
     zipped(&[
         ("[Content_Types].xml", b"<Types/>"),
-        ("xl/workbook.xml", br#"<workbook><sheet name="A" r:id="a"/><calcPr fullCalcOnLoad="1"/></workbook>"#),
-        ("xl/_rels/workbook.xml.rels", br#"<Relationship Id="a" Type="/worksheet" Target="a.xml"/>"#),
+        ("xl/workbook.xml", workbook),
+        ("xl/_rels/workbook.xml.rels", links),
         ("xl/a.xml", sheet),
         ("xl/sharedStrings.xml", texts),
         ("xl/styles.xml", styles),
@@ -86,6 +88,17 @@ pub(crate) fn ods(rows: &str) -> Vec<u8> {
         "<table-row><table-cell><p>SKU</p></table-cell><table-cell><p>Price EUR</p></table-cell></table-row>";
     let content = format!(r#"<spreadsheet><table name="A">{headings}{rows}</table></spreadsheet>"#);
     zipped(&[("mimetype", b""), ("content.xml", content.as_bytes())])
+}
+
+/// Returns an "XML Spreadsheet 2003" with one sheet.
+pub(crate) fn excel_xml(styles: &str, rows: &str) -> Vec<u8> {
+    let sheet = format!(r#"<Worksheet Name="A"><Table>{rows}</Table></Worksheet>"#);
+    format!(r#"<Workbook xmlns="urn:schemas-microsoft-com:office:spreadsheet">{styles}{sheet}</Workbook>"#).into()
+}
+
+/// Returns the data of an XLS record for a cell with the first style.
+pub(crate) fn cell_record(row: u16, column: u16, value: &[u8]) -> Vec<u8> {
+    [[row, column, 0].map(u16::to_le_bytes).as_flattened(), value].concat()
 }
 
 /// Returns an XLS file with these records.

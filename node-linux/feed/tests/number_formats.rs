@@ -1,0 +1,125 @@
+//! A number format gives a price its places, its currency and its unit, and tells dates from durations.
+
+// Helpers of tests may panic.
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
+
+mod samples;
+
+use quick_xml::escape::escape;
+use samples::{excel_xml, only_sheet, read, read_with, xlsx, zipped};
+use symphony_feed::Scope;
+use symphony_model::feed::FeedSettings;
+
+/// Returns a list whose only price has a format.
+fn list(heading: &str, code: &str, value: &str) -> Vec<u8> {
+    let styles = format!(r#"<numFmts><numFmt numFmtId="200" formatCode="{}"/></numFmts>"#, escape(code))
+        + r#"<cellXfs><xf/><xf numFmtId="200"/></cellXfs>"#;
+    let sheet = format!(
+        r#"<sheetData><row><c t="str"><v>SKU</v></c><c t="str"><v>{heading}</v></c></row>
+           <row><c><v>7</v></c><c s="1"><v>{value}</v></c></row></sheetData>"#
+    );
+    xlsx(sheet.as_bytes(), b"", styles.as_bytes())
+}
+
+fn price(file: Vec<u8>) -> String {
+    let (report, items) = read(file);
+    assert_eq!(items.len(), 1, "{report:?}");
+    let (_, money) = items[0].price().unwrap();
+    format!("{} {}", money.amount, money.currency)
+}
+
+#[test]
+fn rounding_keeps_the_places_of_the_currency_and_all_but_half_a_per_cent() {
+    for (code, value, expected) in [
+        ("0.00", "16.5917", "16.59 EUR"),
+        ("#,##0", "2.49", "2.49 EUR"),
+        ("0.0", "1216.5917", "1216.59 EUR"),
+        ("0.00", "0.0149", "0.0149 EUR"),
+        ("0.00", "0.8039", "0.80 EUR"),
+        ("0.00", "0.8041", "0.8041 EUR"),
+        ("0.00", "16.5917", "16.592 KWD"),
+        ("0", "1216.497", "1216.00 JPY"),
+        ("0", "12.4", "12.40 JPY"),
+    ] {
+        let (_, currency) = expected.split_once(' ').unwrap();
+        assert_eq!(price(list(&format!("Price {currency}"), code, value)), expected, "{code}");
+    }
+}
+
+#[test]
+fn a_unit_in_the_format_counts_as_in_a_text() {
+    for (heading, code, expected) in [
+        ("Price", r#"0.00" €/100 St.""#, "0.042 EUR"),
+        ("Price", r"0.00\ \€\/\1\0\0\ \S\t\.", "0.042 EUR"),
+        ("Price", "0.00 €/100", "0.042 EUR"),
+        ("Price", r#"[$£-809]#,##0.00" per 1,000";-0"#, "0.0042 GBP"),
+        ("Price", r#"General" CHF je 10 Stück""#, "0.42 CHF"),
+        ("Price", r#"0.00" USD/kg""#, "4.20 USD"),
+        ("Price EUR", r#"0.00"/100 m""#, "0.042 EUR"),
+        ("Price per 100", r#"0.00" €/100 St.""#, "0.042 EUR"),
+        ("Price EUR", r#"0.0" ct""#, "0.042 EUR"),
+        ("Price EUR cents", r#"0.0" ct""#, "0.042 EUR"),
+        ("Price EUR", "# ??/100", "4.20 EUR"),
+    ] {
+        assert_eq!(price(list(heading, code, "4.2")), expected, "{heading}: {code}");
+    }
+    assert_eq!(read(list("Price", r#"0.00" €/kg""#, "4.2")).1[0].fields["price_per"], "kg");
+}
+
+#[test]
+fn an_unclear_unit_causes_a_warning_until_price_per_is_set() {
+    let warns = |code, price_per| {
+        let settings = FeedSettings { price_per, ..FeedSettings::default() };
+        let (report, _) = read_with(list("Price EUR", code, "4.2"), &settings, Scope::Whole);
+        report.warnings.iter().any(|text| text.contains("`price_per`"))
+    };
+    for code in [r#"0.00" € (50er)""#, r#"0.0" T€""#, r#"0.00" ct/kWh""#] {
+        assert!(warns(code, None) && !warns(code, Some(1)), "{code}");
+    }
+    for code in
+        ["General", "GENERAL", "G/標準", "@", "0.00E+00", r#"0",- €""#, r#"_-* #,##0.00\ "€"_-"#, r#"0.00" € net""#]
+    {
+        assert!(!warns(code, None), "{code}");
+    }
+}
+
+#[test]
+fn opendocument_shows_a_price_by_the_section_for_positive_numbers() {
+    for (kind, condition, expected) in [
+        ("number-style", ">0", "0.12492 EUR"),
+        ("currency-style", ">=0", "0.12492 EUR"),
+        ("text-style", ">0", "0.12492 EUR"),
+        ("number-style", ">10", "0.124917 EUR"),
+        ("number-style", "&lt;0", "12.49 EUR"),
+    ] {
+        let content = format!(
+            r#"<{kind} name="N"><number decimal-places="0"/>
+                 <map condition="value(){condition}" apply-style-name="P"/></{kind}>
+               <number-style name="P"><number decimal-places="3"/><text> €/100 St.</text></number-style>
+               <style name="price" data-style-name="N"/>
+               <spreadsheet><table name="A">
+                 <table-row><table-cell><p>SKU</p></table-cell><table-cell><p>Price EUR</p></table-cell></table-row>
+                 <table-row><table-cell><p>a</p></table-cell>
+                   <table-cell style-name="price" value-type="float" value="12.4917"/></table-row>
+               </table></spreadsheet>"#
+        );
+        assert_eq!(price(zipped(&[("mimetype", b""), ("content.xml", content.as_bytes())])), expected, "{condition}");
+    }
+}
+
+#[test]
+fn a_duration_or_a_time_of_day_is_no_date() {
+    for (code, days, date, expected) in [
+        ("[h]:mm", "1.5", "1900-01-01T12:00:00.000", "36:00:00"),
+        ("[HH]", "100", "1900-04-09T00:00:00.000", "2400:00:00"),
+        ("h:mm AM/PM", "0.53125", "1899-12-31T12:45:00.000", "12:45:00"),
+        ("mm:ss.0", "0.003125", "1899-12-31T00:04:30.000", "00:04:30"),
+        ("h:mm", "46154.5", "2026-05-12T12:00:00.000", "2026-05-12 12:00:00"),
+        ("[Magenta]d-mmm", "46154", "2026-05-12T00:00:00.000", "2026-05-12"),
+    ] {
+        assert_eq!(only_sheet(&list("Time", code, days))[&(2, 1)], expected);
+        let style = format!(r#"<Style ID="s"><NumberFormat Format="{code}"/></Style>"#);
+        let row = format!(r#"<Row><Cell StyleID="s"><Data Type="DateTime">{date}</Data></Cell></Row>"#);
+        assert_eq!(only_sheet(&excel_xml(&style, &row))[&(1, 0)], expected);
+    }
+}
