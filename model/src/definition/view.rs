@@ -33,6 +33,9 @@ pub struct DefinitionView {
     pub progress: Option<RunProgress>,
     /// The result of the latest run that has ended.
     pub last_run: Option<RunResult>,
+    /// Why the last request for the `url` of a feed has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_error: Option<String>,
 }
 
 /// A process whose file has a definition.
@@ -91,6 +94,7 @@ impl From<Definition> for DefinitionView {
             running_since_ms: None,
             progress: None,
             last_run: None,
+            link_error: None,
         }
     }
 }

@@ -98,6 +98,8 @@ async fn one_mail() {
     assert_eq!(fleet.sql(counts).await, [1, 0, 0, 1]);
     let problems = format!("{}/app/problems", fleet.leader().await.1);
     assert!(fleet.visitor.get(&problems).await.text().await.unwrap().contains("404 Not Found"));
+    let listed = fleet.command(&["feed", "ls"]).await;
+    assert!(listed.contains("link fails") && listed.contains("404 Not Found"), "{listed}");
 
     for visit in 1..=3 {
         supplier.lock().list = Some(format!("Log in, visitor {visit}"));

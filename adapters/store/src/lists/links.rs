@@ -1,6 +1,6 @@
 //! The links of feeds. The leader keeps them as the feeds define them, and managers fetch those that are due.
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
@@ -37,6 +37,8 @@ const NOTE: &str = "
     WHERE feed = $1 AND defined_at_ms = $2";
 
 const FAILING: &str = "SELECT feed, error, due_at_ms FROM list_links WHERE error IS NOT NULL ORDER BY feed LIMIT 50";
+
+const ALL_FAILING: &str = "SELECT feed, error, due_at_ms FROM list_links WHERE error IS NOT NULL";
 
 /// A link whose last request has failed.
 #[derive(Clone, Debug, Deserialize)]
@@ -96,6 +98,12 @@ impl Store {
             outbox::report(&mut write, &key, &mail.into(), &Channel::default()).await?;
         }
         write.commit().await
+    }
+
+    /// Returns the error of each link whose last request has failed, by its feed.
+    pub(crate) async fn link_errors(&self) -> Result<HashMap<String, String>, DatabaseError> {
+        let links: Vec<FailingLink> = self.read(ALL_FAILING, &[]).await?.all()?;
+        Ok(links.into_iter().map(|link| (link.feed, link.error)).collect())
     }
 
     /// Returns the first links whose last request has failed.

@@ -101,7 +101,7 @@ impl Store {
         self.with_runs(names.iter().map(definition).collect()).await
     }
 
-    /// Adds the latest runs to definitions.
+    /// Adds the latest runs to definitions, and the errors of their links.
     pub async fn with_runs(&self, definitions: Vec<Definition>) -> Result<Vec<DefinitionView>, DatabaseError> {
         let names = value::keys(definitions.iter().filter(|it| it.kind.has_items()).map(|it| &it.name))?;
         let runs: Vec<RunsRow> = self.read(RUNS, &[&names]).await?.all()?;
@@ -113,7 +113,13 @@ impl Store {
             }
             None => definition.into(),
         };
-        Ok(definitions.into_iter().map(view).collect())
+        let mut views: Vec<_> = definitions.into_iter().map(view).collect();
+
+        if views.iter().any(|view| view.kind == Kind::Feed) {
+            let mut errors = self.link_errors().await?;
+            views.iter_mut().for_each(|view| view.link_error = errors.remove(&view.name));
+        }
+        Ok(views)
     }
 
     /// Notes the condition of some sites whose runs an earlier release has stored. Call it until it returns false.

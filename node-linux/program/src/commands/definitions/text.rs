@@ -52,7 +52,8 @@ pub(super) fn list(kind: Kind, all: &[DefinitionView]) -> String {
             Cell::optional(summary(definition)),
         ]
     };
-    columns::format(head, all.iter().map(row))
+    let failures: String = all.iter().filter_map(link_failure).map(|it| format!("\n{}\n", one_line(&it))).collect();
+    columns::format(head, all.iter().map(row)) + &failures
 }
 
 pub(super) fn tables(all: &[DefinitionView]) -> String {
@@ -71,6 +72,7 @@ pub(super) fn table(definition: &DefinitionView) -> String {
     };
     let notes = [
         (*state == State::Paused).then(|| "Paused.".to_owned()),
+        link_failure(definition),
         (!declared_by.is_empty()).then(|| format!("From the file of {}.", owners(definition))),
         settings.to_string().contains(PLACEHOLDER).then(|| format!("{PLACEHOLDER} {hidden}")),
     ];
@@ -99,6 +101,7 @@ fn state(definition: &DefinitionView) -> Cell {
     match Condition::after(last_run.as_ref()) {
         _ if *state == State::Paused => Cell::styled("paused", WARNING),
         _ if *kind == Kind::Rule => Cell::plain("active"),
+        _ if definition.link_error.is_some() => Cell::styled("link fails", BAD),
         Condition::Broken => Cell::styled("broken", BAD),
         _ if is_overdue => Cell::styled("overdue", WARNING),
         _ if running_since_ms.is_some() => Cell::plain("running"),
@@ -107,6 +110,10 @@ fn state(definition: &DefinitionView) -> Cell {
         Condition::Unknown if *state == State::Undefined => Cell::plain("unknown"),
         Condition::Unknown => Cell::plain("waiting"),
     }
+}
+
+fn link_failure(DefinitionView { name, link_error, .. }: &DefinitionView) -> Option<String> {
+    link_error.as_ref().map(|error| format!("The list of {name:?} cannot be fetched: {error}."))
 }
 
 fn owners(definition: &DefinitionView) -> String {
