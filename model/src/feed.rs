@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub use self::{
     fields::ListFields,
     last::{LastList, PriceMoves},
-    reading::{FeedMemory, KeyColumn, ListKey, ListReading},
+    reading::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey, ListReading},
     versions::ListVersion,
 };
 use crate::secret::Secret;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ColumnRole, KeyColumn, ListColumn, ListKey, ListReading, ListReport, PriceList};
+use super::{ColumnRole, EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, ListReport, PriceList};
 use crate::{item::Money, text::fold};
 
 /// A price that is multiplied or divided by this much has jumped. A clearance sale stays below it.
@@ -42,6 +42,7 @@ impl LastList {
             if list.settings.changes_only {
                 reading.divisor = if price_heading(&reading).is_some() { reading.divisor } else { before.divisor };
                 reading.headings = before.headings.clone().into_iter().chain(reading.headings).collect();
+                reading.inferred = before.inferred.clone().into_iter().chain(reading.inferred).collect();
             }
         }
         Self {
@@ -158,7 +159,8 @@ fn reading_of_columns(PriceList { settings, report, .. }: &PriceList) -> ListRea
     let usual = KEYS.into_iter().find_map(with_role).filter(|_| columns.is_empty());
     columns.extend(usual.map(|column| KeyColumn { heading: column.heading.clone(), role: role_of(column) }));
     let price = with_role(ColumnRole::Price).map(|column| (column.field.clone(), column.heading.clone()));
-    let key = ListKey { columns, is_set: !settings.key.is_empty(), ..ListKey::default() };
+    let empty_cells = if columns.len() > 1 { EmptyKeyCells::Empty } else { EmptyKeyCells::default() };
+    let key = ListKey { columns, spare: None, is_set: !settings.key.is_empty(), empty_cells };
     ListReading { headings: price.into_iter().collect(), key, ..ListReading::default() }
 }
 
@@ -290,6 +292,7 @@ mod tests {
         assert_eq!((&reading.key, price_heading(&reading)), (&expected.key, price_heading(&expected)));
         stored.settings.key = vec!["size".into(), "art".into()];
         let key = LastList::new(&stored, None).reading.key;
+        assert_eq!(key.empty_cells, EmptyKeyCells::Empty);
         assert!(key.is_set && key.columns.iter().map(|column| column.role).eq([None, Some(ColumnRole::Sku)]));
     }
 }

@@ -12,6 +12,12 @@ use super::ColumnRole;
 pub struct ListReading {
     /// The heading of each role, by [`ColumnRole::name`]. A column without a heading has its letter.
     pub headings: BTreeMap<String, String>,
+    /// The heading or letter of those roles that no known heading has named.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub inferred: BTreeMap<String, String>,
+    /// When a date in the list changes its items, as at the end of a sale. This is always a midnight of UTC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub valid_until_ms: Option<i64>,
     /// The columns that identify an item.
     pub key: ListKey,
     /// The decimal separator of the prices; none if no cell tells it, as in a workbook.
@@ -34,6 +40,21 @@ pub struct ListKey {
     pub spare: Option<KeyColumn>,
     /// Whether the setting `key` has named them.
     pub is_set: bool,
+    /// What an empty cell in them means.
+    pub empty_cells: EmptyKeyCells,
+}
+
+/// What an empty cell means in a key of several columns.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EmptyKeyCells {
+    /// A variant takes it from the row above. Release 0.2.1 has read all keys in this way.
+    #[default]
+    Inherited,
+    /// It is empty, unless a workbook merges it with the cell above.
+    Merged,
+    /// It is empty even then, as in release 0.2.
+    Empty,
 }
 
 /// A column of a key.

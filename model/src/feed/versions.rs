@@ -100,6 +100,11 @@ impl ListVersion {
             }
     }
 
+    /// Returns whether the list is stored, still gives some items their values, and can be read again.
+    pub fn is_in_force(&self, feed: &[Self]) -> bool {
+        self.state == ListState::Stored && self.has_file && !self.is_outdated(feed)
+    }
+
     /// Returns whether the list waits for an operator in vain, because a newer one is stored.
     pub fn is_overtaken(&self, feed: &[Self]) -> bool {
         matches!(self.state, ListState::Held | ListState::Refused) && self.is_outdated(feed)
@@ -135,10 +140,21 @@ impl PriceList {
     }
 
     /// Returns whether a list that is not read yet must be compared with the last one. One that was stored before is read
-    /// again because of new settings, and these are meant to change it.
+    /// again because of new settings or its dates, and these are meant to change it.
     pub fn needs_comparison(&self) -> bool {
         let was_stored = self.started_at_ms > 0 && self.report.refusal.is_none() && self.doubts.is_empty();
         self.state == ListState::Waiting && !was_stored
+    }
+
+    /// Returns when a date in the list changes its items, as at the end of a sale.
+    pub fn valid_until_ms(&self) -> Option<i64> {
+        self.report.reading.as_ref()?.valid_until_ms
+    }
+
+    /// Returns the time with which its dates are compared. A list that is partly stored is completed as it was begun.
+    pub fn reading_time_ms(&self, now_ms: i64) -> i64 {
+        let until_ms = self.valid_until_ms().filter(|_| self.state == ListState::Storing);
+        until_ms.map_or(now_ms, |until_ms| now_ms.min(until_ms - 1))
     }
 
     /// Returns whether the list was fetched from the `url` of its feed.

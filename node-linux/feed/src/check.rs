@@ -8,12 +8,13 @@ use symphony_model::{
     item::Item,
     stock::Stock,
 };
+use time::OffsetDateTime;
 
 use crate::{
     cell::Row,
     columns::{
         key::ItemId,
-        layout::{Layout, skipped_rows::NOTE},
+        layout::{Context, Layout, skipped_rows::NOTE},
         lines::{self, Position},
         sheets::{self, ExaminedView},
     },
@@ -73,18 +74,20 @@ pub fn check_next(
     scope: Scope,
     memory: &FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
-    report_on(|report| read(content, settings, memory, scope, || None, report))
+    let now_ms = OffsetDateTime::now_utc().unix_timestamp() * 1000;
+    report_on(|report| read(content, Context { settings, memory, now_ms }, scope, || None, report))
 }
 
 /// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that differ from the `stored`
-/// ones, which are asked for as late as possible.
+/// ones, which are asked for as late as possible. The dates in the list are compared with `now_ms`.
 pub fn check_changes(
     content: Bytes,
     settings: &FeedSettings,
     memory: &FeedMemory,
+    now_ms: i64,
     stored: impl FnOnce() -> StoredItems,
 ) -> (ListReport, Option<CheckedList>) {
-    report_on(|report| read(content, settings, memory, Scope::Whole, || Some(stored()), report))
+    report_on(|report| read(content, Context { settings, memory, now_ms }, Scope::Whole, || Some(stored()), report))
 }
 
 fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>) -> (ListReport, Option<CheckedList>) {
@@ -96,12 +99,12 @@ fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>)
 
 fn read(
     content: Bytes,
-    settings: &FeedSettings,
-    memory: &FeedMemory,
+    context: Context<'_>,
     scope: Scope,
     stored: impl FnOnce() -> Option<StoredItems>,
     report: &mut ListReport,
 ) -> Result<CheckedList, Refusal> {
+    let Context { settings, memory, .. } = context;
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, settings, size_max)?;
@@ -110,7 +113,7 @@ fn read(
         sheets::choose(&mut table, settings, memory, &mut remarks)?;
     report.format = table.describe(&view);
     report.first_rows = rows.iter().take(FIRST_ROWS).map(shown).collect();
-    let layout = Layout::detect(&mut table, &view, headings?, settings, memory, row_limit, &mut remarks)?;
+    let layout = Layout::detect(&mut table, &view, headings?, context, row_limit, &mut remarks)?;
     report.columns = layout.columns();
     report.reading = Some(ListReading { other_sheets: left_out, ..layout.reading() });
     report_titles(rows, &layout, settings, report, &mut remarks);
@@ -123,13 +126,26 @@ fn read(
     let mut list = CheckedList { table, view, layout, keys, has_damaged_key: false, diff };
     list.check_rows(row_limit, report, &mut remarks)?;
     remarks.report(report);
+    if let Some(reading) = &mut report.reading {
+        reading.valid_until_ms = list.layout.calendar.next_change_ms();
+    }
     if list.has_damaged_key {
         report.warnings.push("no item is marked as gone, because a row with a damaged key may be about it".to_owned());
     }
     match report.problems.first() {
-        Some(first) if report.items == 0 => Err(Refusal(format!("no row can be read; {first}"))),
+        Some(first) if report.items == 0 => Err(refusal_of_all_rows(first, &list.layout)),
         _ => Ok(list),
     }
+}
+
+/// Returns the refusal of a list without a good row. The choice of a column or of the headings is the likely cause.
+fn refusal_of_all_rows(first: &RowProblem, layout: &Layout) -> Refusal {
+    let role = layout.roles.iter().find(|(_, column)| first.column == Some(layout.headings.name_of(**column)));
+    let remedy = match role {
+        Some((role, _)) => format!("If that is the wrong column, set `columns.{}`", role.name()),
+        None => "If the headings or columns are mistaken, set `heading_rows` or `columns`".to_owned(),
+    };
+    Refusal(format!("no row can be read; {first}. {remedy}"))
 }
 
 /// Labels the headings and the titles above them in the report. Warns of prices among the titles.

@@ -24,6 +24,7 @@ mod vocabulary;
 
 pub use self::{
     check::{CheckedList, Scope, check, check_changes, check_next},
+    columns::roles::letter as column_letter,
     formats::{
         detect::{has_list_name, is_list},
         texts::{CellTexts, cell_texts},

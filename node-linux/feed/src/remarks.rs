@@ -8,6 +8,10 @@ use symphony_model::{feed::ListReport, text::with_separators};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Doubt {
     Currency,
+    OtherCurrency,
+    Separator,
+    SaleDates,
+    InheritedKey,
     CheckDigit,
     Characters,
     NoPrice,
@@ -39,6 +43,16 @@ impl Doubt {
     fn sentence(self) -> &'static str {
         match self {
             Self::Currency => "the currency is not stated, or only by a sign that several use: set `currency`",
+            Self::OtherCurrency => {
+                "a cell names another currency than the price has: set `columns.currency` to its column, or to \"\""
+            }
+            Self::Separator => {
+                "the prices have both decimal separators, and each is read by its own: `decimal` allows only one"
+            }
+            Self::SaleDates => {
+                "the dates of a sale price are unclear, so it is left out: write them as 2027-03-31, or set `columns.sale_price = \"\"`"
+            }
+            Self::InheritedKey => "an empty cell of the `key` takes the value above it: fill it in if that is wrong",
             Self::CheckDigit => "the EAN has a wrong length or check digit, and is kept as it is",
             Self::Characters => "some characters cannot be read: set `encoding`, such as \"windows-1252\"",
             Self::NoPrice => "the price is empty, 0 or on request, so the item has none",
@@ -59,7 +73,10 @@ impl Doubt {
 
     /// Returns whether prices may be wrong or lost, which deserves a mail.
     fn is_serious(self) -> bool {
-        !matches!(self, Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded)
+        !matches!(
+            self,
+            Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded | Self::InheritedKey
+        )
     }
 }
 

@@ -1,6 +1,7 @@
 //! The words of price lists in English, German, French, Spanish, Dutch, Italian, Portuguese, Polish, Russian and
 //! Ukrainian, as [`compact`] returns them. Those for the headings of prices are in `price_heading`.
 
+pub(crate) mod hint;
 pub(crate) mod price_heading;
 
 use std::{collections::HashSet, sync::LazyLock};

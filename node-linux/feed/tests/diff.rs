@@ -40,14 +40,14 @@ fn only_changed_rows_become_items_whether_they_are_held_or_read_again() {
             list(&|number| if number % every == 0 { "2,50" } else { "1,50" }, &format!("A0;Lamp 0;9,50;0;{gap}y\n"));
         let mut all = items(&mut check(next.clone().into(), &settings, Scope::Whole).1.unwrap(), 0);
         all.retain(|item| !before.contains(item));
-        let mut diff = check_changes(next.into(), &settings, &FeedMemory::New, || stored(&[])).1.unwrap();
+        let mut diff = check_changes(next.into(), &settings, &FeedMemory::New, 0, || stored(&[])).1.unwrap();
         assert!(all.len() == rows / every - 1 && items(&mut diff, 0) == all, "{every}");
         assert!(items(&mut diff, every as u32 + 2) == all[1..], "{every}");
         assert_eq!(diff.count_if_all_mentioned(), Some(rows as u64));
         assert!((500..=700).contains(&diff.prices().count()));
     }
     for missing in ["0a".repeat(16), "of another program".to_owned()] {
-        let diff = check_changes(list(&|_| "1,50", "").into(), &settings, &FeedMemory::New, || stored(&[&missing]));
+        let diff = check_changes(list(&|_| "1,50", "").into(), &settings, &FeedMemory::New, 0, || stored(&[&missing]));
         assert_eq!(diff.1.unwrap().count_if_all_mentioned(), None);
     }
 }

@@ -3,9 +3,16 @@
 use std::collections::BTreeMap;
 
 use symphony_extract::locale::Sign;
-use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_model::feed::{ColumnRole, EmptyKeyCells, FeedMemory, FeedSettings};
 
-use super::roles::{self, Candidates, column_at, column_with, letter, role_of};
+use super::{
+    inference::{
+        self, InferredColumn,
+        heading_row::{self, TableStart},
+    },
+    key::Roles,
+    roles::{self, Candidates, column_at, column_with, letter, role_of},
+};
 use crate::{
     cell::{Cell, Row},
     refusal::{Refusal, excerpt, quoted},
@@ -15,6 +22,9 @@ use crate::{
         price_heading::{PriceHeading, PriceKind, currency_of_word, split_words},
     },
 };
+
+/// Most columns without a role that are tried as parts of a key.
+const ATTRIBUTES_MAX: usize = 4;
 
 /// The headings of a list.
 #[derive(Clone, Debug, Default)]
@@ -26,8 +36,11 @@ pub(crate) struct Headings {
     /// The number of columns that have a cell in the first rows.
     pub(crate) width: usize,
     pub(crate) candidates: Candidates,
+    /// The candidates that no known heading names.
+    pub(crate) inferred: Vec<InferredColumn>,
     /// The columns of the setting `key`.
     pub(crate) key: Vec<usize>,
+    pub(crate) empty_key_cells: EmptyKeyCells,
     /// The columns that tell the variants of a product apart.
     pub(crate) variants: Vec<usize>,
     /// The column that all variants of a product share.
@@ -47,8 +60,20 @@ pub(crate) struct Score {
     pub(crate) tiebreak: usize,
 }
 
+/// What may give a column its role.
+#[derive(Clone, Copy)]
+pub(crate) enum Evidence<'m> {
+    KnownHeadings,
+    /// Also single words and the cells, as far as the feed's past allows.
+    WordsAndCells(&'m FeedMemory),
+}
+
 /// Returns the best guess for the headings among the first rows.
-pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Headings, Refusal>) {
+pub(crate) fn find(
+    rows: &[Row],
+    settings: &FeedSettings,
+    evidence: Evidence<'_>,
+) -> (Score, Result<Headings, Refusal>) {
     let width = rows.iter().map(|row| row.cells.len().max(row.width)).max().unwrap_or_default();
     let lettered = settings.columns.get(&ColumnRole::Price).and_then(|heading| {
         let is_heading = rows.iter().any(|row| !has_amount(row) && column_with(row, heading).is_some());
@@ -64,12 +89,21 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
             (None, parts)
         }
         (None, Some(price)) => (None, above_prices(rows, price).map_or_else(Vec::new, |it| with_neighbour(rows, it))),
+        (None, None) if matches!(evidence, Evidence::WordsAndCells(_)) => match heading_row::find(rows) {
+            Some(TableStart::Headings(row)) => (None, with_neighbour(rows, row)),
+            Some(TableStart::Items) => (None, Vec::new()),
+            None => return (Score::default(), Err(Refusal::empty())),
+        },
         (None, None) => {
             let (score, row) = by_words(rows, settings, width);
             (Some(score), row.map_or_else(Vec::new, |row| with_neighbour(rows, row)))
         }
     };
     let mut headings = Headings::from_rows(parts, settings, width);
+    if let (Ok(headings), Evidence::WordsAndCells(memory)) = (&mut headings, evidence) {
+        inference::add_roles(headings, rows, settings, memory);
+    }
+    let mut headings = headings.and_then(|headings| headings.check(settings).map(|()| headings));
     if let Ok(headings) = &mut headings {
         let titles = rows.iter().take_while(|row| row.number < headings.first_row()).flat_map(Row::filled);
         let mut signs = titles.flat_map(|(_, cell)| split_words(&cell.text).filter_map(currency_of_word));
@@ -91,7 +125,7 @@ pub(crate) fn find(rows: &[Row], settings: &FeedSettings) -> (Score, Result<Head
 }
 
 impl Headings {
-    /// Reads these rows as headings. Refuses them unless they have all columns that are needed.
+    /// Reads these rows as headings. Refuses them if they lack a column that the settings name.
     fn from_rows(parts: Vec<Row>, settings: &FeedSettings, width: usize) -> Result<Self, Refusal> {
         let row = parts.iter().cloned().reduce(|upper, lower| join(&upper, lower)).unwrap_or_default();
         let mut headings = Self { row, parts, width, ..Self::default() };
@@ -104,22 +138,42 @@ impl Headings {
         }
 
         let candidates = Candidates::from_row(&headings.row, settings, &set);
-        let has = |role| !candidates.for_role(role).is_empty();
-        if !(has(ColumnRole::Price) || settings.changes_only && has(ColumnRole::Availability)) {
-            return Err(headings.missing_column("is known as that of the price", "columns.price"));
-        }
         headings.key = settings.key.iter().map(|heading| named(heading, "key")).collect::<Result<_, _>>()?;
         headings.group = roles::find(&headings.row, PRODUCT_GROUP);
-        if headings.key.is_empty() && candidates.labels().next().is_none() && headings.group.is_none() {
-            return Err(
-                headings.missing_column("is known as that of the article number, the EAN or the name", "columns.sku")
-            );
-        }
 
         let variants = roles::find_all(&headings.row, VARIANT).chain(headings.key.iter().skip(1).copied());
         headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
         headings.candidates = candidates;
         Ok(headings)
+    }
+
+    /// Refuses the headings unless they have all columns that are needed.
+    fn check(&self, settings: &FeedSettings) -> Result<(), Refusal> {
+        let has = |role| !self.candidates.for_role(role).is_empty();
+        if !(has(ColumnRole::Price) || settings.changes_only && has(ColumnRole::Availability)) {
+            return Err(self.missing_column("is known as that of the price", "columns.price"));
+        }
+        if self.key.is_empty() && self.candidates.labels().next().is_none() && self.group.is_none() {
+            return Err(
+                self.missing_column("is known as that of the article number, the EAN or the name", "columns.sku")
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the inferred columns that have got their role.
+    pub(crate) fn inferred_in(&self, roles: &Roles) -> impl Iterator<Item = InferredColumn> {
+        self.inferred.iter().copied().filter(|it| roles.get(&it.role) == Some(&it.column))
+    }
+
+    pub(crate) fn is_inferred(&self, column: usize) -> bool {
+        self.inferred.iter().any(|it| it.column == column)
+    }
+
+    /// Returns the first columns without a role that stand left of the prices. They often describe a variant.
+    pub(crate) fn attributes(&self) -> impl Iterator<Item = usize> {
+        let price = self.candidates.for_role(ColumnRole::Price).iter().min().copied().unwrap_or_default();
+        (0..price).filter(|column| !self.candidates.contains(*column)).take(ATTRIBUTES_MAX)
     }
 
     /// Returns the column with a heading, or else with these letters.
@@ -190,9 +244,11 @@ fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Scor
     let guesses = rows.iter().map(|row| {
         let named = settings.columns.iter().filter_map(|(role, heading)| Some((*role, column_with(row, heading)?)));
         let known = Candidates::from_row(row, settings, &named.collect()).best();
-        let is_complete = !known.is_empty() && Headings::from_rows(vec![row.clone()], settings, width).is_ok();
-        // A row of items has "EUR" in its column of currencies.
-        let count = if !is_complete && has_amount(row) && known.len() == 1 { 0 } else { known.len() };
+        let is_complete = !known.is_empty()
+            && Headings::from_rows(vec![row.clone()], settings, width).is_ok_and(|it| it.check(settings).is_ok());
+        // A row of items has "EUR" in its column of currencies. With the wrong separator, all headings are one cell.
+        let is_unlike_headings = has_amount(row) || row.filled().count() == 1;
+        let count = if !is_complete && is_unlike_headings && known.len() == 1 { 0 } else { known.len() };
         // Without a known heading, the first row of several cells is the best guess.
         let width = if count == 0 { row.filled().count().min(2) } else { 0 };
         let price = known.get(&ColumnRole::Price).and_then(|column| row.cell(*column)).map(|cell| compact(&cell.text));

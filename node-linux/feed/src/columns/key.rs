@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use sha2::{Digest as _, Sha256};
-use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings, KeyColumn, ListKey};
+use symphony_model::feed::{ColumnRole, EmptyKeyCells, FeedMemory, FeedSettings, KeyColumn, ListKey};
 
 use super::{
     headings::Headings,
@@ -36,6 +36,8 @@ pub(crate) struct Key {
     parts: Vec<KeyPart>,
     /// The column that identifies a row in which all `parts` are empty.
     spare: Option<KeyPart>,
+    /// Whether a cell that is merged with the one above counts as empty.
+    ignores_merged: bool,
 }
 
 /// The rows of a sample that a key fails to tell apart.
@@ -62,7 +64,7 @@ impl Key {
             FeedMemory::New => None,
             FeedMemory::Items => {
                 let part = |role| Some(KeyPart { column: first_column(headings, settings, role)?, role: Some(role) });
-                KEYS.into_iter().find_map(part).map(|part| Self { parts: vec![part], spare: None })
+                KEYS.into_iter().find_map(part).map(|part| Self { parts: vec![part], ..Self::default() })
             }
             FeedMemory::Reading(last) => Self::remembered(&last.key, headings, settings, roles),
         };
@@ -115,7 +117,7 @@ impl Key {
         let mut is_empty = true;
         for KeyPart { column, role } in self.parts_in(row) {
             hash.update([0]);
-            let Some(cell) = row.cell(*column) else { continue };
+            let Some(cell) = row.cell(*column).filter(|it| !(it.is_merged && self.ignores_merged)) else { continue };
             let key = if *role == Some(ColumnRole::Gtin) {
                 gtin(cell).map(|it| it.map(|it| format!("{it:0>14}")))
             } else {
@@ -134,7 +136,7 @@ impl Key {
         let column = |KeyPart { column, role }: &KeyPart| KeyColumn { heading: headings.setting(*column), role: *role };
         let columns = self.parts.iter().map(column).collect();
         let spare = self.spare.as_ref().map(column);
-        ListKey { columns, spare, is_set: !headings.key.is_empty() }
+        ListKey { columns, spare, is_set: !headings.key.is_empty(), empty_cells: headings.empty_key_cells }
     }
 
     fn parts_in(&self, row: &Row) -> &[KeyPart] {
@@ -160,7 +162,8 @@ impl Key {
             let role = if is_gtin(*column) { Some(ColumnRole::Gtin) } else { role(*column) };
             KeyPart { column: *column, role }
         };
-        Self { parts: headings.key.iter().map(part).collect(), spare: None }
+        let ignores_merged = headings.empty_key_cells == EmptyKeyCells::Empty;
+        Self { parts: headings.key.iter().map(part).collect(), spare: None, ignores_merged }
     }
 
     /// Returns none if the list lacks a column of the key, or if the settings now ask for another key.
@@ -172,7 +175,7 @@ impl Key {
             Some(KeyPart { column, role: *role })
         };
         let parts = last.columns.iter().map(part).collect::<Option<Vec<_>>>()?;
-        let key = Self { parts, spare: last.spare.as_ref().and_then(part) };
+        let key = Self { parts, spare: last.spare.as_ref().and_then(part), ignores_merged: false };
         let set_sku = roles.get(&ColumnRole::Sku).filter(|_| settings.columns.contains_key(&ColumnRole::Sku));
         let is_overruled = last.is_set || set_sku.is_some_and(|sku| !key.columns().any(|column| column == *sku));
         (!is_overruled && !key.parts.is_empty()).then_some(key)
@@ -195,6 +198,7 @@ impl Key {
         let key = |columns: &[usize], spare: Option<usize>| Self {
             parts: columns.iter().copied().map(part).collect(),
             spare: spare.map(part),
+            ignores_merged: false,
         };
         let variants: Vec<_> =
             headings.variants.iter().copied().filter(|it| headings.group.is_some() || is_used(it)).collect();
@@ -204,8 +208,10 @@ impl Key {
         let gtin = roles.get(&ColumnRole::Gtin).copied();
         let name = roles.get(&ColumnRole::Name).copied();
         let number = sku.into_iter().chain(gtin).find(is_used);
-        let others = numbers.iter().copied().chain(gtin);
-        let singles: Vec<_> = others.take(if is_sku_set { 1 } else { usize::MAX }).map(|it| key(&[it], None)).collect();
+        let mut others: Vec<_> = numbers.iter().copied().chain(gtin).collect();
+        others.sort_by_key(|column| headings.is_inferred(*column));
+        let singles: Vec<_> =
+            others.into_iter().take(if is_sku_set { 1 } else { usize::MAX }).map(|it| key(&[it], None)).collect();
         let spares = || {
             gtin.into_iter()
                 .chain(name)
@@ -219,10 +225,28 @@ impl Key {
             by_name.chain(number.zip(name).map(|(number, name)| key(&[number, name], None))).collect();
         let by_number: Vec<_> = singles.iter().cloned().chain(by_variant).chain(spares()).collect();
 
-        Self::best(&by_number, sample)
+        let best = Self::best(&by_number, sample)
             .or_else(|| Self::best(&by_name, sample))
             .or_else(|| by_number.into_iter().chain(by_name).next())
-            .unwrap_or_default()
+            .unwrap_or_default();
+        best.with_attributes(headings, sample).unwrap_or(best)
+    }
+
+    /// If many rows share this key, returns one with further columns of text that tells all rows apart.
+    fn with_attributes(&self, headings: &Headings, sample: &Sample) -> Option<Self> {
+        let Faults { repeated, .. } = self.faults(sample);
+        if repeated < 2 || 10 * repeated <= sample.rows {
+            return None;
+        }
+
+        // Numbers and dates may change with the next list.
+        let is_text = |column: &usize| {
+            let counts = sample.counts(*column);
+            2 * (counts.amounts + counts.dates) < counts.filled && !self.columns().any(|own| own == *column)
+        };
+        let all: Vec<_> = headings.attributes().filter(is_text).map(|column| KeyPart { column, role: None }).collect();
+        let extended = |more: &[KeyPart]| Self { parts: [&self.parts, more].concat(), ..self.clone() };
+        all.chunks(1).chain([all.as_slice()]).map(extended).find(|key| key.faults(sample).repeated == 0)
     }
 
     /// Returns the first key without faults in the sample, or else the usable key with the fewest repetitions.
@@ -256,6 +280,22 @@ impl Key {
             }
         }
         faults
+    }
+}
+
+/// Returns what an empty cell in the columns of the setting `key` means. A feed keeps that, and so its ids.
+pub(crate) fn empty_cells(headings: &Headings, memory: &FeedMemory) -> EmptyKeyCells {
+    let [first, _, ..] = headings.key.as_slice() else { return EmptyKeyCells::Inherited };
+    let is_same = |last: &ListKey| {
+        last.columns.iter().map(|it| headings.column(&it.heading)).eq(headings.key.iter().copied().map(Some))
+    };
+    // A variant leaves out its article, but a row without a brand has none.
+    let is_article = headings.candidates.labels().any(|it| it == *first) || headings.variants.contains(first);
+    match memory {
+        FeedMemory::Items => EmptyKeyCells::Empty,
+        FeedMemory::Reading(last) if is_same(&last.key) => last.key.empty_cells,
+        _ if is_article => EmptyKeyCells::Inherited,
+        _ => EmptyKeyCells::Merged,
     }
 }
 

@@ -11,12 +11,14 @@ use symphony_model::{
 };
 
 use super::{
-    compat,
+    compat, currency_choice,
+    dates::DateColumns,
     headings::Headings,
+    inference,
     key::{self, Key, Roles},
     lines::{self, Section},
     price_choice::{self, PriceChoice},
-    roles::letter,
+    roles::{letter, role_of},
     sample::Sample,
     stock_choice,
 };
@@ -25,7 +27,10 @@ use crate::{
     formats::table::{Table, View},
     refusal::{Refusal, excerpt},
     remarks::Remarks,
-    values::price::{PriceColumn, PriceStatistics, amount_of},
+    values::{
+        date::Calendar,
+        price::{PriceColumn, PriceStatistics, amount_of},
+    },
     vocabulary::price_heading::currency_of_sentence,
 };
 
@@ -48,6 +53,10 @@ pub(crate) struct Layout {
     pub(crate) key: Key,
     pub(crate) price: Option<PriceChoice>,
     pub(crate) prices: PriceColumn,
+    /// The columns that may name the currency of the price, but are not used for that.
+    pub(crate) possible_currencies: Vec<usize>,
+    pub(crate) dates: DateColumns,
+    pub(crate) calendar: Calendar,
     /// Whether a row has several blocks side by side.
     pub(crate) has_blocks: bool,
     /// Most cells that a row of a text file may have.
@@ -58,17 +67,25 @@ pub(crate) struct Layout {
     pub(crate) lines: usize,
 }
 
+/// What the reading of a list depends on, besides its file.
+#[derive(Clone, Copy)]
+pub(crate) struct Context<'a> {
+    pub(crate) settings: &'a FeedSettings,
+    pub(crate) memory: &'a FeedMemory,
+    pub(crate) now_ms: i64,
+}
+
 impl Layout {
     /// Finds the layout from the headings and up to `row_limit` rows.
     pub(crate) fn detect(
         table: &mut Table,
         view: &View,
-        headings: Headings,
-        settings: &FeedSettings,
-        memory: &FeedMemory,
+        mut headings: Headings,
+        Context { settings, memory, now_ms }: Context<'_>,
         row_limit: usize,
         remarks: &mut Remarks,
     ) -> Result<Self, Refusal> {
+        headings.empty_key_cells = key::empty_cells(&headings, memory);
         let sample = Sample::take(table, view, &headings, row_limit)?;
         let price = price_choice::choose(&headings, &sample, settings, remarks)?;
         let mut roles = headings.candidates.best();
@@ -76,6 +93,16 @@ impl Layout {
         roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
         let key = Key::choose(&headings, &sample, settings, memory, &mut roles, remarks);
         stock_choice::choose(&headings, &sample, settings, memory, &mut roles, remarks);
+        inference::report(&headings, &roles, remarks);
+        let possible_currencies =
+            price.as_ref().map(|it| currency_choice::choose(&headings, &sample, settings, it, &mut roles, remarks));
+
+        let dates = DateColumns::find(&headings, &sample, price.as_ref());
+        let filled_dates = dates.sale_columns().filter(|column| sample.counts(*column).filled > 0);
+        let names: Vec<_> = filled_dates.map(|column| headings.name_of(column)).collect();
+        if !names.is_empty() {
+            remarks.note(format!("a sale price counts only within the dates in column {}", names.join(" and ")));
+        }
 
         let block_len = lines::blocks(&headings).get(1).copied();
         let mut layout = Self {
@@ -84,6 +111,9 @@ impl Layout {
             has_blocks: block_len.is_some(),
             prices: PriceStatistics::default().decide(None, [].into_iter()),
             others: BTreeMap::new(),
+            possible_currencies: possible_currencies.unwrap_or_default(),
+            dates,
+            calendar: Calendar::new(now_ms),
             footer: None,
             lines: 0,
             headings,
@@ -127,7 +157,9 @@ impl Layout {
             self.price.iter().flat_map(|it| [(ColumnRole::SalePrice, it.sale), (ColumnRole::PriceUnit, it.unit)]);
         let roles = self.roles.clone().into_iter().chain(extra.filter_map(|(role, column)| Some((role, column?))));
         let heading = |column| self.headings.row.cell(column).map_or_else(|| letter(column), |it| excerpt(&it.text));
+        let inferred = self.headings.inferred_in(&self.roles);
         ListReading {
+            inferred: inferred.map(|it| (it.role.name().to_owned(), self.headings.setting(it.column))).collect(),
             headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
             key: self.key.describe(&self.headings),
             decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
@@ -198,10 +230,19 @@ impl Layout {
         let headings = &self.headings;
         let released = compat::released_columns(&headings.row, settings);
         for (role, column) in &self.roles {
-            let is_guessed = *role != ColumnRole::Price && !settings.columns.contains_key(role);
+            // A column that an earlier release has stored as a text keeps that field.
+            let was_text = match role {
+                _ if settings.columns.contains_key(role) => false,
+                ColumnRole::Price => {
+                    released.is_some() && compat::released_price(&headings.row).is_some_and(|it| it != *column)
+                }
+                _ if !headings.parts.is_empty() && role_of(headings.text(*column)).is_none() => true,
+                ColumnRole::Currency if headings.parts.is_empty() => true,
+                _ => released.as_ref().is_some_and(|columns| !columns.contains(column)),
+            };
             // A manufacturer's number that is the key also stays under its heading, by which products are matched.
             let is_mpn = *role == ColumnRole::Sku && !key::is_article_number(headings, *column);
-            if !is_mpn && (!is_guessed || released.as_ref().is_none_or(|columns| columns.contains(column))) {
+            if !is_mpn && !was_text {
                 used.remove(column);
             }
         }

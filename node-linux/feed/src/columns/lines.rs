@@ -4,7 +4,10 @@
 
 use std::{borrow::Cow, ops::ControlFlow};
 
-use symphony_model::{feed::ColumnRole, stock::Stock};
+use symphony_model::{
+    feed::{ColumnRole, EmptyKeyCells},
+    stock::Stock,
+};
 
 use super::{
     headings::Headings,
@@ -196,7 +199,7 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     } else if labels().any(has) {
         product.clone_from(row);
         return;
-    } else if variants.iter().copied().any(has) {
+    } else if headings.empty_key_cells == EmptyKeyCells::Inherited && variants.iter().copied().any(has) {
         labels()
             .chain(
                 candidates.for_role(ColumnRole::Url).iter().chain(candidates.for_role(ColumnRole::Currency)).copied(),

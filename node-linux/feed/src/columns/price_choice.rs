@@ -17,7 +17,8 @@ use crate::{
     remarks::Remarks,
     vocabulary::{
         DISCOUNT, SALES_UNIT, SHOP, compact,
-        price_heading::{PriceHeading, PriceKind, Scale, Tax, currency_in, is_about_sale_dates, is_in_thousands},
+        hint::Hint,
+        price_heading::{PriceHeading, PriceKind, Scale, Tax, currency_in, is_in_thousands},
     },
 };
 
@@ -110,9 +111,10 @@ impl Chooser<'_> {
         let rivals: Vec<_> = rivals.copied().collect();
         if rivals.iter().any(|rival| rank(rival) == rank(&best) || self.may_be_weights(&best, rival)) {
             let names = quoted([&best].into_iter().chain(&rivals).map(|it| headings.setting(it.column)));
-            let row = headings.row.number;
+            let place =
+                if headings.parts.is_empty() { "the list".to_owned() } else { format!("row {}", headings.row.number) };
             return Err(Refusal(format!(
-                "row {row} has several columns with prices: set `columns.price` to one of {names}"
+                "{place} has several columns with prices: set `columns.price` to one of {names}"
             )));
         }
         self.report_choice(&best, &rivals);
@@ -208,7 +210,10 @@ impl Chooser<'_> {
         let is_unknown_price = |(other, cell): &(usize, &Cell)| {
             let is_known =
                 headings.candidates.prices.iter().any(|known| known.column == *other) || role_of(&cell.text).is_some();
-            is_list_price && !is_known && sample.counts(*other).with_currency > 0
+            let counts = sample.counts(*other);
+            let is_named = counts.has_prices() && Hint::from_heading(&cell.text) == Hint::Price;
+            let is_weak = heading.is_vague || heading.kind >= PriceKind::Other;
+            !is_known && ((is_list_price && counts.with_currency > 0) || (is_weak && is_named))
         };
         let unknown: Vec<_> = headings.row.filled().filter(is_unknown_price).map(|(column, _)| column).collect();
         let is_clear = unknown.is_empty() && rivals.iter().all(is_plainly_worse);
@@ -279,15 +284,8 @@ impl Chooser<'_> {
         match (choice.sale, sales.find(|it| is_filled(&it.column))) {
             (Some(sale), _) if !is_set && is_filled(&sale) => {
                 let name = self.headings.name_of(sale);
-                let setting = self.headings.setting(sale);
-                let text = format!("the sale price in column {name} counts where it is filled, and else {usual}");
-                let mut dates = self.headings.row.filled().filter(|(_, cell)| is_about_sale_dates(&cell.text));
-                if dates.any(|(column, _)| self.sample.counts(column).with_digit > 0) {
-                    let remedy = format!("set `columns.sale_price` to {setting:?} to confirm that, or to \"\"");
-                    self.remarks.warn(format!("{text}, also outside its dates: {remedy}"));
-                } else {
-                    self.remarks.note(text);
-                }
+                self.remarks
+                    .note(format!("the sale price in column {name} counts where it is filled, and else {usual}"));
             }
             (None, Some(sale)) if !is_set && self.settings.columns.contains_key(&ColumnRole::Price) => {
                 let sale = self.headings.name_of(sale.column);
@@ -295,6 +293,22 @@ impl Chooser<'_> {
                     .note(format!("the sale price in column {sale} counts only if `columns.sale_price` names it"));
             }
             _ => {}
+        }
+    }
+
+    /// Warns of a column with 1, 100 and 1,000, in a list whose word for the unit of a price may not be known.
+    fn warn_of_unknown_unit(&mut self, price: usize) {
+        let Self { headings, sample, .. } = *self;
+        let is_unit = |column: &usize| {
+            let counts = sample.counts(*column);
+            *column != price
+                && counts.tens == counts.filled
+                && counts.large > 0
+                && !headings.candidates.contains(*column)
+        };
+        if let Some(name) = (0..headings.width).find(is_unit).map(|column| headings.name_of(column)) {
+            let remedy = "set `columns.price_unit` to divide by it, or `price_per = 1`";
+            self.remarks.warn(format!("column {name} may have the pieces that a price is for: {remedy}"));
         }
     }
 
@@ -325,6 +339,9 @@ impl Chooser<'_> {
         let Some(unit) = headings.candidates.for_role(ColumnRole::PriceUnit).iter().find(is_unit) else {
             choice.sales_unit =
                 roles::find(&headings.row, SALES_UNIT).filter(|_| !is_set && choice.scale.per.is_none());
+            if !is_set && headings.is_inferred(choice.column) {
+                self.warn_of_unknown_unit(choice.column);
+            }
             return;
         };
         let name = headings.name_of(*unit);

@@ -106,6 +106,18 @@ impl Candidates {
         self.by_role.get(&role).map_or(&[], Vec::as_slice)
     }
 
+    /// Makes some columns the best candidates for a role.
+    pub(crate) fn prefer(&mut self, role: ColumnRole, columns: &[usize]) {
+        for column in columns.iter().rev() {
+            self.by_role.entry(role).or_default().insert(0, *column);
+        }
+    }
+
+    /// Returns whether a column may have any role.
+    pub(crate) fn contains(&self, column: usize) -> bool {
+        self.by_role.values().any(|it| it.contains(&column)) || self.prices.iter().any(|it| it.column == column)
+    }
+
     /// Returns the best column of each role.
     pub(crate) fn best(&self) -> BTreeMap<ColumnRole, usize> {
         self.by_role.iter().filter_map(|(role, columns)| Some((*role, *columns.first()?))).collect()
@@ -163,7 +175,7 @@ pub(crate) fn column_with(row: &Row, heading: &str) -> Option<usize> {
 }
 
 /// Returns the letters of a column, which counts from 0.
-pub(crate) fn letter(column: usize) -> String {
+pub fn letter(column: usize) -> String {
     let last = ('A'..='Z').nth(column % 26).unwrap_or_default();
     if column < 26 { last.into() } else { format!("{}{last}", letter(column / 26 - 1)) }
 }
@@ -216,7 +228,7 @@ fn look_up_whole(heading: &str) -> Option<VocabularyEntry> {
 }
 
 /// Returns a heading as it is, without its currency, and without its brackets: "Stock (today)" is also "stock".
-fn forms(heading: &str) -> [String; 4] {
+pub(super) fn forms(heading: &str) -> [String; 4] {
     let without_currency = |text: &str| {
         let kept =
             split_words(text).filter(|word| !word.eq_ignore_ascii_case("in") && !word.eq_ignore_ascii_case("en"));

@@ -17,7 +17,10 @@ use crate::{
     cell::{Cell, Row},
     formats::table::{Table, View},
     refusal::Refusal,
-    values::price::{amount_of, has_digit, is_withheld},
+    values::{
+        currency, date,
+        price::{amount_of, has_digit, is_withheld},
+    },
     vocabulary::is_total,
 };
 
@@ -26,6 +29,9 @@ const SAMPLE_ROWS_MAX: usize = 10_000;
 
 /// Most columns that are compared as keys, and most that are compared as prices.
 const COMPARED_COLUMNS_MAX: usize = 24;
+
+/// A column without a date in so many cells is not searched for more.
+const DATE_TRIALS_MAX: usize = 50;
 
 /// The first rows that have a label and a price; in a list without prices, those with a label.
 #[derive(Debug, Default)]
@@ -58,6 +64,13 @@ pub(crate) struct Counts {
     pub(crate) with_currency: usize,
     pub(crate) with_digit: usize,
     pub(crate) with_space: usize,
+    /// Cells that are the code or the sign of a currency.
+    pub(crate) currencies: usize,
+    pub(crate) dates: usize,
+    /// Dates such as `13/04/2027`.
+    pub(crate) days_first: usize,
+    /// Dates such as `04/13/2027`.
+    pub(crate) months_first: usize,
     /// Cells that say `C`, which as a unit is 100.
     pub(crate) roman_hundreds: usize,
     /// Formulas without a result.
@@ -73,7 +86,7 @@ impl Sample {
         let prices = candidates.for_role(ColumnRole::Price);
         let compared = prices.iter().chain(candidates.prices.iter().map(|price| &price.column));
         let mut sample = Self {
-            hashes: keys.map(|column| (*column, Vec::new())).collect(),
+            hashes: keys.copied().chain(headings.attributes()).map(|column| (column, Vec::new())).collect(),
             amounts: compared.take(COMPARED_COLUMNS_MAX).map(|column| (*column, Vec::new())).collect(),
             ..Self::default()
         };
@@ -81,8 +94,8 @@ impl Sample {
         let mut left = SAMPLE_ROWS_MAX.min(row_limit);
         lines::visit(table, view, headings, |line| {
             let row = line.row;
-            let mut own_labels = labels.iter().filter_map(|column| row.cell(*column)).peekable();
-            let is_product = own_labels.peek().is_some() && !own_labels.any(|cell| is_total(&cell.text));
+            let label = labels.iter().find_map(|column| row.cell(*column));
+            let is_product = label.is_some_and(|cell| !is_total(&cell.text));
             let is_uncomputed = prices.iter().filter_map(|column| row.cell(*column)).any(|cell| cell.lacks_result);
             let is_intact = row.fault.is_none()
                 && (row.width == 0 || headings.parts.is_empty() || row.cells.len() <= headings.row.width);
@@ -148,6 +161,7 @@ impl Counts {
 
     fn add(&mut self, cell: &Cell) {
         self.uncomputed += usize::from(cell.lacks_result);
+        self.currencies += usize::from(currency::named_by(cell).is_some());
         if cell.text.starts_with('#') || is_withheld(cell) {
             return;
         }
@@ -155,6 +169,13 @@ impl Counts {
         self.roman_hundreds += usize::from(cell.text == "C");
         self.with_digit += usize::from(has_digit(cell));
         self.with_space += usize::from(cell.text.contains(' '));
+        if self.dates > 0 || self.filled <= DATE_TRIALS_MAX {
+            for date in date::in_column(&cell.text) {
+                self.dates += 1;
+                self.days_first += usize::from(date.month_first.is_none());
+                self.months_first += usize::from(date.day_first.is_none());
+            }
+        }
 
         let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };
         let value = written.amount.approximate();

@@ -8,7 +8,8 @@ use symphony_model::{
 };
 
 use super::{
-    headings::{self, Headings, Score},
+    headings::{self, Evidence, Headings, Score},
+    inference,
     roles::{KEYS, first_choice},
 };
 use crate::{
@@ -16,7 +17,7 @@ use crate::{
     formats::table::{Table, View},
     refusal::{Refusal, quoted},
     remarks::Remarks,
-    values::price::amount_of,
+    values::price::{amount_of, has_amount},
     vocabulary::FREIGHT,
 };
 
@@ -56,10 +57,46 @@ pub(crate) fn choose(
     memory: &FeedMemory,
     remarks: &mut Remarks,
 ) -> Result<ExaminedView, Refusal> {
+    let views = table.views(settings)?;
+    let mut known = best_view(table, views.clone(), settings, memory, Evidence::KnownHeadings, remarks)?;
+    if let Ok(headings) = &mut known.headings {
+        inference::add_roles(headings, &known.rows, settings, memory);
+    }
+    if known.headings.is_ok() || known.is_unreadable || known.rows.is_empty() {
+        return Ok(known);
+    }
+
+    let views = without_decimal_comma(table, views, settings);
+    let inferred = best_view(table, views, settings, memory, Evidence::WordsAndCells(memory), remarks)?;
+    Ok(if inferred.headings.is_ok() { inferred } else { known })
+}
+
+/// Drops the comma as a separator if another one gives a table. Otherwise, `Rake;14,50 €` could cost 50 euros.
+fn without_decimal_comma(table: &mut Table, mut views: Vec<View>, settings: &FeedSettings) -> Vec<View> {
+    let is_comma = |view: &View| matches!(view, View::Separated(b','));
+    let gives_table = |view: &View| {
+        let rows = read(table, view.clone(), settings, Evidence::KnownHeadings).rows;
+        let items = rows.iter().filter(|row| row.filled().count() > 1 && has_amount(row));
+        3 * items.count() > rows.len()
+    };
+    if views.iter().any(is_comma) && views.iter().filter(|view| !is_comma(view)).any(gives_table) {
+        views.retain(|view| !is_comma(view));
+    }
+    views
+}
+
+fn best_view(
+    table: &mut Table,
+    views: Vec<View>,
+    settings: &FeedSettings,
+    memory: &FeedMemory,
+    evidence: Evidence<'_>,
+    remarks: &mut Remarks,
+) -> Result<ExaminedView, Refusal> {
     let mut best = None::<ExaminedView>;
     let mut sheets = Vec::new();
-    for view in table.views(settings)? {
-        let found = read(table, view, settings);
+    for view in views {
+        let found = read(table, view, settings, evidence);
         sheets.extend(PricedSheet::from_view(&found));
         if best.as_ref().is_none_or(|best| found.score > best.score) {
             best = Some(found);
@@ -69,7 +106,7 @@ pub(crate) fn choose(
     let mut best = best.ok_or_else(Refusal::empty)?;
     let Some(name) = main_sheet(&sheets, memory)? else { return Ok(best) };
     if !matches!(&best.view, View::Sheet(own) if own == name) {
-        best = read(table, View::Sheet(name.to_owned()), settings);
+        best = read(table, View::Sheet(name.to_owned()), settings, evidence);
     }
     best.left_out = sheets.iter().map(|sheet| sheet.name.clone()).filter(|other| other != name).collect();
     if !best.left_out.is_empty() {
@@ -78,7 +115,7 @@ pub(crate) fn choose(
     }
 
     let hidden = if settings.sheet.is_none() { table.hidden_views() } else { Vec::new() };
-    let hidden = hidden.into_iter().filter_map(|view| PricedSheet::from_view(&read(table, view, settings)));
+    let hidden = hidden.into_iter().filter_map(|view| PricedSheet::from_view(&read(table, view, settings, evidence)));
     let hidden: Vec<_> = hidden.filter(|sheet| sheet.has_headings).map(|sheet| sheet.name).collect();
     if !hidden.is_empty() {
         remarks.note(format!("hidden sheets with prices are not read unless `sheet` names one: {}", quoted(hidden)));
@@ -86,7 +123,7 @@ pub(crate) fn choose(
     Ok(best)
 }
 
-fn read(table: &mut Table, view: View, settings: &FeedSettings) -> ExaminedView {
+fn read(table: &mut Table, view: View, settings: &FeedSettings, evidence: Evidence<'_>) -> ExaminedView {
     let mut rows = Vec::new();
     let wanted = settings.heading_rows.as_deref().unwrap_or_default();
     let read = table.visit(&view, &mut |row| {
@@ -96,7 +133,7 @@ fn read(table: &mut Table, view: View, settings: &FeedSettings) -> ExaminedView 
         }
         if rows.len() < TITLE_ROWS_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
-    let (mut score, mut headings) = headings::find(&rows, settings);
+    let (mut score, mut headings) = headings::find(&rows, settings, evidence);
     let is_unreadable = read.is_err();
     // With good headings, the next reading meets the fault again. It may also come from the wrong separator.
     if let Err(fault) = read

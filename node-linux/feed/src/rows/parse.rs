@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use symphony_extract::product;
 use symphony_model::{
-    feed::{ColumnRole, RowProblem},
+    feed::{ColumnRole, EmptyKeyCells, RowProblem},
     item::{Item, Money},
+    stock::Stock,
 };
 
 use super::article::{Article, Field};
 use crate::{
     cell::{Cell, CellProblem, NOT_COMPUTED, Row},
     columns::{
+        dates::Validity,
         key::ItemId,
         layout::{Layout, skipped_rows::NO_PRODUCT},
         lines::{Line, Section},
@@ -21,6 +23,7 @@ use crate::{
     refusal::{excerpt, quoted},
     remarks::Doubt,
     values::{
+        currency, date,
         identifier::{gtin, intact},
         price::{Price, Unit, amount_of, has_amount, has_unclear_label, sign_of},
         stock,
@@ -189,15 +192,24 @@ impl Layout {
         let Some(choice) = &self.price else { return Ok(None) };
         let mut struck = None;
         for (column, cell) in self.price_cells(row) {
+            if Some(column) == self.dates.sale_price && self.dates.sale(row, &self.calendar) != Validity::Holds {
+                continue;
+            }
             if cell.is_struck {
                 struck = Some(column);
                 continue;
             }
 
-            let unknown = |cell: &Cell| format!("{:?} is no currency: write a code such as EUR", excerpt(&cell.text));
-            let sign = self
-                .cell_with_column(row, ColumnRole::Currency)
-                .map(|(column, cell)| sign_of(cell).ok_or_else(|| CellProblem { column, text: unknown(cell) }));
+            let unknown = |cell: &Cell| {
+                format!("{:?} is no currency: write a code such as EUR, or set `columns.currency`", excerpt(&cell.text))
+            };
+            let sign = self.cell_with_column(row, ColumnRole::Currency).filter(|(_, cell)| cell.text != "-").map(
+                |(column, cell)| {
+                    sign_of(cell)
+                        .or_else(|| currency::named_by(cell))
+                        .ok_or_else(|| CellProblem { column, text: unknown(cell) })
+                },
+            );
             let Some(mut price) =
                 self.prices.read(cell, sign.transpose()?).map_err(|text| CellProblem { column, text })?
             else {
@@ -284,6 +296,23 @@ impl Layout {
         })
     }
 
+    fn has_unclear_sale(&self, row: &Row) -> bool {
+        let sale = self.dates.sale_price.and_then(|column| row.cell(column));
+        sale.is_some() && self.dates.sale(row, &self.calendar) == Validity::Unclear
+    }
+
+    /// Returns whether a column of the setting `key` has its cell from the row above.
+    fn has_inherited_key(&self, row: &Row) -> bool {
+        let mut cells = self.headings.key.iter().filter_map(|column| row.cell(*column));
+        self.headings.empty_key_cells == EmptyKeyCells::Inherited && cells.any(|cell| cell.is_merged)
+    }
+
+    /// Returns whether a column without a role contradicts the currency of a price.
+    fn names_other_currency(&self, row: &Row, price: &Money) -> bool {
+        let mut signs = self.possible_currencies.iter().filter_map(|column| currency::named_by(row.cell(*column)?));
+        signs.any(|sign| !price.currency.parse().is_ok_and(|own| sign.stands_for(own)))
+    }
+
     fn cell_with_column<'r>(&self, row: &'r Row, role: ColumnRole) -> Option<(usize, &'r Cell)> {
         self.roles.get(&role).and_then(|column| Some((*column, row.cell(*column)?)))
     }
@@ -311,7 +340,11 @@ impl Layout {
 
         let price = self.price(row)?;
         doubt(Doubt::NoPrice, price.is_none() && self.price.is_some());
+        doubt(Doubt::SaleDates, self.has_unclear_sale(row));
+        doubt(Doubt::InheritedKey, self.has_inherited_key(row));
         if let Some((column, price)) = price {
+            doubt(Doubt::OtherCurrency, self.names_other_currency(row, &price.money));
+            doubt(Doubt::Separator, row.cell(column).is_some_and(|cell| self.prices.has_rare_separator(cell)));
             doubt(Doubt::Currency, !price.is_certain);
             doubt(Doubt::Rounded, price.is_rounded);
             let is_scale_set = self.price.as_ref().is_some_and(|it| it.is_scale_set);
@@ -346,7 +379,14 @@ impl Layout {
             if cell.lacks_result {
                 return Err(CellProblem { column, text: NOT_COMPUTED.to_owned() });
             }
-            let (stock, detail) = stock::read(cell, self.prices.separator());
+            let (mut stock, mut detail) = stock::read(cell, self.prices.separator());
+            let is_offered = stock.map_or_else(|| !date::find_all(&cell.text).is_empty(), |it| it == Stock::InStock);
+            if is_offered && stock::names_later_day(&cell.text, &self.calendar) {
+                stock = Some(Stock::Preorder);
+                detail = Some(cell.text.as_str().into());
+            } else if stock == Some(Stock::InStock) && self.dates.is_available_later(row, &self.calendar) {
+                stock = Some(Stock::Preorder);
+            }
             let is_flag = role == ColumnRole::Availability
                 && (self.roles.contains_key(&ColumnRole::Stock) || stock::is_question(self.headings.text(column)));
             let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();

@@ -1,4 +1,4 @@
-//! Reads the price of a row. Its decimal separator is that of the whole column.
+//! Reads the price of a row. Its decimal separator is that of the whole column, unless the column has both.
 
 use symphony_extract::locale::{Currency, Separator, Sign};
 use symphony_model::item::Money;
@@ -106,6 +106,12 @@ impl PriceColumn {
         self.separator.filter(|_| !self.is_mixed)
     }
 
+    /// Returns whether a cell has another decimal separator than most of the column.
+    pub(crate) fn has_rare_separator(&self, cell: &Cell) -> bool {
+        self.is_mixed
+            && amount_of(cell).and_then(|it| it.amount.separator()).is_some_and(|it| Some(it) != self.separator)
+    }
+
     /// Returns the price in a cell; none if the supplier gives none. The error is the problem with its remedy.
     pub(crate) fn read<'c>(&self, cell: &'c Cell, currency: Option<Sign>) -> Result<Option<Price<'c>>, String> {
         let text = || excerpt(&cell.text);
@@ -118,16 +124,13 @@ impl PriceColumn {
             };
         };
         let own = amount.separator();
-        let Some(amount) = amount.value(self.separator.filter(|_| own.is_some() || !self.is_mixed)) else {
-            return Err(match (own, self.separator) {
-                (None, _) => {
+        let Some(amount) = amount.value(if self.is_mixed { own } else { self.separator }) else {
+            return Err(match own {
+                None => {
                     format!("{:?} may have a decimal or a thousands separator: set `decimal` to \",\" or \".\"", text())
                 }
-                (Some(_), None) => {
-                    format!("{:?}: the column has both decimal separators: correct it, or set `decimal`", text())
-                }
-                (Some(_), Some(_)) => {
-                    format!("{:?} has another decimal separator than the column: correct the cell", text())
+                Some(_) => {
+                    format!("{:?} has another decimal separator than the column: correct it, or `decimal`", text())
                 }
             });
         };

@@ -7,10 +7,13 @@ use symphony_model::{
     text::{Phrases, fold},
 };
 
-use super::amount::Amount;
+use super::{
+    amount::Amount,
+    date::{self, Calendar},
+};
 use crate::{
     cell::Cell,
-    vocabulary::{is_in, is_unit},
+    vocabulary::{hint::matches_any, is_in, is_unit},
 };
 
 /// Most days within which a product that is "available" counts as in stock.
@@ -34,6 +37,37 @@ static WEEKS: Phrases = Phrases::new(
     "week*|wk|wks|month*|woche*|kw|monat*|semaine*|mois|semana*|mes|meses|weken|maand*|settiman*|mesi|tygod*|tydzien|\
      miesi*|недел*|месяц*|тижн*|тиждень|місяц*",
 );
+
+/// Words with which a later day says nothing against today's stock.
+static NOT_FROM: Phrases = Phrases::new(
+    "since|seit|depuis|updated|stand|may be|until|till|through|more|next delivery|best before|exp|expires|bis|weitere|mhd|jusqu*|hasta|tot|fino|до",
+);
+
+/// Later times that are no dates.
+const LATER: &str = "q1 q2 q3 q4 next nachste* prochain* spring summer autumn fruhjahr sommer herbst winter tomorrow morgen \
+                     demain monday tuesday wednesday thursday friday montag dienstag mittwoch donnerstag freitag";
+
+/// Returns whether a text says that goods are available from a later day. A day without a year counts as a later one.
+pub(crate) fn names_later_day(text: &str, calendar: &Calendar) -> bool {
+    // Most cells are a number or one word.
+    if !text.contains([' ', '.', '/', '-']) {
+        return false;
+    }
+    let text = fold(text);
+    if NOT_FROM.occur_in(&text) {
+        return false;
+    } else if let Some(date) = date::find_all(&text).first() {
+        return date.meanings().any(|day| !calendar.has_begun(day));
+    }
+
+    // "In stock, ships on Monday" is in stock.
+    let statement = text.split([',', ';']).next().unwrap_or_default();
+    let is_time = |word: &str| is_short_date(word) || date::month_named(word).is_some() || matches_any(word, LATER);
+    let words = statement.split([' ', '(', ')', ':', '-']);
+    // "12.10 m" is a length, and "next day" is soon.
+    let is_other = words.clone().any(is_unit) || DAYS.occur_in(statement) || SHIPPING.occur_in(statement);
+    !is_other && words.clone().any(is_time)
+}
 
 /// Returns whether a heading asks for yes or no, so that 1 is no number of pieces.
 pub(crate) fn is_question(heading: &str) -> bool {
@@ -73,6 +107,14 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
         None if is_in(NO, &folded) => (Some(Stock::OutOfStock), None),
         None => (None, Some(text.into())),
     }
+}
+
+/// Returns whether a word is like `15.3.`, `15/03` or `03/2027`.
+fn is_short_date(word: &str) -> bool {
+    let Some((first, second)) = word.trim_end_matches('.').split_once(['.', '/']) else { return false };
+    let (Ok(day), Ok(month)) = (first.parse::<u32>(), second.parse::<u32>()) else { return false };
+    let is_date = matches!((day, month), (1..=31, 1..=12) | (1..=12, 13..=31 | 2000..=2100));
+    is_date && (matches!(second.len(), 2 | 4) || word.ends_with('.'))
 }
 
 /// Reads a number that may have a unit, as in "12 pcs".

@@ -107,7 +107,6 @@ const WITH: &str = "incl inc including included inclusive with after inkl inklus
 const WITHOUT: &str = "excl ex exc excluding excluded exclusive without before plus exkl zzgl ohne vor hors sans avant \
                        sin mas exclusief zonder esclusa senza sem s bez без";
 const PER: &str = "per pro je par por pour za за /";
-const DATES: &str = "date dates datum fecha data дата end ends until bis ende fin";
 const THOUSANDS: &str = "thousand thousands tausend tsd teur milliers miles 000 тыс тис";
 const CENTS: &str = "cent cents ct eurocent eurocents pence centimes centimos centavos centesimi centen groszach коп";
 
@@ -167,6 +166,18 @@ pub(crate) struct Scale {
 }
 
 impl PriceHeading {
+    /// The meaning of a heading that is not understood.
+    pub(crate) const UNKNOWN: Self = Self {
+        kind: PriceKind::Other,
+        tax: Tax::Unstated,
+        is_new: false,
+        is_vague: false,
+        sign: None,
+        scale: Scale { is_in_cents: false, per: None },
+        step: 0,
+        is_wordy: false,
+    };
+
     /// Reads a heading. Returns none if it is not that of a price which holds today.
     pub(crate) fn parse(heading: &str) -> Option<Self> {
         let words =
@@ -332,12 +343,16 @@ pub(crate) fn currency_of_sentence(text: &str) -> Option<Sign> {
     currency_in(text).filter(|_| words(text).iter().any(|word| is_in(PRICE, word)))
 }
 
-/// Returns whether a heading is that of the days on which a sale price holds.
-pub(crate) fn is_about_sale_dates(heading: &str) -> bool {
-    let words = words(heading);
-    let is_about_sale =
-        |(kind, phrases): &(PriceKind, Phrases)| *kind == PriceKind::Sale && phrases.occur_in(&words.join(" "));
-    words.iter().any(|word| is_in(DATES, word)) && KINDS.iter().any(is_about_sale)
+/// Returns whether the words of a heading name a sale.
+pub(crate) fn is_about_sale(words: &[String]) -> bool {
+    let text = words.join(" ");
+    KINDS.iter().any(|(kind, phrases)| *kind == PriceKind::Sale && phrases.occur_in(&text))
+        || words.iter().any(|word| is_in(DISCOUNT, word))
+}
+
+/// Returns whether a heading with a word for a price is about something else than today's price.
+pub(crate) fn denies_price(heading: &str) -> bool {
+    PriceHeading::parse(&format!("price {heading}")).is_none()
 }
 
 /// Returns the parts of a text between spaces and punctuation.
@@ -384,7 +399,7 @@ fn count_of(word: &str) -> Option<u32> {
 
 /// Returns the folded words of a text, without its currencies. "netPrice" and "Listenpreis" are two words each, "1.000"
 /// and "R.R.P." are one, and "/" counts as one.
-fn words(text: &str) -> Vec<String> {
+pub(crate) fn words(text: &str) -> Vec<String> {
     // Google's prefix is no gram.
     let chars: Vec<_> = text.strip_prefix("g:").unwrap_or(text).chars().collect();
     let is_digit = |at: usize| chars.get(at).is_some_and(char::is_ascii_digit);

@@ -8,7 +8,7 @@ use crate::{
     columns::roles::KEYS,
     remarks::Doubt,
     values::price::{amount_of, has_amount, has_digit, is_withheld},
-    vocabulary::{is_total, price_heading::Scale},
+    vocabulary::{is_in, is_total, price_heading::Scale},
 };
 
 /// What a sentence between or below the items is called.
@@ -20,13 +20,15 @@ pub(crate) const NO_PRODUCT: &str = "no product with a price";
 /// What a row with a sum is called.
 pub(crate) const TOTAL: &str = "a total";
 
+/// The labels of sums that are also brands.
+const BRANDS: &str = "total suma sum";
+
 impl Layout {
     /// Returns what a row below the headings is, unless it is meant as an item or has a price that would be lost.
     pub(crate) fn skip_reason(&self, row: &Row) -> Option<&'static str> {
         let keys = || self.key.columns_in(row).filter_map(|column| row.cell(column));
         let has_key = keys().next().is_some();
         let has_price = self.price_cells(row).next().is_some();
-        let starts_as_total = |cell: &Cell| cell.text.split([' ', ':']).next().is_some_and(is_total);
         // "Total Quartz" is an oil if the list knows products by their names, or if the row has more than a label.
         let labels = KEYS.map(|role| self.cell(row, role));
         let is_label = matches!(labels, [Some(label), None, None] if starts_as_total(label))
@@ -38,10 +40,9 @@ impl Layout {
         // A row with several facts about a product has lost its key.
         let facts = [ColumnRole::Gtin, ColumnRole::Name, ColumnRole::Availability, ColumnRole::Url];
         let facts = || facts.iter().filter(|role| self.cell(row, **role).is_some()).count();
-        if keys().any(|cell| is_total(&cell.text))
-            || is_label
-            || (lacks_key && row.filled().any(|(_, it)| starts_as_total(it)))
-        {
+        let says_total =
+            keys().any(|cell| is_total(&cell.text)) || (lacks_key && row.filled().any(|(_, it)| starts_as_total(it)));
+        if is_label || (says_total && !self.is_brand_called_total(row)) {
             Some(TOTAL)
         } else if own == 1
             && !self.price_cells(row).any(|(_, cell)| amount_of(cell).is_some())
@@ -76,6 +77,24 @@ impl Layout {
         self.price.as_ref().filter(|it| it.scale == Scale::default() && it.unit.is_none())?;
         let mut sentences = row.filled().take(3).filter(|(_, cell)| cell.text.len() < 300);
         sentences.find_map(|(_, cell)| Scale::from_sentence(&cell.text)).map(|_| Doubt::Scale)
+    }
+
+    /// Returns whether a row with a word such as "Total" also names a product.
+    fn is_brand_called_total(&self, row: &Row) -> bool {
+        let is_own = |cell: &Cell| !cell.is_merged && !starts_as_total(cell);
+        if let Some(number) = self.cell(row, ColumnRole::Sku).or(self.cell(row, ColumnRole::Gtin)) {
+            return is_own(number);
+        }
+
+        // The label of a sum may stand beside a count, as in "12 items".
+        let is_count = |cell: &Cell| cell.text.split(' ').next().is_some_and(|word| word.parse::<u32>().is_ok());
+        let has_name = self.cell(row, ColumnRole::Name).is_some_and(|cell| is_own(cell) && !is_count(cell));
+        let has_model = self.key.columns().skip(1).last().and_then(|column| row.cell(column)).is_some_and(is_own);
+        let is_brand = |(column, cell): (usize, &Cell)| {
+            let word = cell.text.split(' ').next().unwrap_or_default();
+            is_in(BRANDS, &word.to_lowercase()) && self.sample.counts(column).amounts == 0
+        };
+        (has_name || has_model) && row.filled().filter(|(_, cell)| starts_as_total(cell)).all(is_brand)
     }
 
     /// Returns whether a row is a sentence that a separator has split, or a label with its value.
@@ -114,4 +133,8 @@ impl Layout {
             && !has_stock
             && if is_in_footer { is_no_number || is_unlike_items } else { is_no_number && !has_cents }
     }
+}
+
+fn starts_as_total(cell: &Cell) -> bool {
+    cell.text.split([' ', ':']).next().is_some_and(is_total)
 }

@@ -111,12 +111,14 @@ impl Import<'_> {
                 "three leaders have ended while they read it: give the web nodes more memory, and retry",
             ));
         }
+        let now_ms = list.reading_time_ms(database.now_ms().await?);
         let content = stored_file::content(database, &list.sha256).await?;
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
         let settings = list.settings.clone();
         let (sender, stored) = oneshot::channel();
         let stored = || stored.blocking_recv().unwrap_or_default();
-        let checking = task::blocking(move || symphony_feed::check_changes(content, &settings, &memory, stored));
+        let checking =
+            task::blocking(move || symphony_feed::check_changes(content, &settings, &memory, now_ms, stored));
         let loading = async {
             let mut stored = StoredItems::default();
             // A list of changes may be much shorter than its feed.

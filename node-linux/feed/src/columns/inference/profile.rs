@@ -1,0 +1,160 @@
+//! Describes a column by its heading's words and its first cells.
+
+use std::collections::HashSet;
+
+use symphony_extract::product;
+
+use crate::{
+    cell::{Cell, Row},
+    values::{
+        date,
+        price::{CellPrice, amount_of, has_digit, is_withheld},
+        stock,
+    },
+    vocabulary::{compact, hint::Hint, is_in, is_unit},
+};
+
+/// Fewest cells that can show a role without the help of a heading.
+const CELLS_MIN: usize = 2;
+
+/// Longest article number, in bytes.
+const CODE_SIZE_MAX: usize = 32;
+
+/// Fewest digits of an article number without letters. Shorter numbers count rows or pieces.
+const CODE_DIGITS_MIN: usize = 4;
+
+/// Whole numbers from this one on may be prices, as in yen or forints. Smaller ones are more often counts.
+const WHOLE_PRICE_MIN: f64 = 100.0;
+
+/// A column without a role.
+pub(super) struct Profile<'r> {
+    pub(super) column: usize,
+    pub(super) hint: Hint,
+    /// The cells that are neither empty nor fillers.
+    cells: Vec<&'r Cell>,
+    rows: usize,
+}
+
+impl<'r> Profile<'r> {
+    pub(super) fn new(column: usize, hint: Hint, rows: &[&'r Row]) -> Self {
+        let cells = rows.iter().filter_map(|row| row.cell(column)).filter(|cell| !is_withheld(cell)).collect();
+        Self { column, hint, cells, rows: rows.len() }
+    }
+
+    /// Returns whether most rows have a cell.
+    pub(super) fn is_filled(&self) -> bool {
+        is_most(self.cells.len(), self.rows)
+    }
+
+    /// Returns the number of different cells.
+    pub(super) fn distinct(&self) -> usize {
+        self.cells.iter().map(|cell| &cell.text).collect::<HashSet<_>>().len()
+    }
+
+    /// Returns whether most rows have a cell of their own.
+    pub(super) fn is_mostly_unique(&self) -> bool {
+        is_most(self.distinct(), self.rows)
+    }
+
+    /// Returns whether there are enough cells to tell a role without a heading.
+    pub(super) fn has_evidence(&self) -> bool {
+        self.cells.len() >= CELLS_MIN
+    }
+
+    pub(super) fn has_gtins(&self) -> bool {
+        self.most(|cell| product::gtin(&cell.text).is_some())
+    }
+
+    /// Returns whether the cells are single words with a digit.
+    pub(super) fn has_codes(&self) -> bool {
+        self.most(is_code)
+    }
+
+    /// Returns whether the cells alone show that they are article numbers.
+    pub(super) fn has_article_numbers(&self) -> bool {
+        let len = self.cells.first().map_or(0, |cell| cell.text.len());
+        let are_numbers = self.most(|cell| amount(cell).is_some() && !cell.text.starts_with('0'));
+        // Numbers further right are as likely prices, weights or pieces, which change.
+        let are_regular = self.column == 0 && len >= CODE_DIGITS_MIN && self.most(|cell| cell.text.len() == len);
+        self.has_evidence() && self.distinct() == self.rows && self.has_codes() && (!are_numbers || are_regular)
+    }
+
+    pub(super) fn has_texts(&self) -> bool {
+        self.most(|cell| cell.text.contains(char::is_alphabetic) && !is_url(cell) && amount(cell).is_none())
+    }
+
+    /// Returns whether at least half of the cells have several words.
+    pub(super) fn has_phrases(&self) -> bool {
+        2 * self.count(|cell| cell.text.contains(' ')) >= self.cells.len()
+    }
+
+    pub(super) fn has_urls(&self) -> bool {
+        self.most(is_url)
+    }
+
+    pub(super) fn has_stock(&self) -> bool {
+        self.most(|cell| stock::read(cell, None).0.is_some())
+    }
+
+    /// Returns whether the cells are amounts, and neither all 0 nor the numbers of the rows.
+    pub(super) fn has_amounts(&self) -> bool {
+        let counts_rows = self.has_evidence() && self.cells.iter().zip(1..).all(|(it, row)| it.text == row.to_string());
+        2 * self.amounts(|_| true) > self.cells.len()
+            && self.amounts(|it| it.amount.approximate() > 0.0) > 0
+            && !counts_rows
+    }
+
+    pub(super) fn has_currency(&self) -> bool {
+        2 * self.amounts(|it| it.sign.is_some_and(|sign| !sign.is_weak())) > self.cells.len()
+    }
+
+    /// Returns whether at least half of the amounts have two decimal places.
+    pub(super) fn has_cents(&self) -> bool {
+        2 * self.amounts(|it| it.places == 2) >= self.cells.len()
+    }
+
+    /// Returns whether the amounts are small whole numbers.
+    pub(super) fn has_counts(&self) -> bool {
+        self.amounts(|it| it.places > 0 || it.sign.is_some()) == 0
+            && !is_most(self.amounts(|it| it.amount.approximate() >= WHOLE_PRICE_MIN), self.cells.len())
+    }
+
+    fn amounts(&self, test: impl Fn(&CellPrice<'_>) -> bool) -> usize {
+        self.count(|cell| amount(cell).is_some_and(|it| test(&it)))
+    }
+
+    fn most(&self, test: impl Fn(&Cell) -> bool) -> bool {
+        is_most(self.count(test), self.cells.len())
+    }
+
+    fn count(&self, test: impl Fn(&Cell) -> bool) -> usize {
+        self.cells.iter().filter(|cell| test(cell)).count()
+    }
+}
+
+/// Returns whether a part is at least four fifths of the whole.
+fn is_most(part: usize, whole: usize) -> bool {
+    part > 0 && 5 * part >= 4 * whole
+}
+
+/// Returns the amount in a cell. `R10` is more often a code than ten rand.
+fn amount(cell: &Cell) -> Option<CellPrice<'_>> {
+    let is_one_word = cell.text.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    amount_of(cell).filter(|it| cell.is_number || it.sign.is_none() || !is_one_word)
+}
+
+fn is_url(cell: &Cell) -> bool {
+    cell.text.starts_with("http://") || cell.text.starts_with("https://")
+}
+
+fn is_code(cell: &Cell) -> bool {
+    let text = cell.text.as_str();
+    // A pack size may be written as `100g/box`.
+    let size = text.split('/').next().unwrap_or_default();
+    let unit = compact(size.trim_start_matches(|char: char| char.is_ascii_digit() || ".,x×".contains(char)));
+    let is_measure = is_unit(&unit) || is_in("mm cm v w k gb tb", &unit) || text.ends_with('%');
+    let is_file = text.rsplit_once('.').is_some_and(|(_, ending)| is_in("jpg jpeg png webp gif pdf", &compact(ending)));
+    let is_money = amount(cell).is_some_and(|it| it.places > 0 || it.sign.is_some_and(|sign| !sign.is_weak()));
+    let is_other = is_measure || is_file || is_money || is_url(cell) || !date::find_all(text).is_empty();
+    has_digit(cell) && text.len() <= CODE_SIZE_MAX && !text.contains([' ', '@']) && !is_other
+}

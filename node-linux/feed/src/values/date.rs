@@ -1,0 +1,149 @@
+//! Finds the dates in a cell, and compares them with the day on which the list is read. Days are those of UTC.
+
+use std::{
+    ops::RangeInclusive,
+    sync::atomic::{AtomicI64, Ordering},
+};
+
+use symphony_model::text::fold;
+use time::{Date, Month};
+
+use crate::vocabulary::hint::matches_any;
+
+/// Longest text in which dates are searched, in bytes.
+const TEXT_SIZE_MAX: usize = 120;
+
+/// The years of dates. Business software writes 9999 for "without end".
+const YEARS: RangeInclusive<i32> = 1900..=9999;
+
+const MONTHS: [&str; 12] = [
+    "jan janu* janv* janeiro ene enero gennaio stycz* янв* січ*",
+    "feb febr* febbraio fev* lut* фев* лют*",
+    "mar march marz marzo mrz mars maart marco marca март* берез*",
+    "apr april* avr* abr abril kwie* апр* квіт*",
+    "may mai mayo maio mei maggio maja мая трав*",
+    "jun june juni* junho juin giugno czerw* июн* черв*",
+    "jul july juli* julho juil* luglio lipca июл* лип*",
+    "aug august* aout agosto sierp* авг* серп*",
+    "sep sept* settembre setembro wrze* сен* верес*",
+    "oct octo* octubre okt* ottobre outubro pazdz* окт* жовт*",
+    "nov novem* noviembre listopad* ноя* листоп*",
+    "dec decem* dez dezem* dic dicembre diciembre grud* дек* груд*",
+];
+
+/// A date as a cell has it. `03/04/2027` has two meanings, and `13/04/2027` only one.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct WrittenDate {
+    pub(crate) day_first: Option<Date>,
+    pub(crate) month_first: Option<Date>,
+}
+
+/// The time at which a list is read. It records when an answer that it has given will change.
+#[derive(Debug)]
+pub(crate) struct Calendar {
+    now_ms: i64,
+    next_change_ms: AtomicI64,
+}
+
+impl WrittenDate {
+    pub(crate) fn meanings(self) -> impl Iterator<Item = Date> {
+        self.day_first.into_iter().chain(self.month_first)
+    }
+}
+
+impl Calendar {
+    pub(crate) fn new(now_ms: i64) -> Self {
+        Self { now_ms, next_change_ms: AtomicI64::new(i64::MAX) }
+    }
+
+    pub(crate) fn has_begun(&self, day: Date) -> bool {
+        let start_ms = day.midnight().assume_utc().unix_timestamp() * 1000;
+        if start_ms > self.now_ms {
+            self.next_change_ms.fetch_min(start_ms, Ordering::Relaxed);
+        }
+        start_ms <= self.now_ms
+    }
+
+    pub(crate) fn has_ended(&self, day: Date) -> bool {
+        day.next_day().is_some_and(|next| self.has_begun(next))
+    }
+
+    /// Returns the time from which the list must be read again.
+    pub(crate) fn next_change_ms(&self) -> Option<i64> {
+        Some(self.next_change_ms.load(Ordering::Relaxed)).filter(|at_ms| *at_ms < i64::MAX)
+    }
+}
+
+/// Returns the dates with a day, a month and a year in a text. Times of day are ignored.
+pub(crate) fn find_all(text: &str) -> Vec<WrittenDate> {
+    let mut dates = Vec::new();
+    if text.len() > TEXT_SIZE_MAX || !text.contains(|char: char| char.is_ascii_digit()) {
+        return dates;
+    }
+
+    let text = fold(text);
+    let tokens = tokens(&text);
+    let mut rest = tokens.as_slice();
+    while let Some((three, after)) = rest.split_first_chunk() {
+        let date = parse(three);
+        dates.extend(date);
+        rest = if date.is_some() { after } else { rest.get(1..).unwrap_or_default() };
+    }
+    dates
+}
+
+/// Returns the dates in a cell of a column of dates, where `20270315` is one too.
+pub(crate) fn in_column(text: &str) -> Vec<WrittenDate> {
+    let compact = || date(text.get(..4)?, text.get(4..6)?, text.get(6..).filter(|day| day.len() == 2)?);
+    compact().map_or_else(|| find_all(text), |day| vec![WrittenDate { day_first: Some(day), month_first: Some(day) }])
+}
+
+/// Returns the number of the month that a folded word names.
+pub(crate) fn month_named(word: &str) -> Option<u8> {
+    let word = Some(word).filter(|word| word.starts_with(char::is_alphabetic))?;
+    MONTHS.iter().zip(1..).find(|(names, _)| matches_any(word, names)).map(|(_, number)| number)
+}
+
+/// A number or a word, and the character after it.
+struct Token<'t> {
+    text: &'t str,
+    next: Option<char>,
+}
+
+fn tokens(text: &str) -> Vec<Token<'_>> {
+    let mut tokens = Vec::new();
+    let mut rest = text;
+    while let Some(start) = rest.find(char::is_alphanumeric) {
+        let (_, from) = rest.split_at(start);
+        let is_number = from.starts_with(|char: char| char.is_ascii_digit());
+        let end = from.find(|char: char| !char.is_alphanumeric() || char.is_ascii_digit() != is_number);
+        let (text, after) = from.split_at(end.unwrap_or(from.len()));
+        if !matches!(text, "st" | "nd" | "rd" | "th" | "er" | "of" | "de") {
+            tokens.push(Token { text, next: after.chars().next() });
+        }
+        rest = after;
+    }
+    tokens
+}
+
+fn parse([first, second, third]: &[Token<'_>; 3]) -> Option<WrittenDate> {
+    let certain = |day: Option<Date>| day.map(|_| WrittenDate { day_first: day, month_first: day });
+    let day_first = date(third.text, second.text, first.text);
+    let month_first = date(third.text, first.text, second.text);
+    if month_named(first.text).or(month_named(second.text)).is_some() {
+        return certain(day_first.or(month_first));
+    }
+    match first.next.filter(|_| first.next == second.next)? {
+        '-' | '/' | '.' if first.text.len() == 4 => certain(date(first.text, second.text, third.text)),
+        '.' => certain(day_first),
+        '-' | '/' => day_first.or(month_first).map(|_| WrittenDate { day_first, month_first }),
+        _ => None,
+    }
+}
+
+fn date(year: &str, month: &str, day: &str) -> Option<Date> {
+    let century = if year.len() == 2 { 2000 } else { 0 };
+    let year = Some(year.parse::<i32>().ok()? + century).filter(|year| YEARS.contains(year))?;
+    let month = Month::try_from(month.parse().ok().or_else(|| month_named(month))?).ok()?;
+    Date::from_calendar_date(year, month, day.parse().ok()?).ok()
+}

@@ -1,0 +1,179 @@
+//! Reads a heading word by word, if it is not known as a whole. "Distributor product code" hints at an article number.
+//!
+//! A hint counts only if the cells agree, so these lists can be generous. A `*` stands for any letters: it covers
+//! inflections and compounds.
+
+use super::{
+    MEASURES, is_in,
+    price_heading::{PriceHeading, PriceKind, currency_in, denies_price, words},
+};
+
+/// Longest heading that is read, in bytes.
+const HEADING_SIZE_MAX: usize = 120;
+
+const PRICE: &str = "price* prc pricing preis* prix prijs* precio* prezz* preco* cen cena ceny cene cijen* цен* цін* \
+    праис *pris priser *hinta hinnat hind kaina ar ara *egysegar listaar pret pretul fiyat* harga gia presyo τιμη* *价* *價* \
+    *価* *値段* *가격* 단가 판매가 *ราคา* *سعر* قیمت מחיר मूल्य cost costs coste costo custo cout kosten koszt tarif* стоим* \
+    вартість rrp srp msrp mrp pvp uvp ek vk";
+
+/// Words for a price in some lists, and for a quantity or a percentage in others.
+const AMOUNT: &str = "rate rates amount amt fee valor vlr vl importe importo montant monto betrag bedrag";
+
+/// The English for words that say which price a column has.
+const TRANSLATIONS: [(&str, &str); 6] = [
+    ("vat", "moms mva alv dph ddv pdv pvm pvn afa kdv ppn φπα ддс"),
+    ("excl", "ekskl eks utan uden uten fara haric χωρισ"),
+    ("incl", "med sis cu dahil με"),
+    ("net", "veroton exgst exvat"),
+    ("gross", "verollinen incgst incvat"),
+    ("unit", "birim satuan unitar styck"),
+];
+
+const GTIN: &str = "ean* gtin* upc* jan isbn barcode* barkod* barras barre barres *strichcode штрих* *条码* *条形码*";
+
+const SKU: &str = "sku* артикул* арт mpn pn plu cikkszam* *品番* *型番* *货号* *料号* 품번 מקט";
+
+const CODE: &str = "*code codes cod codi* kod* *kod *kode *koodi kood sifra код* κωδ* ref refer* rif clave cve indeks* \
+    symbol* ma *编码* *编号* *コード* *코드* *รหัส* كود رمز";
+
+/// Words for an article number only beside one of [`ARTICLE`]. Alone, they count the rows.
+const NUMBER: &str = "no n *nr *nro num *number *nummer *numero numer id cislo номер*";
+
+const ARTICLE: &str = "item* art arti* arty* prod product products producto* produkt* produit* produto* prodott* produs* \
+    part parts model* modell* material* goods service servicio* servizio usluga leistung ware vare* vara tuote* tuotte* \
+    towar* tovar* zbozi termek* urun* barang produk товар* продук* модел* издели* услуг* προιον* *商品* *产品*";
+
+/// These also make a number that of an article.
+const CATALOGUE: &str = "cat kat catalog* katalog* кат каталож* order bestell* objednaci stock mfr mfg herst*";
+
+const NAME: &str = "*name names title* titel titre titul* *bezeichnung* bez *naam nom nome nombre* libel* design \
+    designa* denom* denumire nazw* nazev nazov naziv* *namn *navn benamning *nimi nimike nimetus pavadinimas nosaukums \
+    megnevezes *nev adi nama ten наим* назв* номенклат* ονομα* *名称* *名稱* *品名* *품명* *ชื่อ* *اسم* שם";
+
+const DESCRIPTION: &str = "desc descr* *beschreib* *schrijving omschr beskriv* opis* popis* опис* kuvaus aciklama* \
+    particulars detalle concepto *text περιγραφη";
+
+const STOCK: &str = "stock stocks stok stoc soh qoh avail* inventory *bestand lager* verfug* verfueg* dispon* exist* \
+    *voorraad giacenz* estoque dostepn* magazyn* sklad* *saldo keszlet налич* остат* наявн* залиш* *库存* *在庫* *재고*";
+
+/// Words beside which one of [`STOCK`] is not about the pieces that can be ordered now.
+const NO_STOCK: &str = "min* max* reorder melde* soll* safety low alert threshold incoming next expected reserv* out not no \
+    non nicht sin from ab since until days value wert manage* track* policy *platz *ort мин* ожид* резерв*";
+
+const URL: &str = "url link lien enlace ссылка посилання";
+const PAGE: &str = "page web website shop";
+
+/// Whose name or code a column has, unless the heading also names the article.
+const PARTY: &str = "supplier* vendor* manufactur* customer* client* store* shop* seller* company lieferant* hersteller* \
+    kunde* fournisseur* fabrica* proveedor* fornitore fornecedor producent* dostawc* поставщ* производит* виробн*";
+
+/// Subjects that are neither the article itself nor its price.
+const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp grup* групп* famil* class* brand* marke marque \
+    marca marka merk бренд* parent* related replace* alternat* old image* img photo* foto* picture* bild* file* фото* \
+    color* colour* farb* couleur kolor* цвет* size* *weight* wt *gewicht* poids peso waga вес масса вага paino vikt vekt \
+    vaegt hmotnost suly agirlik berat *重量* length width height depth lange breite hohe volum* dimension* date* datum \
+    fecha data дата year* time* hs hsn ncm taric customs zoll* country origin* location* bin shelf note* remark* \
+    comment* bemerk* observ* uwagi примеч* коммент* rating* score phone* tel zip postal batch lot serial currency \
+    shipping freight versand* fracht* deposit pfand discount* rabat* remise descuento sconto скидк* percent margin* \
+    total* option* attribute* meta seo";
+
+/// The same, but these also stand in headings of prices, as in "Cost per pack with tax".
+const QUANTITIES: &str = "qty quantit* *menge anzahl cantidad aantal antal ilosc кол колич* moq pack* carton case outer \
+    box vpe unit units uom *einheit unidad tax vat gst mwst tva iva btw moms alv dph kdv ндс mm cm";
+
+/// What the words of a heading say about its column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Hint {
+    Price,
+    /// A price, unless another column is.
+    Amount,
+    Gtin,
+    Sku,
+    /// A code, perhaps of the article.
+    Code,
+    Name,
+    Description,
+    /// The article's name or its number.
+    Article,
+    Stock,
+    Url,
+    /// Something that has no role, such as a weight or a brand.
+    Other,
+    Unknown,
+}
+
+impl Hint {
+    pub(crate) fn from_heading(heading: &str) -> Self {
+        if heading.len() > HEADING_SIZE_MAX {
+            return Self::Other;
+        }
+        let words = words(&heading.replace(['#', '№', 'º', '°'], " no "));
+        let has = |list| has_any(&words, list);
+        let is_about_article = has(ARTICLE);
+        match () {
+            () if has(PRICE) && denies_price(&translated(heading)) => Self::Other,
+            () if has(PRICE) => Self::Price,
+            () if has(OTHER_SUBJECTS) => Self::Other,
+            () if has(STOCK) && ![NO_STOCK, CODE, NUMBER, NAME].into_iter().any(has) => Self::Stock,
+            () if has(AMOUNT) && (has("unit*") || !has(QUANTITIES)) => Self::Amount,
+            () if has(QUANTITIES) || words.last().is_some_and(|word| is_in(MEASURES, word)) => Self::Other,
+            () if has(GTIN) => Self::Gtin,
+            () if has(URL) && (is_about_article || has(PAGE)) => Self::Url,
+            () if has(NAME) && (is_about_article || !has(PARTY)) => Self::Name,
+            () if has(DESCRIPTION) => Self::Description,
+            () if has(SKU) || ((has(CODE) || has(NUMBER)) && (is_about_article || has(CATALOGUE))) => Self::Sku,
+            () if has(CODE) => Self::Code,
+            () if has(PARTY) || has(STOCK) || has(URL) => Self::Other,
+            () if is_about_article => Self::Article,
+            () if currency_in(heading).is_some() => Self::Amount,
+            () => Self::Unknown,
+        }
+    }
+
+    /// Returns whether the words point to a role.
+    pub(crate) fn names_role(self) -> bool {
+        !matches!(self, Self::Other | Self::Unknown)
+    }
+}
+
+/// Returns the meaning of a heading with [`Hint::Price`], if all of its words are understood.
+pub(crate) fn price_heading(heading: &str) -> Option<PriceHeading> {
+    let parsed = PriceHeading::parse(&translated(heading)).filter(|it| it.kind != PriceKind::Other)?;
+    Some(PriceHeading { sign: currency_in(heading), ..parsed })
+}
+
+/// Returns whether a column of currencies with this heading may be about something else than the price.
+pub(crate) fn qualifies_currency(heading: &str) -> bool {
+    let mut words = words(heading);
+    words.retain(|word| !is_in("currency price preis prix precio", word));
+    has_any(&words, PRICE) || has_any(&words, OTHER_SUBJECTS) || has_any(&words, "list retail purchase base home local")
+}
+
+/// Returns whether one of some folded words is in a list of patterns.
+pub(crate) fn has_any(words: &[String], patterns: &str) -> bool {
+    words.iter().any(|word| matches_any(word, patterns))
+}
+
+/// Returns whether a folded word is in a list of patterns.
+pub(crate) fn matches_any(word: &str, patterns: &str) -> bool {
+    patterns.split(' ').any(|pattern| {
+        let stem = pattern.trim_matches('*');
+        match (pattern.starts_with('*'), pattern.ends_with('*')) {
+            (true, true) => word.contains(stem),
+            (true, false) => word.ends_with(stem),
+            (false, true) => word.starts_with(stem),
+            (false, false) => word == stem,
+        }
+    })
+}
+
+/// Returns the heading of a price in words that [`PriceHeading`] knows. A compound stays, because it says more.
+fn translated(heading: &str) -> String {
+    const PLAIN_PRICE: &str = "prc pris hinta hind kaina ar ara pret fiyat fiyati harga gia cijena τιμη 价格 单价 價格 単価 価格 \
+                               가격 단가 ราคา السعر سعر قیمت מחיר";
+    let english = |word: String| {
+        let mut all = TRANSLATIONS.into_iter().chain([("price", PLAIN_PRICE)]);
+        all.find(|(_, list)| is_in(list, &word)).map_or(word, |(english, _)| english.to_owned())
+    };
+    words(heading).into_iter().map(english).collect::<Vec<_>>().join(" ")
+}

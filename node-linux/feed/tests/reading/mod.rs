@@ -1,0 +1,96 @@
+//! Reads small lists that a test writes in one line.
+
+// Each test uses some of the helpers.
+#![allow(dead_code)]
+
+use std::ops::ControlFlow;
+
+use serde_json::{Value, json};
+use symphony_feed::{CheckedList, StoredItems, check_changes};
+use symphony_model::{
+    feed::{FeedMemory, ListReport},
+    item::Item,
+};
+
+/// The start of 15 June 2026.
+pub(crate) const TODAY_MS: i64 = 1_781_481_600_000;
+
+#[derive(Debug)]
+pub(crate) struct Read {
+    pub(crate) report: ListReport,
+    pub(crate) items: Vec<Item>,
+    pub(crate) has_damaged_key: bool,
+}
+
+/// Reads a list whose rows are separated by `|`.
+pub(crate) fn read_next(list: &str, settings: Value, memory: &FeedMemory) -> Read {
+    read_at(list, settings, memory, TODAY_MS)
+}
+
+pub(crate) fn read_at(list: &str, mut settings: Value, memory: &FeedMemory, now_ms: i64) -> Read {
+    (settings["name"], settings["path"], settings["currency"]) = (json!("acme"), json!("*"), json!("EUR"));
+    let settings = serde_json::from_value(settings).unwrap();
+    let (report, list) = check_changes(list.replace('|', "\n").into(), &settings, memory, now_ms, StoredItems::default);
+    let (mut items, has_damaged_key) = (Vec::new(), list.as_ref().is_some_and(CheckedList::has_damaged_key));
+    if let Some(mut list) = list {
+        let collect = |_, item| {
+            items.push(item);
+            ControlFlow::Continue(())
+        };
+        list.items(0, collect).unwrap();
+        assert_eq!(items.len() as u64, report.items);
+    }
+    Read { report, items, has_damaged_key }
+}
+
+pub(crate) fn read_with(list: &str, settings: Value) -> Read {
+    read_next(list, settings, &FeedMemory::New)
+}
+
+pub(crate) fn read(list: &str) -> Read {
+    read_with(list, json!({}))
+}
+
+impl Read {
+    pub(crate) fn prices(&self) -> String {
+        let amounts = self.items.iter().map(|item| item.price().map_or("-".to_owned(), |(_, price)| price.amount));
+        amounts.collect::<Vec<_>>().join(" ")
+    }
+
+    pub(crate) fn field(&self, name: &str) -> Value {
+        self.items.iter().map(|item| item.fields.get(name).cloned().unwrap_or_default()).collect()
+    }
+
+    pub(crate) fn ids(&self) -> Vec<&str> {
+        self.items.iter().map(|item| item.id.as_str()).collect()
+    }
+
+    pub(crate) fn bad_rows(&self) -> Vec<u32> {
+        self.report.problems.iter().map(|problem| problem.row).collect()
+    }
+
+    pub(crate) fn key(&self) -> Vec<String> {
+        self.report.reading.iter().flat_map(|it| &it.key.columns).map(|column| column.heading.clone()).collect()
+    }
+
+    pub(crate) fn memory(&self) -> FeedMemory {
+        FeedMemory::Reading(self.report.reading.clone().unwrap())
+    }
+
+    pub(crate) fn doubts(&self) -> String {
+        self.report.reading.iter().flat_map(|reading| reading.doubts.clone()).collect()
+    }
+}
+
+/// Checks that lists give these prices without a doubt or a bad row.
+#[track_caller]
+pub(crate) fn assert_plain(cases: &[(&str, &str)]) {
+    let seen = cases.iter().map(|(list, prices)| (list, prices, read(list)));
+    let wrong =
+        seen.filter(|(_, prices, it)| it.prices() != **prices || it.report.bad_rows > 0 || !it.doubts().is_empty());
+    let describe = |(list, _, it): (_, _, Read)| {
+        format!("{list}: {} {} {:?} {:?}", it.prices(), it.doubts(), it.report.refusal, it.report.problems)
+    };
+    let wrong: Vec<_> = wrong.map(describe).collect();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
