@@ -50,7 +50,7 @@ const UNREAD: &str = "
 // bounds, an index skips the rows that stay. The outer condition repeats the inner one, because another write may have
 // changed a row since.
 
-/// A file may have 64 MB, and SQLite reads all pages that it frees.
+/// A file may have 64 MB, and SQLite reads all pages that it frees. A feed's last list stays while it has a date ahead.
 const FILES: &str = "
     DELETE FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
     AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
@@ -58,6 +58,9 @@ const FILES: &str = "
         SELECT sha256 FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
         AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
         AND sha256 NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))
+        AND NOT EXISTS (
+            SELECT 1 FROM last_lists WHERE list LIKE '%\"valid_until_ms\":%' AND list LIKE '%' || files.sha256 || '%'
+            AND feed IN (SELECT name FROM definitions WHERE kind = 'feed' AND state <> 'removed'))
         ORDER BY stored_at_ms LIMIT 4)";
 
 /// An entry also gives its content a name in the list of files, for as long as a file would stay: from `$4` on.

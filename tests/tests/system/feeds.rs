@@ -49,6 +49,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         .chain(with("a_feed_of_a_release_keeps_its_key", a_feed_of_a_release_keeps_its_key))
         .chain(with("late_changes_apply_unless_newer_ones_have_replaced_them", late_changes_apply))
         .chain(with("a_feed_of_changes_returns_whole", a_feed_of_changes_returns_whole))
+        .chain(with("a_sale_ends_without_a_new_list", a_sale_ends_without_a_new_list))
         .collect()
 }
 
@@ -249,20 +250,48 @@ fn a_list_that_means_something_else_waits(url: &str) {
     });
 }
 
+async fn write_as_leader(database: &Database, url: &str, statements: &str) {
+    let token = database.leader().await.unwrap().unwrap().token;
+    let (begin, end) = if url.starts_with("sqlite:") {
+        let carry = format!("BEGIN IMMEDIATE; INSERT INTO token (term, holder) VALUES ({}, 1)", token.term);
+        (carry, "DELETE FROM token; COMMIT")
+    } else {
+        (format!("BEGIN; SELECT set_config('symphony.token', '{}:1', true)", token.term), "COMMIT")
+    };
+    let mut session = AnyConnection::connect(url).await.unwrap();
+    sqlx::raw_sql(AssertSqlSafe(format!("{begin}; {statements}; {end}"))).execute(&mut session).await.unwrap();
+}
+
+fn a_sale_ends_without_a_new_list(url: &str) {
+    let cluster = Cluster::of_web_nodes(PROGRAM, 1, url, FEEDS);
+    let node = cluster.start_node(1);
+    block_on(async {
+        let database = until("the database", async || Database::open(url).await.ok()).await;
+        let content = "Name;Price EUR;Sale price;Sale ends\nPump;200;150;2999-01-01\nPipe;40;30;2020-01-01\n";
+        let list = read(&database, "/full.csv", 1, content.into()).await;
+        assert_eq!(offers(&database).await, ["Pipe 40.00", "Pump 150.00"]);
+
+        // Instead of the clock, the end of the sale moves: in the file, and in what was noted of it.
+        let ended = upload(&database, "/other.csv", 1, content.replace("2999", "2020")).await;
+        let until_ms = list.valid_until_ms().unwrap();
+        let age = format!(
+            "UPDATE price_lists SET sha256 = '{ended}', report = replace(report, '{until_ms}', '1'); \
+             DELETE FROM file_ledger WHERE sha256 <> '{ended}'"
+        );
+        write_as_leader(&database, url, &age).await;
+        drop(node);
+        let _node = cluster.start_node(1);
+        until("the usual price", async || (offers(&database).await == ["Pipe 40.00", "Pump 200.00"]).then_some(()))
+            .await;
+    });
+}
+
 fn a_feed_of_a_release_keeps_its_key(url: &str) {
     with_node(url, async |database| {
         read(database, "/full.csv", 1, "Name;List price\nPump;200,00 €\nPipe;40,00 €\n".into()).await;
         // A release has stored neither the reading nor the last list.
-        let token = database.leader().await.unwrap().unwrap().token;
-        let (begin, end) = if url.starts_with("sqlite:") {
-            let carry = format!("BEGIN IMMEDIATE; INSERT INTO token (term, holder) VALUES ({}, 1)", token.term);
-            (carry, "DELETE FROM token; COMMIT")
-        } else {
-            (format!("BEGIN; SELECT set_config('symphony.token', '{}:1', true)", token.term), "COMMIT")
-        };
         let forget = "DELETE FROM last_lists; UPDATE price_lists SET report = replace(report, '\"reading\"', '\"x\"')";
-        let mut session = AnyConnection::connect(url).await.unwrap();
-        sqlx::raw_sql(AssertSqlSafe(format!("{begin}; {forget}; {end}"))).execute(&mut session).await.unwrap();
+        write_as_leader(database, url, forget).await;
 
         let net = "Name;List price;Net price\nPump;200,00 €;150,00 €\nPipe;40,00 €;30,00 €\n";
         assert_eq!(read(database, "/full.csv", 2, net.into()).await.state, ListState::Held);

@@ -28,6 +28,7 @@ const FEEDS_WITHOUT_FILES: &str = "
 // These name the state that was read, because an operator may have changed it since.
 const RENEW: &str = "
     UPDATE price_lists SET settings = $3, state = 'waiting', attempts = 0 WHERE id = $1 AND state = $2 AND settings <> $3";
+const READ_AGAIN: &str = "UPDATE price_lists SET state = 'waiting', attempts = 0 WHERE id = $1 AND state = $2";
 const OUTDATE: &str = "UPDATE price_lists SET state = 'outdated' WHERE id = $1 AND state = $2";
 const FORGET: &str = "DELETE FROM price_lists WHERE id = $1 AND state = $2";
 
@@ -40,6 +41,18 @@ impl Store {
             write.session.run(RENEW, &[&id, &state.name(), &settings]).await?;
         }
         write.commit().await
+    }
+
+    /// Lets those lists of a feed be read again in which a date has come by `now_ms`, such as the end of a sale.
+    pub async fn renew_dated_lists(&self, token: &Token, feed: &str, now_ms: i64) -> Result<(), DatabaseError> {
+        let in_force = chosen(&mut self.session().await?, feed, ListVersion::is_in_force).await?;
+        for (id, state) in in_force {
+            let until_ms = self.price_list(id).await?.and_then(|list| list.valid_until_ms());
+            if until_ms.is_some_and(|until_ms| until_ms <= now_ms) {
+                self.write(token).await?.finish(READ_AGAIN, &[&id, &state.name()]).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Deletes some lists whose files retention has deleted.

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use symphony_model::records::Token;
+use symphony_model::{feed::ListState, records::Token};
 use symphony_store::{DatabaseError, FetchedFile};
 
 use super::task::LeaderTask;
@@ -25,6 +25,8 @@ const EVERY: Duration = Duration::from_secs(1);
 /// Longest time between the time of a stored file and its commit, in milliseconds.
 const COMMIT_MS: i64 = 120_000;
 
+const DAY_MS: i64 = 24 * 3600 * 1000;
+
 /// The search for files in one term, for one set of feeds. It begins with the oldest, so a new feed finds the files that came before it.
 struct Search {
     token: Token,
@@ -34,12 +36,14 @@ struct Search {
     clock_steps: u64,
     /// The files since then that are known.
     seen: HashSet<FetchedFile>,
+    /// The day, counted from 1970, on which the dates of the stored lists were last checked.
+    dates_checked_on: Option<i64>,
 }
 
 /// Reads lists while this node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
     let mut task = LeaderTask::new(&web, EVERY, "cannot store a price list; trying again");
-    let mut search = None;
+    let mut search = None::<Search>;
     loop {
         let token = tokio::select! {
             token = task.next() => token,
@@ -52,6 +56,10 @@ pub(crate) async fn run(web: WebState) {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             find_lists(&web, &feeds, &token, &mut search).await?;
             let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
+            // A list that was begun on an earlier day is completed as of that day.
+            if let Some(search) = search.as_mut().filter(|_| next.list.state == ListState::Storing) {
+                search.dates_checked_on = None;
+            }
             Box::pin(import::import(&web, &token, next)).await.map(|()| true)
         };
         let begun = std::time::Instant::now();
@@ -89,13 +97,24 @@ async fn find_lists(
                 since_ms: i64::MIN,
                 clock_steps,
                 seen: HashSet::new(),
+                dates_checked_on: None,
             })
         }
     };
     if feeds.active().next().is_none() {
         return Ok(());
     }
-    let committed_until_ms = database.now_ms().await? - COMMIT_MS;
+
+    let now_ms = database.now_ms().await?;
+    let today = Some(now_ms / DAY_MS);
+    if search.dates_checked_on != today {
+        for feed in feeds.active() {
+            database.renew_dated_lists(token, &feed.name, now_ms).await?;
+        }
+        search.dates_checked_on = today;
+    }
+
+    let committed_until_ms = now_ms - COMMIT_MS;
     let mut from_ms = search.since_ms;
     loop {
         let files = database.fetched_files(from_ms).await?;
