@@ -10,7 +10,7 @@ use symphony_model::{
     alert::Rule,
     change::{Change, ChangeQuery},
     definition::{Kind, SettingsRequest},
-    feed::{FeedSettings, ListReport},
+    feed::{FeedMemory, FeedSettings, LastList, ListReport},
 };
 use symphony_notify::dry_run;
 use symphony_pipeline::problem::read_failed;
@@ -82,6 +82,8 @@ async fn list(
     JsonBody(request): JsonBody<ListRequest>,
 ) -> Result<Json<ListReport>, Problem> {
     let ListRequest { sha256, mut settings } = request;
+    let feed = settings.0.get("name").and_then(Value::as_str).unwrap_or_default();
+    let memory = memory(&web, feed).await.map_err(|error| read_failed(&error))?;
     settings.0.insert("upload".into(), true.into());
     let settings: FeedSettings = read(&web, Kind::Feed, settings)?;
     let permit = UPLOADS.acquire().await;
@@ -89,11 +91,24 @@ async fn list(
     // The reading goes on if the client hangs up, so it keeps the permit.
     let report = task::blocking(move || {
         let _permit = permit;
-        symphony_feed::check(content, &settings, Scope::Whole).0
+        symphony_feed::check_next(content, &settings, Scope::Whole, &memory).0
     })
     .await;
     let report = report.map_err(|_| Problem::unprocessable("the file is damaged"))?;
     Ok(Json(ListReport { reading: None, ..report }))
+}
+
+/// Returns what a feed remembers, so that a preview shows the columns and the key that the feed keeps.
+async fn memory(WebState { database, .. }: &WebState, feed: &str) -> Result<FeedMemory, DatabaseError> {
+    // No name has a NUL, and PostgreSQL refuses one.
+    if feed.contains('\0') || !database.feed_has_items(feed).await? {
+        return Ok(FeedMemory::New);
+    }
+    let last = match database.last_list(feed).await? {
+        Some(last) => Some(last),
+        None => database.last_stored_list(feed).await?.map(|list| LastList::new(&list, None)),
+    };
+    Ok(last.map_or(FeedMemory::Items, |last| FeedMemory::Reading(last.reading)))
 }
 
 async fn rule(

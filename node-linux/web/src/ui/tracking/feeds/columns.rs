@@ -33,13 +33,15 @@ use crate::{
 /// The choice for a role that no column has.
 const NO_COLUMN: &str = "-";
 
-const ROLES: [(ColumnRole, &str); 8] = [
+const ROLES: [(ColumnRole, &str); 10] = [
     (ColumnRole::Price, "Price"),
     (ColumnRole::Name, "Product name"),
     (ColumnRole::Sku, "Article number"),
     (ColumnRole::Gtin, "EAN"),
     (ColumnRole::Availability, "Availability"),
+    (ColumnRole::Stock, "Pieces in stock"),
     (ColumnRole::SalePrice, "Sale price"),
+    (ColumnRole::PriceUnit, "Pieces that a price is for"),
     (ColumnRole::Currency, "Column of currencies"),
     (ColumnRole::Url, "Product page"),
 ];
@@ -47,7 +49,7 @@ const ROLES: [(ColumnRole, &str); 8] = [
 const NAME: [Input; 1] = [Input::new("name", "Name of the list", Control::Text, "It cannot be changed later.")];
 const EVERY: [Input; 1] = [Input::new("every", "How often", Control::Choice(INTERVALS), "")];
 
-const READING: [Input; 7] = [
+const READING: [Input; 9] = [
     Input::new("currency", "Currency", Control::Text, "For prices that name none, such as EUR."),
     Input::new(
         "decimal",
@@ -55,6 +57,7 @@ const READING: [Input; 7] = [
         Control::Choice(&[("", "As the prices suggest"), (".", "Point"), (",", "Comma")]),
         "",
     ),
+    Input::new("price_per", "Divide all prices by", Control::Number, "Such as `100` for cents, or `1` to keep them."),
     Input::new("heading_rows", "Rows with the headings", Control::Numbers, "Such as `3`, or `none`."),
     Input::new(
         "key",
@@ -63,6 +66,7 @@ const READING: [Input; 7] = [
         "Headings or letters. Another choice makes new items.",
     ),
     Input::new("sheet", "Sheet of the workbook", Control::Text, ""),
+    Input::new("encoding", "Encoding", Control::Text, "Such as `windows-1250`, if letters look wrong."),
     Input::new("file", "File in the ZIP file", Control::Text, ""),
     Input::new(
         "changes_only",
@@ -209,10 +213,14 @@ fn choice(role: ColumnRole, label: &str, data: &FormData, report: Option<&ListRe
     let key = field(role);
     let columns = report.map(columns).unwrap_or_default();
     let chosen = data.get(&key);
+    // In a refused list without headings, the "headings" are the cells of an item.
+    let needs_letters =
+        report.is_some_and(|report| report.columns.is_empty()) && columns.iter().any(|it| is_amount(&it.heading));
     // A heading still fits when the supplier moves the column.
     let name = |column: &ListColumn| {
         let is_unique = columns.iter().filter(|other| other.heading == column.heading).count() == 1;
-        if is_unique && !column.heading.is_empty() { column.heading.clone() } else { column.letter.clone() }
+        let is_whole = !column.heading.is_empty() && !column.heading.ends_with('…');
+        if is_unique && is_whole && !needs_letters { column.heading.clone() } else { column.letter.clone() }
     };
     let found = columns.iter().find(|column| column.field == role.name()).filter(|_| chosen.is_empty());
     html! {
@@ -239,10 +247,15 @@ fn columns(report: &ListReport) -> Vec<ListColumn> {
     }
     let filled = |cells: &&Vec<String>| cells.iter().filter(|cell| !cell.is_empty()).count();
     let widest = report.first_rows.iter().map(|row| &row.cells).rev().max_by_key(filled).into_iter().flatten();
-    let column = |(letter, cell): (char, &String)| ListColumn {
-        letter: letter.into(),
+    let column = |(column, cell): (usize, &String)| ListColumn {
+        letter: symphony_feed::column_letter(column),
         heading: cell.clone(),
         field: String::new(),
     };
-    ('A'..='Z').zip(widest).map(column).collect()
+    widest.enumerate().map(column).collect()
+}
+
+/// Returns whether a cell starts with a number, perhaps after a sign such as `$`.
+fn is_amount(cell: &str) -> bool {
+    cell.chars().find(|char| char.is_alphanumeric()).is_some_and(char::is_numeric)
 }
