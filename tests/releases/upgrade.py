@@ -15,6 +15,7 @@ from pathlib import Path
 
 import interface
 from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
+from lists import lists_keep_their_ids_and_fields
 from load import Load
 from mixed_exec import a_job_never_overlaps_during_an_upgrade
 from output import the_output_stays
@@ -174,7 +175,11 @@ def main(old, new, *flags):
     with_serve = [the_folder_and_the_backup_of_serve_open] if has_serve else []
     has_alerts = re.search(r"^ +alerts? ", run(old, ".", "--help"), re.MULTILINE)
     with_alerts = [an_upgrade_is_no_price_change] if has_alerts else []
-    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *with_serve, *with_alerts, *with_job):
+    # Price lists came with the command `export`.
+    has_lists = re.search(r"^ +export ", run(old, ".", "--help"), re.MULTILINE)
+    with_lists = [lists_keep_their_ids_and_fields] if has_lists else []
+    optional = [*with_serve, *with_alerts, *with_lists, *with_job]
+    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *optional):
         print(check.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder:
             check(old, new, Path(folder))
