@@ -41,6 +41,8 @@ fn a_column_about_something_else_gets_no_role() {
          1;Bolt;C1;4006381333931;5;1.jpg;250ml/can;2026-01-02;1200;1,50|2;Nut;C2;4012345678901;5;2.jpg;500ml/can;2026-01-03;3400;2,50",
     );
     assert!(it.report.reading.unwrap().headings.keys().eq(["name", "price"]));
+    let it = read("Xa;Xb;Xc;Xd|3;USD;K-1;4,20|0;CHF;K-2;7,90");
+    assert_eq!((it.field("sku"), it.field("name")), (json!(["K-1", "K-2"]), json!([null, null])));
 }
 
 #[test]

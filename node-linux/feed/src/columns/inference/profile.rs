@@ -7,7 +7,7 @@ use symphony_extract::product;
 use crate::{
     cell::{Cell, Row},
     values::{
-        date,
+        currency, date, identifier,
         price::{CellPrice, amount_of, has_digit, is_withheld},
         stock,
     },
@@ -62,7 +62,9 @@ impl<'r> Profile<'r> {
     }
 
     pub(super) fn has_gtins(&self) -> bool {
-        self.most(|cell| product::gtin(&cell.text).is_some())
+        // The digits of an amount such as `123456.70` may have a valid check digit.
+        let is_valid = |cell: &Cell| identifier::gtin(cell).ok().flatten().and_then(|it| product::gtin(&it)).is_some();
+        self.most(|cell| is_valid(cell) && amount(cell).is_none_or(|it| it.amount.whole(None).is_some()))
     }
 
     /// Returns whether the cells are single words with a digit.
@@ -73,14 +75,16 @@ impl<'r> Profile<'r> {
     /// Returns whether the cells alone show that they are article numbers.
     pub(super) fn has_article_numbers(&self) -> bool {
         let len = self.cells.first().map_or(0, |cell| cell.text.len());
-        let are_numbers = self.most(|cell| amount(cell).is_some() && !cell.text.starts_with('0'));
+        let is_padded = |cell: &Cell| cell.text.len() > 1 && cell.text.starts_with('0');
+        let are_numbers = 2 * self.count(|cell| amount(cell).is_some() && !is_padded(cell)) > self.cells.len();
         // Numbers further right are as likely prices, weights or pieces, which change.
         let are_regular = self.column == 0 && len >= CODE_DIGITS_MIN && self.most(|cell| cell.text.len() == len);
         self.has_evidence() && self.distinct() == self.rows && self.has_codes() && (!are_numbers || are_regular)
     }
 
     pub(super) fn has_texts(&self) -> bool {
-        self.most(|cell| cell.text.contains(char::is_alphabetic) && !is_url(cell) && amount(cell).is_none())
+        let is_other = |cell: &Cell| is_url(cell) || amount(cell).is_some() || currency::named_by(cell).is_some();
+        self.most(|cell| cell.text.contains(char::is_alphabetic) && !is_other(cell))
     }
 
     /// Returns whether at least half of the cells have several words.
