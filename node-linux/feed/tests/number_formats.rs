@@ -59,6 +59,8 @@ fn a_unit_in_the_format_counts_as_in_a_text() {
         ("Price per 100", r#"0.00" €/100 St.""#, "0.042 EUR"),
         ("Price EUR", r#"0.0" ct""#, "0.042 EUR"),
         ("Price EUR cents", r#"0.0" ct""#, "0.042 EUR"),
+        ("Price", r#"[=0]"on request";0.00" €/100 m""#, "0.042 EUR"),
+        ("Price", r#"[>50]0" €/100 m";0.00" €""#, "4.20 EUR"),
         ("Price EUR", "# ??/100", "4.20 EUR"),
     ] {
         assert_eq!(price(list(heading, code, "4.2")), expected, "{heading}: {code}");
@@ -73,7 +75,7 @@ fn an_unclear_unit_causes_a_warning_until_price_per_is_set() {
         let (report, _) = read_with(list("Price EUR", code, "4.2"), &settings, Scope::Whole);
         report.warnings.iter().any(|text| text.contains("`price_per`"))
     };
-    for code in [r#"0.00" € (50er)""#, r#"0.0" T€""#, r#"0.00" ct/kWh""#] {
+    for code in [r#"0.00" € (50er)""#, r#"0.0" T€""#, r#"0.00" ct/kWh""#, r#"[>50]0" €/100 m";0.00"#] {
         assert!(warns(code, None) && !warns(code, Some(1)), "{code}");
     }
     for code in
@@ -89,7 +91,7 @@ fn opendocument_shows_a_price_by_the_section_for_positive_numbers() {
         ("number-style", ">0", "0.12492 EUR"),
         ("currency-style", ">=0", "0.12492 EUR"),
         ("text-style", ">0", "0.12492 EUR"),
-        ("number-style", ">10", "0.124917 EUR"),
+        ("number-style", ">10", "12.4917 EUR"),
         ("number-style", "&lt;0", "12.49 EUR"),
     ] {
         let content = format!(

@@ -33,14 +33,23 @@ pub(super) enum TimeFormat {
     Duration,
 }
 
-/// The section of a code for positive numbers.
+/// Which positive numbers meet the condition of a section.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Positives {
+    #[default]
+    All,
+    Some,
+    None,
+}
+
+/// The first section of a code for positive numbers.
 #[derive(Default)]
 struct Section {
     /// What is shown as it is.
     shown: String,
     /// What may stand for a part of the number, in lower case.
     pattern: String,
-    has_condition: bool,
+    positives: Positives,
     is_duration: bool,
 }
 
@@ -69,12 +78,23 @@ impl Format {
         let is_percent = format.is_percent || section.pattern.contains('%');
         let positive = code.split(';').next().unwrap_or_default();
         let zeros = if positive.bytes().all(|byte| byte == b'0') { positive.len() } else { 0 };
-        Self {
+        let format = Self {
             digits: u8::try_from(zeros).unwrap_or(u8::MAX).min(DIGITS_MAX),
             places: section.places().filter(|_| !is_percent),
             is_percent,
             ..format
+        };
+        format.for_numbers(section.positives)
+    }
+
+    /// Returns what holds for any price, if this format is a section for these numbers.
+    pub(super) fn for_numbers(self, positives: Positives) -> Self {
+        if positives == Positives::All {
+            return self;
         }
+        // Such a label is no clear unit, so it causes a warning and divides no price.
+        let label = self.label.map(|label| format!("sometimes {label}").into());
+        Self { places: None, label, ..self }
     }
 
     /// Returns the format that shows this text beside a number.
@@ -92,6 +112,19 @@ impl Format {
     }
 }
 
+impl Positives {
+    /// Reads a condition such as `>=0`.
+    pub(super) fn from_condition(condition: &str) -> Self {
+        match condition.replace(' ', "").as_str() {
+            "<0" | "<=0" | "=0" => Self::None,
+            ">0" | ">=0" | "!=0" | "<>0" => Self::All,
+            // LibreOffice compares with the largest float if the only other section is for texts.
+            other if other.starts_with("<=1.79") && other.ends_with("308") => Self::All,
+            _ => Self::Some,
+        }
+    }
+}
+
 impl Section {
     fn parse(code: &str) -> Self {
         let code: String = code.chars().take(CODE_LEN_MAX).collect();
@@ -104,6 +137,7 @@ impl Section {
         let mut chars = code.chars().peekable();
         while let Some(char) = chars.next() {
             match char {
+                ';' if section.positives == Positives::None => section = Self::default(),
                 // The formats of negative numbers follow.
                 ';' => break,
                 // These reserve the width of the next character, or fill the cell with it.
@@ -141,16 +175,18 @@ impl Section {
     /// Adds what stands in brackets: a currency, a condition, a unit of a duration, or a colour.
     fn add_bracket(&mut self, inside: &str) {
         self.shown.extend(inside.strip_prefix('$').and_then(|rest| rest.split('-').next()));
-        self.has_condition |= inside.starts_with(['<', '>', '=']);
+        if inside.starts_with(['<', '>', '=']) {
+            self.positives = Positives::from_condition(inside);
+        }
         self.is_duration |= !inside.is_empty() && inside.chars().all(|char| "hmsHMS".contains(char));
     }
 
-    /// Returns the decimal places, if every positive number is plainly shown with them.
+    /// Returns the decimal places, if a number is plainly shown with them.
     fn places(&self) -> Option<u8> {
         let pattern = &self.pattern;
         // A comma after the digits divides by 1,000.
         let is_scaled = pattern.rsplit(is_digit).next().is_some_and(|end| end.starts_with(','));
-        let is_plain = !self.has_condition && !is_scaled && !pattern.contains("e+") && !pattern.contains("/?");
+        let is_plain = !is_scaled && !pattern.contains("e+") && !pattern.contains("/?");
         let fraction = pattern.split_once('.').map_or("", |(_, fraction)| fraction);
         u8::try_from(fraction.matches(is_digit).count()).ok().filter(|_| is_plain && pattern.contains(is_digit))
     }

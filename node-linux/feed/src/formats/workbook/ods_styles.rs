@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, iter::successors};
 
 use super::{
     number::Style,
-    number_format::{DIGITS_MAX, Format},
+    number_format::{DIGITS_MAX, Format, Positives},
     rich_text::TextStyle,
 };
 use crate::{
@@ -34,20 +34,19 @@ struct OpenFormat {
     format: Format,
     /// The text around the number, such as `€`.
     shown: String,
-    positive: Option<Section>,
+    positive: Option<OdsSection>,
 }
 
 /// A format with sections, such as `0.00;-0.00;0`, is its last section, and refers to the others (16.3).
 struct NamedFormat {
     format: Format,
-    positive: Option<Section>,
+    positive: Option<OdsSection>,
 }
 
 /// The first section of a format that applies to positive numbers.
-struct Section {
+struct OdsSection {
     name: String,
-    /// Whether it applies to all of them.
-    is_for_all: bool,
+    positives: Positives,
 }
 
 #[derive(Default)]
@@ -103,7 +102,9 @@ impl Styles {
             (Token::Open("map", tag), _, Some(OpenFormat { positive: positive @ None, .. })) => {
                 let name = tag.get("apply-style-name").unwrap_or_default();
                 budget.take_entry(&[&name])?;
-                *positive = Section::parse(&name, &tag.get("condition").unwrap_or_default());
+                let condition = tag.get("condition").unwrap_or_default();
+                let positives = Positives::from_condition(condition.trim_start_matches("value()"));
+                *positive = (positives != Positives::None).then(|| OdsSection { name: name.into_owned(), positives });
             }
             (Token::Text(text), _, Some(OpenFormat { shown, .. })) => append(shown, text)?,
             (Token::Close("number-style" | "currency-style" | "text-style"), ..) => {
@@ -140,26 +141,13 @@ impl Styles {
     fn for_positive_numbers(&self, last: &NamedFormat) -> Format {
         let Some(section) = &last.positive else { return last.format.clone() };
         let Some(NamedFormat { format, .. }) = self.formats.get(&section.name) else {
-            return Format { places: None, ..last.format.clone() };
+            return last.format.clone().for_numbers(Positives::Some);
         };
         // Other leading zeros would give items other ids.
-        Format { digits: last.format.digits, places: format.places.filter(|_| section.is_for_all), ..format.clone() }
+        Format { digits: last.format.digits, ..format.clone().for_numbers(section.positives) }
     }
 
     fn chain(&self, name: &str) -> impl Iterator<Item = &NamedStyle> {
         successors(self.styles.get(name), |style| self.styles.get(style.parent.as_ref()?)).take(PARENTS_MAX)
-    }
-}
-
-impl Section {
-    /// Reads a condition such as `value()>=0`. Returns none if no positive number meets it.
-    fn parse(name: &str, condition: &str) -> Option<Self> {
-        let is_for_all = match condition.replace(' ', "").trim_start_matches("value()") {
-            "<0" | "<=0" | "=0" => return None,
-            ">0" | ">=0" | "!=0" | "<>0" => true,
-            // LibreOffice compares with the largest float if the only other section is for texts.
-            other => other.starts_with("<=1.79") && other.ends_with("308"),
-        };
-        Some(Self { name: name.to_owned(), is_for_all })
     }
 }
