@@ -326,3 +326,9 @@ fn quotation_marks_within_a_cell_are_kept() {
         assert_eq!((prices(&items).as_str(), &*items[0].title), ("a 1.50 EUR, b 4.00 EUR", name), "{report:?}");
     }
 }
+
+#[test]
+fn rows_may_be_counted_from_zero() {
+    let sheet = br#"<sheetData><row r="0"><c><v>1</v></c><c><v>2</v></c></row></sheetData>"#;
+    assert_eq!(read(xlsx(sheet, b"", b"")).0.first_rows[0].cells, ["1", "2"]);
+}

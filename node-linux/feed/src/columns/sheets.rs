@@ -158,8 +158,9 @@ impl PricedSheet {
         let mut cells = priced.iter().flat_map(|row| row.filled()).filter(|(_, cell)| amount_of(cell).is_some());
         let has_money = cells.any(|(_, cell)| cell.sign.is_some() || cell.text.parse::<u64>().is_err());
         // A cover has a few numbers beside their labels.
-        let has_headings =
-            |first: &&Row| found.rows.iter().any(|row| row.number == first.number - 1 && row.filled().count() > 1);
+        let has_headings = |first: &&Row| {
+            found.rows.iter().any(|row| row.number.saturating_add(1) == first.number && row.filled().count() > 1)
+        };
         let is_table = priced.first().is_some_and(has_headings)
             || priced.len() > 3
             || priced.iter().any(|row| row.filled().count() > 2)
