@@ -54,7 +54,7 @@ pub(super) struct StreamReader<'a> {
 }
 
 /// An entry of the directory.
-struct Entry {
+struct DirectoryEntry {
     name: String,
     kind: u8,
     siblings: [usize; 2],
@@ -100,8 +100,8 @@ impl CompoundFile {
         Some(Stream { file: container.file, sector_size: MINI_SECTOR_SIZE, starts })
     }
 
-    fn find(&self, name: &str) -> Option<Entry> {
-        let is_wanted = |entry: &Entry| entry.kind == STREAM && entry.name.eq_ignore_ascii_case(name);
+    fn find(&self, name: &str) -> Option<DirectoryEntry> {
+        let is_wanted = |entry: &DirectoryEntry| entry.kind == STREAM && entry.name.eq_ignore_ascii_case(name);
         let mut visited = vec![false; self.directory.len() / ENTRY_SIZE];
         let mut pending = vec![self.entry(0)?.child];
         while let Some(id) = pending.pop() {
@@ -117,10 +117,10 @@ impl CompoundFile {
         entries().find(is_wanted).filter(|_| entries().all(|entry| entry.kind != STORAGE))
     }
 
-    fn entry(&self, id: usize) -> Option<Entry> {
+    fn entry(&self, id: usize) -> Option<DirectoryEntry> {
         let bytes: &[u8; ENTRY_SIZE] = self.directory.rest_of_sector(id.checked_mul(ENTRY_SIZE)?)?.first_chunk()?;
         let units = bytes.as_chunks().0.iter().take(32).map(|unit| u16::from_le_bytes(*unit));
-        Some(Entry {
+        Some(DirectoryEntry {
             name: char::decode_utf16(units.take_while(|unit| *unit != 0)).flatten().collect(),
             kind: bytes[66],
             siblings: [number_at(bytes, 68)?, number_at(bytes, 72)?],

@@ -44,7 +44,7 @@ pub(super) enum Positives {
 
 /// The first section of a code for positive numbers.
 #[derive(Default)]
-struct Section {
+struct CodeSection {
     /// What is shown as it is.
     shown: String,
     /// What may stand for a part of the number, in lower case.
@@ -69,7 +69,7 @@ impl Format {
 
     /// Reads a code such as `00000`, `0.00 "€/100 m"` or `[$€-407] 0.00`.
     pub(super) fn parse(code: &str) -> Self {
-        let section = Section::parse(code);
+        let section = CodeSection::parse(code);
         if let Some(time) = section.time() {
             return Self { time: Some(time), ..Self::default() };
         }
@@ -125,7 +125,7 @@ impl Positives {
     }
 }
 
-impl Section {
+impl CodeSection {
     fn parse(code: &str) -> Self {
         let code: String = code.chars().take(CODE_LEN_MAX).collect();
         // These stand for the number with all of its places. Some writers translate the name.
