@@ -77,8 +77,9 @@ fn a_chain_that_breaks_or_loops_is_refused() {
 fn a_workbook_is_found_behind_a_large_picture_and_an_embedded_one() {
     let mut file = cfb::CompoundFile::create_with_version(cfb::Version::V3, Cursor::new(Vec::new())).unwrap();
     file.create_storage("Object").unwrap();
+    let outer = one_cell(format!("{:5000}", "outer").as_bytes());
     // The header lists the allocation table for only 7 MB.
-    let streams = [("Picture", vec![0; 7 << 20]), ("Object/Book", one_cell(b"inner")), ("Book", one_cell(b"outer"))];
+    let streams = [("Picture", vec![0; 7 << 20]), ("Object/Book", one_cell(b"inner")), ("Book", outer)];
     for (name, content) in streams {
         file.create_stream(name).unwrap().write_all(&content).unwrap();
     }
