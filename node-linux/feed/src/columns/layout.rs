@@ -236,8 +236,7 @@ impl Layout {
                 ColumnRole::Price => {
                     released.is_some() && compat::released_price(&headings.row).is_some_and(|it| it != *column)
                 }
-                _ if !headings.parts.is_empty() && role_of(headings.text(*column)).is_none() => true,
-                ColumnRole::Currency if headings.parts.is_empty() => true,
+                _ if role_of(headings.text(*column)).is_none() => true,
                 _ => released.as_ref().is_some_and(|columns| !columns.contains(column)),
             };
             // A manufacturer's number that is the key also stays under its heading, by which products are matched.
