@@ -16,8 +16,8 @@ SAMPLES = ["tests/releases/samples/*/*.csv", "node-linux/feed/tests/files/*.*", 
 SETTINGS = {"sizes.csv": 'key = ["Article", "Size"]', "makes.csv": 'key = ["Make", "Kind"]'}
 # The fields whose values some release has misread, by the name of the file without its ending.
 CORRECTED = {"sale": {"price"}, "styled": {"price", "price_2027"}}
-# The article numbers of rows that some release has taken for items, although their price is struck out.
-NO_ITEMS = {"styled": {"S3"}}
+# Items that some release has made up: from a price that is struck out, or with the make of the row above.
+MADE_UP = {"styled": {"sku": "S3"}, "makes": {"make": "Acme", "kind": "Chisel"}}
 Fields = dict[str, Any]
 
 
@@ -34,7 +34,7 @@ def read(program: Path, sample: Path, folder: Path) -> dict[str, Fields]:
 
 def differences(before: dict[str, Fields], after: dict[str, Fields], sample: str) -> Iterator[str]:
     for item_id, fields in before.items():
-        if fields.get("sku") in NO_ITEMS.get(sample, ()):
+        if sample in MADE_UP and MADE_UP[sample].items() <= fields.items():
             continue
         if item_id not in after:
             yield f"no item has the id of {fields}"
