@@ -1,20 +1,30 @@
 //! Addresses of network interfaces that the kernel removes by itself, through rtnetlink(7). All calls block.
 
 mod announce;
+mod link;
 mod netlink;
+mod probe;
 
-use std::{io, net::IpAddr, time::Duration};
-
-pub use ipnet::IpNet;
-use netlink_packet_core::{NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REPLACE, NlasIterator, Parseable as _};
-use netlink_packet_route::{
-    AddressFamily, RouteNetlinkMessage as Request,
-    address::{AddressAttribute, AddressFlags, AddressMessage, CacheInfo},
-    link::{AfSpecInet, AfSpecUnspec, InetDevConf, LinkAttribute, LinkFlags, LinkHeader, LinkLayerType, LinkMessage},
+use std::{
+    io,
+    net::{IpAddr, Ipv6Addr},
+    time::Duration,
 };
 
-pub use self::announce::Announcer;
-use self::netlink::Netlink;
+pub use ipnet::IpNet;
+use netlink_packet_core::{DefaultNla, Emitable as _, NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REPLACE};
+use netlink_packet_route::{
+    AddressFamily, RouteNetlinkMessage as Request,
+    address::{AddressAttribute, AddressFlags, AddressHeader, AddressMessage, AddressScope, CacheInfo},
+    link::{AfSpecInet, AfSpecUnspec, InetDevConf, LinkAttribute, LinkMessage},
+};
+
+use self::netlink::{Netlink, attribute};
+pub use self::{
+    announce::Announcer,
+    link::{Hardware, Link},
+    probe::Probe,
+};
 
 /// Longest time from the end of an address's lifetime to its removal.
 ///
@@ -30,23 +40,17 @@ pub const LIFETIME_MAX: u32 = 6;
 /// Longest time by which the kernel removes an address early: `ADDRCONF_TIMER_FUZZ_MINUS`, and a tick.
 pub const REMOVAL_LEAD_MAX: Duration = Duration::from_millis(30);
 
+/// The metric of a route that an address brings. It is high, so that the machine's own route to the subnet wins. IPv6
+/// would also merge two routes of one metric, and let both expire.
+const ROUTE_METRIC: u32 = 65_535;
+
+/// An IPv6 address label that no destination has.
+const UNMATCHED_LABEL: u32 = 7400;
+
 /// Returns the longest lifetime, in seconds, with which an address is gone within `time`. Zero if there is none.
 #[must_use]
 pub fn lifetime_within(time: Duration) -> u32 {
     u32::try_from(time.saturating_sub(REMOVAL_DELAY_MAX).as_secs()).map_or(LIFETIME_MAX, |it| it.min(LIFETIME_MAX))
-}
-
-/// A network interface.
-#[derive(Clone, Debug)]
-pub struct Link {
-    /// The kernel's number for it.
-    pub index: u32,
-    /// Its name.
-    pub name: String,
-    /// Whether it is switched on and has a carrier.
-    pub is_up: bool,
-    /// Its Ethernet address.
-    hardware: Option<[u8; 6]>,
 }
 
 /// An address on an interface.
@@ -58,6 +62,25 @@ pub struct Address {
     pub net: IpNet,
 }
 
+/// An address that this machine has.
+#[derive(Clone, Copy, Debug)]
+pub struct Assigned {
+    /// The address and its interface.
+    pub address: Address,
+    /// The seconds that it has left. A permanent one has [`u32::MAX`].
+    pub seconds: u32,
+    /// Whether its scope is global.
+    pub is_global: bool,
+}
+
+/// The addresses of this machine.
+pub struct AddressList {
+    /// The addresses, in the kernel's order.
+    pub entries: Vec<Assigned>,
+    /// False if addresses changed while the list was read. It may then lack some that were there all the time.
+    pub is_whole: bool,
+}
+
 /// What [`Interfaces::set`] gives to an address.
 #[derive(Clone, Copy, Debug)]
 pub struct Grant {
@@ -65,8 +88,10 @@ pub struct Grant {
     pub seconds: u32,
     /// Whether the address exists. Otherwise an existing one is an error.
     pub is_renewal: bool,
-    /// Whether it brings the route to its subnet. It must not share one, because IPv6 would let that expire too.
+    /// Whether it brings the route to its subnet.
     pub has_route: bool,
+    /// Whether it has the scope `host`. The kernel never chooses such an IPv4 address as a source by itself.
+    pub has_host_scope: bool,
 }
 
 /// The interfaces of this machine.
@@ -85,27 +110,17 @@ impl Interfaces {
         !self.remove(nothing).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
     }
 
-    /// Returns all addresses, with the seconds that they have left. A permanent one has [`u32::MAX`].
-    pub fn addresses(&mut self) -> io::Result<Vec<(Address, u32)>> {
-        let mut found = Vec::new();
-        for payload in self.0.ask(Request::GetAddress(AddressMessage::default()), NLM_F_DUMP)? {
-            // Other families, such as MCTP, have addresses of other lengths.
-            let Ok(AddressMessage { header, attributes, .. }) = AddressMessage::parse(&payload) else { continue };
-            let mut own = None;
-            let mut seconds = u32::MAX;
-            for attribute in attributes {
-                match attribute {
-                    // On a link to one peer, `Address` is that of the peer.
-                    AddressAttribute::Address(address) => own = own.or(Some(address)),
-                    AddressAttribute::Local(address) => own = Some(address),
-                    AddressAttribute::CacheInfo(times) => seconds = times.ifa_valid,
-                    _ => {}
-                }
-            }
-            let net = own.and_then(|address| IpNet::new(address, header.prefix_len).ok());
-            found.extend(net.map(|net| (Address { link: header.index, net }, seconds)));
-        }
-        Ok(found)
+    /// Returns all addresses.
+    pub fn addresses(&mut self) -> io::Result<AddressList> {
+        let answers = self.0.ask(Request::GetAddress(AddressMessage::default()), NLM_F_DUMP)?;
+        let entries = answers.payloads.iter().filter_map(|payload| parse_address(payload)).collect();
+        Ok(AddressList { entries, is_whole: answers.is_whole })
+    }
+
+    /// Returns the Ethernet addresses of all interfaces.
+    pub fn hardware(&mut self) -> io::Result<Vec<Hardware>> {
+        let answers = self.0.ask(Request::GetLink(LinkMessage::default()), NLM_F_DUMP)?;
+        Ok(answers.payloads.iter().filter_map(|payload| link::hardware(payload)).collect())
     }
 
     /// Returns the interface with this index.
@@ -123,12 +138,18 @@ impl Interfaces {
     }
 
     /// Adds an address, or gives it a new lifetime. It is usable at once.
-    pub fn set(&mut self, address: Address, Grant { seconds, is_renewal, has_route }: Grant) -> io::Result<()> {
+    pub fn set(&mut self, address: Address, grant: Grant) -> io::Result<()> {
+        let Grant { seconds, is_renewal, has_route, has_host_scope } = grant;
         let mut request = message(address);
         let mut times = CacheInfo::default();
         let mut flags = AddressFlags::empty();
         times.ifa_valid = seconds;
         flags.set(AddressFlags::Noprefixroute, !has_route);
+        request.attributes.extend(has_route.then_some(AddressAttribute::RoutePriority(ROUTE_METRIC)));
+        if has_host_scope {
+            request.header.scope = AddressScope::Host;
+        }
+
         match address.net {
             IpNet::V4(net) => {
                 times.ifa_preferred = seconds;
@@ -163,24 +184,47 @@ impl Interfaces {
         self.0.ask(Request::SetLink(request), 0).map(drop)
     }
 
-    /// Reads only two attributes. The library refuses a whole message if a newer kernel has extended another one.
-    fn get_link(&mut self, request: LinkMessage) -> io::Result<Link> {
-        /// The size of `struct ifinfomsg`.
-        const HEADER_SIZE: usize = 16;
-        let payload = self.0.ask(Request::GetLink(request), 0)?.pop().unwrap_or_default();
-        let LinkHeader { index, flags, link_layer_type, .. } = LinkHeader::parse(&payload).map_err(io::Error::other)?;
-        let is_up = flags.contains(LinkFlags::Up | LinkFlags::LowerUp);
-        let mut link = Link { index, name: String::new(), is_up, hardware: None };
-        for attribute in NlasIterator::new(payload.get(HEADER_SIZE..).unwrap_or_default()).flatten() {
-            let value = attribute.value();
-            match attribute.kind() {
-                libc::IFLA_IFNAME => String::from_utf8_lossy(value).trim_end_matches('\0').clone_into(&mut link.name),
-                libc::IFLA_ADDRESS if link_layer_type == LinkLayerType::Ether => link.hardware = value.try_into().ok(),
-                _ => {}
-            }
-        }
-        Ok(link)
+    /// Gives an address a label of its own, or takes it away: see ip-addrlabel(8). With the label, even a deprecated
+    /// address is preferred to it as a source (RFC 6724, rule 6).
+    pub fn set_label(&mut self, address: Ipv6Addr, has_label: bool) -> io::Result<()> {
+        /// `struct ifaddrlblmsg`, for a prefix of 128 bits on any interface.
+        const HEADER: [u8; 12] = [libc::AF_INET6 as u8, 0, 128, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+        const IFAL_ADDRESS: u16 = 1;
+        const IFAL_LABEL: u16 = 2;
+        let attributes = [
+            DefaultNla::new(IFAL_ADDRESS, address.octets().into()),
+            DefaultNla::new(IFAL_LABEL, UNMATCHED_LABEL.to_ne_bytes().into()),
+        ];
+        let mut bytes = vec![0; attributes.as_slice().buffer_len()];
+        attributes.as_slice().emit(&mut bytes);
+
+        let kind = if has_label { libc::RTM_NEWADDRLABEL } else { libc::RTM_DELADDRLABEL };
+        self.0.ask_raw(kind, &[&HEADER[..], &bytes].concat(), 0).map(drop)
     }
+
+    fn get_link(&mut self, request: LinkMessage) -> io::Result<Link> {
+        Link::parse(&self.0.ask(Request::GetLink(request), 0)?.payloads.pop().unwrap_or_default())
+    }
+}
+
+/// Returns none for an address of another family, such as MCTP.
+fn parse_address(payload: &[u8]) -> Option<Assigned> {
+    let header = AddressHeader::parse(payload).ok()?;
+    let attributes = payload.get(header.buffer_len()..)?;
+    // On a link to one peer, `IFA_ADDRESS` is that of the peer.
+    let own = attribute(attributes, libc::IFA_LOCAL).or_else(|| attribute(attributes, libc::IFA_ADDRESS))?;
+    let own = match header.family {
+        AddressFamily::Inet => IpAddr::from(*own.first_chunk::<4>()?),
+        AddressFamily::Inet6 => IpAddr::from(*own.first_chunk::<16>()?),
+        _ => return None,
+    };
+    // The valid lifetime follows the preferred one.
+    let valid = attribute(attributes, libc::IFA_CACHEINFO).and_then(|times| times.get(4..)?.first_chunk().copied());
+    Some(Assigned {
+        address: Address { link: header.index, net: IpNet::new(own, header.prefix_len).ok()? },
+        seconds: valid.map_or(u32::MAX, u32::from_ne_bytes),
+        is_global: header.scope == AddressScope::Universe,
+    })
 }
 
 fn message(Address { link, net }: Address) -> AddressMessage {

@@ -4,22 +4,31 @@
 //!    this process is frozen or killed.
 //! 2. The node keeps a claim on its exclusive lease until the addresses are gone. So a successor can add them at once.
 //! 3. Program and hook get the lifetime as their lease. So they start after the addresses, and end before them.
+//!
+//! - `place`, `slot`, `addresses`, `renewal`: where an address belongs, and how it gets and stays there.
+//! - `peers`, `prober`, `alarms`: what the other members and the network say, and what follows from it.
 
 mod addresses;
+mod alarms;
+mod error;
+mod peers;
+mod place;
+mod prober;
+mod renewal;
+mod slot;
 
 use std::{
     io,
+    net::IpAddr,
     sync::{Arc, Weak},
     thread,
     time::Duration,
 };
 
-use symphony_config as config;
+use symphony_client::WebClient;
 use symphony_protocols::{
-    backoff::Backoff,
     driver::{Commander, Driver, Holders, Lease, LeaseHold, Status},
-    http::{Dependency, Health},
-    interface::{REMOVAL_LEAD_MAX, lifetime_within},
+    http::Health,
     lease::BootTime,
 };
 use symphony_raft::MemberKind;
@@ -28,10 +37,20 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use self::addresses::Addresses;
-pub use self::addresses::{AddressError, check};
+use self::{
+    addresses::Addresses,
+    alarms::{Alarms, reached_only_by_others},
+    peers::Peers,
+    prober::{Findings, Prober, Targets},
+    renewal::RenewalSchedule,
+};
+pub use self::{
+    addresses::{check, find_strays},
+    error::AddressError,
+};
 use crate::{
-    claim::{Leases, RENEW_EVERY},
+    claim::Leases,
+    election::directory::AddressBook,
     job::{FloatingReport, JobMonitor},
 };
 
@@ -39,11 +58,6 @@ use crate::{
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a node that has failed stays reluctant. A poll does not show whether it would fail again.
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(60);
-/// Time for which renewals of the lease may all be too short, before that is a failure.
-const SHORT_LEASE_MAX: Duration = Duration::from_secs(2);
-/// Backoff between announcements.
-const ANNOUNCE_INTERVAL_MIN: Duration = Duration::from_millis(100);
-const ANNOUNCE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 /// Starts to keep the addresses, until the election ends. Returns the leases for program and hook.
 ///
@@ -52,13 +66,18 @@ pub(crate) fn start(
     driver: &Driver,
     monitor: JobMonitor,
     health: &Health,
+    book: &AddressBook,
+    client: &WebClient,
 ) -> io::Result<(Leases, thread::JoinHandle<()>)> {
     let (offered, leases) = watch::channel(Weak::new());
     let keeper = Keeper {
         addresses: Addresses::new(&monitor.settings().floating),
         status: driver.status(),
         commander: driver.commander(),
-        dependency: health.side_task("floating"),
+        peers: Peers::start(driver.commander(), book.clone(), client),
+        prober: Prober::start(&monitor.settings().floating_neighbours)?,
+        alarms: Alarms::new(health.clone()),
+        cut_off_from: Vec::new(),
         failure: None,
         monitor,
         offered,
@@ -73,7 +92,11 @@ struct Keeper {
     status: watch::Receiver<Status>,
     commander: Commander,
     monitor: JobMonitor,
-    dependency: Dependency,
+    peers: Peers,
+    prober: Prober,
+    alarms: Alarms,
+    /// The neighbours that are silent here, but not on another voter.
+    cut_off_from: Vec<IpAddr>,
     /// The lifetime of the addresses, while this node has them.
     offered: watch::Sender<Weak<Holders>>,
     /// The latest failure as a leader, unless an attempt has succeeded since.
@@ -95,7 +118,7 @@ impl Keeper {
             };
             // A witness may share the settings, and lack the rights.
             if is_voter || has_lease {
-                let problem = self.addresses.place().err();
+                let problem = self.addresses.poll().err();
                 self.report(problem.as_ref());
                 let may_try = problem.is_none()
                     && self.failure.as_ref().is_none_or(|failure| failure.at.elapsed() > POLL_INTERVAL);
@@ -107,8 +130,7 @@ impl Keeper {
                     continue;
                 }
             } else {
-                self.dependency.up();
-                self.monitor.set_floating(None);
+                self.report_as_bystander();
             }
             if let Ok(Err(_)) = timeout(POLL_INTERVAL, self.status.changed()).await {
                 return;
@@ -121,16 +143,24 @@ impl Keeper {
         let mut schedule = RenewalSchedule::new(self.monitor.settings());
         let mut holders = None::<Arc<Holders>>;
         let mut is_ending = false;
+        let mut had_rival = false;
         while hold.lease().is_some() {
             is_ending |= hold.is_release_requested();
             if is_ending && holders.is_none() {
                 break;
             }
 
-            let result = schedule.renew(&mut self.addresses, &hold);
+            // Clients may still send to a rival that has gone.
+            let has_rival = !self.prober.findings().rivals.is_empty();
+            if std::mem::replace(&mut had_rival, has_rival) && !has_rival {
+                schedule.announce_again();
+            }
+
+            let withheld = self.strays_of_peers();
+            let result = schedule.renew(&mut self.addresses, &hold, &withheld);
             match (&holders, self.addresses.lease()) {
                 (Some(holders), lease) => holders.renew(lease.unwrap_or(Lease::new(BootTime::now(), Duration::ZERO))),
-                (None, Some(lease)) if result.is_ok() => {
+                (None, Some(lease)) if result.is_ok() && self.addresses.has_all() => {
                     self.failure = None;
                     self.offered
                         .send_replace(Arc::downgrade(holders.insert(Arc::new(Holders::new(hold.term(), lease)))));
@@ -149,88 +179,62 @@ impl Keeper {
                 biased;
                 () = Holders::released(holders.as_deref()) => break,
                 () = hold.changed() => {}
-                () = sleep(RENEW_EVERY * schedule.seconds) => {}
+                () = sleep(schedule.interval()) => {}
             }
         }
         drop(holders);
+        self.prober.set_targets(Targets { places: self.addresses.places(), ..Targets::default() });
         if let Err(error) = self.addresses.remove() {
             tracing::warn!(%error, "waiting until the kernel has removed the floating addresses");
             sleep(self.addresses.expiry_in()).await;
         }
     }
 
+    /// Returns the addresses that another member has from another tool.
+    fn strays_of_peers(&self) -> Vec<IpAddr> {
+        let peers = self.peers.latest();
+        let wanted = self.monitor.settings().floating.iter().map(|it| it.net.addr());
+        wanted.filter(|ip| peers.iter().any(|peer| peer.report.has_stray(*ip))).collect()
+    }
+
     fn report(&mut self, problem: Option<&AddressError>) {
         self.failure.take_if(|failure| failure.at.elapsed() > FAILURE_COUNTS_FOR);
         let problem = problem.map(ToString::to_string).or_else(|| Some(self.failure.as_ref()?.error.clone()));
-        match &problem {
-            Some(problem) => self.dependency.down(problem),
-            None => self.dependency.up(),
-        }
-        let addresses = self.monitor.settings().floating.iter().map(|it| it.net.to_string()).collect();
-        let active = self.addresses.lease().is_some();
-        metrics::gauge!("symphony_floating_active").set(u8::from(active));
-        self.monitor.set_floating(Some(FloatingReport { addresses, active, problem }));
-    }
-}
+        let term = self.status.borrow().term;
+        let addresses = &self.addresses;
+        self.prober.set_targets(Targets {
+            places: addresses.places(),
+            held: addresses.held(),
+            term,
+            lease: addresses.lease(),
+        });
 
-/// The timing of renewals and announcements during one claim.
-struct RenewalSchedule {
-    /// The usual lifetime. It fits into the lease even if a heartbeat is lost, so that it does not vary.
-    seconds: u32,
-    heartbeat: Duration,
-    /// The latest lease, and since when all were too short.
-    short: Option<(Lease, Instant)>,
-    announcements: Announcements,
-}
+        let Findings { reached, silent, rivals } = self.prober.findings();
+        let mut report = FloatingReport {
+            addresses: self.monitor.settings().floating.iter().map(|it| it.net.to_string()).collect(),
+            active: addresses.has_all(),
+            problem,
+            reached_neighbours: reached,
+            silent_neighbours: silent,
+            cut_off: false,
+        };
+        let peers = self.peers.latest();
+        self.cut_off_from = reached_only_by_others(&report, &peers, &self.cut_off_from);
+        report.cut_off = !self.cut_off_from.is_empty();
 
-impl RenewalSchedule {
-    fn new(settings: &config::Node) -> Self {
-        Self { seconds: 1, heartbeat: settings.heartbeat, short: None, announcements: Announcements::start() }
-    }
-
-    fn renew(&mut self, addresses: &mut Addresses, hold: &LeaseHold) -> Result<(), AddressError> {
-        let left = || hold.lease().and_then(Lease::remaining).unwrap_or_default();
-        self.seconds = self.seconds.max(lifetime_within(left().saturating_sub(2 * self.heartbeat)));
-        let seconds = self.seconds.min(lifetime_within(left()));
-        // The addresses are still there for this long.
-        let lasts = addresses.lease().and_then(Lease::remaining).unwrap_or_default();
-        if Duration::from_secs(seconds.into()) > lasts + REMOVAL_LEAD_MAX + RENEW_EVERY * seconds / 2 {
-            self.short = None;
-            if addresses.set(seconds, left)? {
-                self.announcements = Announcements::start();
-            }
-        } else if lasts.is_zero() {
-            addresses.remove()?;
-            self.check_length(hold)?;
-        }
-
-        let Announcements { next_at, backoff } = &mut self.announcements;
-        if addresses.lease().is_some() && *next_at <= Instant::now() {
-            addresses.announce();
-            *next_at = Instant::now() + backoff.next_wait_without_jitter();
-        }
-        addresses.check_links()
+        self.alarms.update(&report, &peers, &rivals);
+        metrics::gauge!("symphony_floating_active").set(u8::from(report.active));
+        self.monitor.set_stray_addresses(addresses.strays());
+        self.monitor.set_floating(Some(report));
     }
 
-    /// Fails if the lease keeps being renewed, but never for long enough. One that only runs out is no failure.
-    fn check_length(&mut self, hold: &LeaseHold) -> Result<(), AddressError> {
-        let Some(lease) = hold.lease() else { return Ok(()) };
-        let (latest, since) = self.short.get_or_insert((lease, Instant::now()));
-        if std::mem::replace(latest, lease) != lease && since.elapsed() > SHORT_LEASE_MAX {
-            return Err(AddressError::ShortLease(lease.remaining().unwrap_or_default()));
-        }
-        Ok(())
-    }
-}
-
-/// When the addresses are announced to the network: at once, and then ever more rarely.
-struct Announcements {
-    next_at: Instant,
-    backoff: Backoff,
-}
-
-impl Announcements {
-    fn start() -> Self {
-        Self { next_at: Instant::now(), backoff: Backoff::new(ANNOUNCE_INTERVAL_MIN, ANNOUNCE_INTERVAL_MAX) }
+    /// Reports on a member that never leads.
+    fn report_as_bystander(&mut self) {
+        // A witness need not be allowed to open a netlink socket.
+        let strays = self.addresses.read().map(|()| self.addresses.strays()).unwrap_or_default();
+        self.prober.set_targets(Targets::default());
+        self.alarms.update_as_bystander(&strays);
+        self.monitor.set_stray_addresses(strays);
+        self.monitor.set_floating(None);
     }
 }

@@ -8,7 +8,7 @@
 mod report;
 mod state;
 
-use std::{sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use symphony_config as config;
 use symphony_protocols::driver::{Commander, EndCode, Status};
@@ -85,6 +85,16 @@ impl JobMonitor {
 
     pub(crate) fn set_floating(&self, report: Option<FloatingReport>) {
         self.state.send_if_modified(|state| std::mem::replace(&mut state.floating, report) != state.floating);
+    }
+
+    /// Returns the floating addresses that another tool has put on this machine.
+    pub(crate) fn stray_addresses(&self) -> Vec<IpAddr> {
+        self.state.borrow().stray_addresses.clone()
+    }
+
+    pub(crate) fn set_stray_addresses(&self, strays: Vec<IpAddr>) {
+        self.state
+            .send_if_modified(|state| std::mem::replace(&mut state.stray_addresses, strays) != state.stray_addresses);
     }
 
     /// Waits until this node cannot have the floating addresses.

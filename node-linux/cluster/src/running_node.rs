@@ -93,7 +93,7 @@ impl RunningNode {
         let release_time = Duration::ZERO;
         task::spawn(monitor.clone().report_reluctance(driver.status(), driver.commander()));
 
-        let floating = has_addresses.then(|| floating::start(&driver, monitor.clone(), &health));
+        let floating = has_addresses.then(|| floating::start(&driver, monitor.clone(), &health, &book, &client));
         let (leases, floating) = floating.transpose().map_err(ServiceError::system("start a thread"))?.unzip();
         let leases =
             leases.unwrap_or_else(|| Leases::Election(driver.status(), driver.commander(), config.node.heartbeat));

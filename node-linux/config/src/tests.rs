@@ -86,6 +86,19 @@ fn a_floating_address_is_a_free_address_of_a_machine_with_its_prefix() {
 }
 
 #[test]
+fn a_neighbour_is_another_machine_on_the_network_of_a_floating_address() {
+    let load = |neighbour: &str| {
+        let times = "election_timeout_min = '3s'\nelection_timeout_max = '6s'";
+        let cluster = "members = [{ id = 1, address = '10.0.0.1:7400' }]\nfloating = ['10.0.0.9/24']";
+        load_text(&format!("[node]\n{times}\n{cluster}\nfloating_neighbours = ['{neighbour}']"))
+    };
+    assert_eq!(load("10.0.0.254").unwrap().node.floating_neighbours[0].to_string(), "10.0.0.254");
+    for entry in ["10.0.0.9", "10.0.0.1", "127.0.0.1", "224.0.0.1", "fe80::1", "10.0.0.254/24", "gateway"] {
+        assert!(load(entry).unwrap_err().contains("node.floating_neighbours"), "{entry}");
+    }
+}
+
+#[test]
 fn a_lease_that_is_too_short_for_an_address_is_refused_with_values_that_work() {
     let load = |min: &str, max: &str| {
         let times = format!("heartbeat = '100ms'\nelection_timeout_min = {min}\nelection_timeout_max = {max}");

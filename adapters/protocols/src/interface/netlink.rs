@@ -6,7 +6,8 @@ use std::{
 };
 
 use netlink_packet_core::{
-    ErrorBuffer, NLM_F_ACK, NLM_F_DUMP_INTR, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, NetlinkBuffer, NetlinkMessage,
+    Emitable as _, ErrorBuffer, NLA_TYPE_MASK, NLM_F_ACK, NLM_F_DUMP_INTR, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR,
+    NetlinkBuffer, NetlinkHeader,
 };
 use netlink_packet_route::RouteNetlinkMessage;
 use socket2::{Socket, Type};
@@ -15,8 +16,15 @@ use socket2::{Socket, Type};
 const DATAGRAM_SIZE_MAX: usize = 32 * 1024;
 /// The kernel answers during the request, so this only guards against waiting for ever.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// Attempts at a list that changes while it is read.
-const ATTEMPTS: usize = 5;
+/// The size of `struct nlattr`.
+const ATTRIBUTE_HEADER_SIZE: usize = 4;
+
+/// The kernel's answers to a request.
+pub(super) struct Answers {
+    pub(super) payloads: Vec<Vec<u8>>,
+    /// False for a list that changed while it was read, and so may have gaps.
+    pub(super) is_whole: bool,
+}
 
 pub(super) struct Netlink {
     socket: Socket,
@@ -31,26 +39,31 @@ impl Netlink {
         Ok(Self { socket, sequence: 0, buffer: vec![0; DATAGRAM_SIZE_MAX] })
     }
 
-    /// Sends a request, and returns the payloads of its answers.
-    pub(super) fn ask(&mut self, request: RouteNetlinkMessage, flags: u16) -> io::Result<Vec<Vec<u8>>> {
-        let mut message = NetlinkMessage::from(request);
-        for _ in 0..ATTEMPTS {
-            self.sequence = self.sequence.wrapping_add(1);
-            message.header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
-            message.header.sequence_number = self.sequence;
-            message.finalize();
-            let mut bytes = vec![0; message.buffer_len()];
-            message.serialize(&mut bytes);
-            self.socket.send(&bytes)?;
-            if let Some(payloads) = self.receive()? {
-                return Ok(payloads);
-            }
-        }
-        Err(io::Error::other("the kernel's list keeps changing"))
+    /// Sends a request, and returns its answers.
+    pub(super) fn ask(&mut self, request: RouteNetlinkMessage, flags: u16) -> io::Result<Answers> {
+        let mut payload = vec![0; request.buffer_len()];
+        request.emit(&mut payload);
+        self.ask_raw(request.message_type(), &payload, flags)
     }
 
-    /// Reads the answers to the latest request. Returns none for a list that may have gaps.
-    fn receive(&mut self) -> io::Result<Option<Vec<Vec<u8>>>> {
+    /// Does the same for a request that the library does not know.
+    pub(super) fn ask_raw(&mut self, kind: u16, payload: &[u8], flags: u16) -> io::Result<Answers> {
+        self.sequence = self.sequence.wrapping_add(1);
+        let mut header = NetlinkHeader::default();
+        header.length = (header.buffer_len() + payload.len()) as u32;
+        header.message_type = kind;
+        header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
+        header.sequence_number = self.sequence;
+
+        let mut bytes = vec![0; header.buffer_len()];
+        header.emit(&mut bytes);
+        bytes.extend(payload);
+        self.socket.send(&bytes)?;
+        self.receive()
+    }
+
+    /// Reads the answers to the latest request.
+    fn receive(&mut self) -> io::Result<Answers> {
         let mut payloads = Vec::new();
         let mut is_whole = true;
         loop {
@@ -73,9 +86,22 @@ impl Netlink {
                 // Both begin with a negative error number, or zero.
                 return match ErrorBuffer::new_checked(answer.payload()).map_err(io::Error::other)?.code() {
                     Some(code) => Err(io::Error::from_raw_os_error(code.get().saturating_abs())),
-                    None => Ok(is_whole.then_some(payloads)),
+                    None => Ok(Answers { payloads, is_whole }),
                 };
             }
         }
     }
+}
+
+/// Returns the value of the first attribute of a kind.
+pub(super) fn attribute(mut attributes: &[u8], kind: u16) -> Option<&[u8]> {
+    while let [length_0, length_1, kind_0, kind_1, ..] = *attributes {
+        let length = usize::from(u16::from_ne_bytes([length_0, length_1]));
+        let value = attributes.get(ATTRIBUTE_HEADER_SIZE..length)?;
+        if u16::from_ne_bytes([kind_0, kind_1]) & NLA_TYPE_MASK == kind {
+            return Some(value);
+        }
+        attributes = attributes.get(length.next_multiple_of(4)..)?;
+    }
+    None
 }

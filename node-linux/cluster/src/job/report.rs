@@ -1,8 +1,9 @@
 //! A node's report on its job: the state of the program and of its health check.
 
-use std::fmt;
+use std::{fmt, net::IpAddr};
 
 use serde::{Deserialize, Serialize};
+use symphony_protocols::interface::IpNet;
 
 /// The program of `symphony exec` on one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -149,7 +150,7 @@ impl fmt::Display for JobEvent {
 }
 
 /// `node.floating` on one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FloatingReport {
     /// The addresses.
     pub addresses: Vec<String>,
@@ -157,6 +158,51 @@ pub struct FloatingReport {
     pub active: bool,
     /// Why it cannot have them.
     pub problem: Option<String>,
+    /// Those of `node.floating_neighbours` that keep answering it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reached_neighbours: Vec<IpAddr>,
+    /// Those that have not answered for three seconds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent_neighbours: Vec<IpAddr>,
+    /// Whether it leads only if no other can, because a silent neighbour has answered another voter.
+    #[serde(default)]
+    pub cut_off: bool,
+}
+
+impl FloatingReport {
+    pub(crate) fn ips(&self) -> impl Iterator<Item = IpAddr> {
+        self.addresses.iter().filter_map(|net| Some(net.parse::<IpNet>().ok()?.addr()))
+    }
+
+    /// Returns why the node should not lead.
+    pub(crate) fn obstacle(&self) -> Option<String> {
+        self.problem.clone().or_else(|| self.silence().filter(|_| self.cut_off))
+    }
+
+    /// Returns a sentence about the neighbours that do not answer.
+    pub(crate) fn silence(&self) -> Option<String> {
+        let silent: Vec<_> = self.silent_neighbours.iter().map(ToString::to_string).collect();
+        let advice = if self.cut_off {
+            "another node is better connected, so check this machine's network"
+        } else {
+            "no other node is known to be better connected, so the address stays where it is"
+        };
+        (!silent.is_empty()).then(|| format!("no answer from {}; {advice}", silent.join(", ")))
+    }
+
+    /// Returns an address that the settings of another voter lack.
+    pub(crate) fn missing_in(&self, theirs: Option<&Self>) -> Option<IpAddr> {
+        self.ips().find(|ip| theirs.is_none_or(|theirs| theirs.ips().all(|other| other != *ip)))
+    }
+
+    /// Returns a sentence about how the settings of voter `id` differ.
+    pub(crate) fn disagreement(&self, id: u16, theirs: Option<&Self>) -> Option<String> {
+        let difference = match self.missing_in(theirs) {
+            Some(ip) => format!("lacks {ip}, which is nowhere while that node leads"),
+            None => format!("has {}, which not all voters have", theirs?.missing_in(Some(self))?),
+        };
+        Some(format!("node.floating of node {id} {difference}; give all voters the same addresses"))
+    }
 }
 
 impl fmt::Display for FloatingReport {

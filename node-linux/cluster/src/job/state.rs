@@ -2,7 +2,7 @@
 //!
 //! The caller passes the time in.
 
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+use std::{collections::VecDeque, net::IpAddr, sync::Arc, time::Duration};
 
 use symphony_config::{self as config, CheckScope};
 use symphony_protocols::unix_time::now_ms;
@@ -40,6 +40,7 @@ pub(super) struct State {
     program: Option<ProgramRecord>,
     check: Option<CheckRecord>,
     pub(super) floating: Option<FloatingReport>,
+    pub(super) stray_addresses: Vec<IpAddr>,
     /// The term and the beginning of the leadership, on a node without a program.
     leadership: Option<(u64, Instant)>,
     failure: Option<Failure>,
@@ -105,6 +106,7 @@ impl State {
             program: None,
             check,
             floating: None,
+            stray_addresses: Vec::new(),
             leadership: None,
             failure: None,
             called_until: None,
@@ -154,7 +156,7 @@ impl State {
     }
 
     pub(super) fn lacks_address(&self) -> bool {
-        self.floating.as_ref().is_some_and(|floating| floating.problem.is_some())
+        self.floating.as_ref().is_some_and(|floating| floating.obstacle().is_some())
     }
 
     pub(super) fn finished_term(&self) -> Option<u64> {

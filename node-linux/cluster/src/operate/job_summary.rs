@@ -1,7 +1,7 @@
 //! Summarizes the reports of all members: where the program runs, and where the floating addresses are.
 
-use super::{ClusterReport, MemberReport, format_span};
-use crate::job::{CheckState, ProgramState};
+use super::{ClusterReport, MemberReport, MemberState, format_span};
+use crate::job::{CheckState, FloatingReport, ProgramState};
 
 /// Where the program runs, or why it does not.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +15,9 @@ pub struct ProgramSummary {
 impl ClusterReport {
     /// Returns where the floating addresses are, and whether a member has them; none if no member reports any.
     pub fn floating(&self) -> Option<(String, bool)> {
+        if let Some(stray) = self.stray_address() {
+            return Some((stray, false));
+        }
         let reports = || self.members.iter().filter_map(|member| Some((member.id, member.floating.as_ref()?)));
         Some(match reports().find(|(_, floating)| floating.active) {
             Some((id, floating)) => (format!("{floating} on node {id}"), true),
@@ -62,11 +65,36 @@ impl ClusterReport {
     pub fn has_job_problem(&self) -> bool {
         let check = self.leading_member().and_then(|leader| leader.check.as_ref());
         self.program().is_some_and(|program| program.is_running == Some(false))
-            || self
-                .leading_member()
-                .and_then(|leader| leader.floating.as_ref())
-                .is_some_and(|floating| !floating.active)
+            || self.leading_member().is_some_and(|leader| self.lacks_floating(leader))
             || check.is_some_and(|check| check.state == CheckState::Failing)
+    }
+
+    /// Returns why the floating addresses speak against a switchover to a member.
+    pub(super) fn floating_obstacle(&self, member: &MemberReport) -> Option<String> {
+        if let Some(why) = member.floating.as_ref().and_then(FloatingReport::obstacle) {
+            return Some(format!("node {} cannot have the floating address ({why})", member.id));
+        }
+        if let Some(stray) = self.stray_address() {
+            return Some(format!("node {} cannot have the floating address ({stray})", member.id));
+        }
+        self.lost_address(member)
+    }
+
+    /// Returns a sentence about a floating address that would be nowhere after a switchover to a member.
+    pub(super) fn lost_address(&self, member: &MemberReport) -> Option<String> {
+        let theirs = member.floating.as_ref();
+        let leaders = self.leading_member().and_then(|leader| leader.floating.as_ref());
+        let anybodys = self.members.iter().find_map(|member| member.floating.as_ref());
+        let expected = leaders.or(theirs).or(anybodys).filter(|_| member.is_answering_voter())?;
+        expected.missing_in(theirs)?;
+        expected.disagreement(member.id, theirs)
+    }
+
+    /// Returns a sentence for each voter whose floating addresses differ from those of node `id`.
+    pub(super) fn floating_disagreements(&self, id: u16) -> Vec<String> {
+        let own = self.members.iter().find(|member| member.id == id).and_then(|member| member.floating.as_ref());
+        let voters = self.members.iter().filter(|member| member.is_answering_voter());
+        voters.filter_map(|voter| own?.disagreement(voter.id, voter.floating.as_ref())).collect()
     }
 
     /// Returns whether the check passes only where the program runs.
@@ -99,6 +127,20 @@ impl ClusterReport {
         warnings
     }
 
+    /// Returns whether the leader lacks an address of its own settings, or of another voter's.
+    fn lacks_floating(&self, leader: &MemberReport) -> bool {
+        let own = leader.floating.as_ref();
+        let mut all = self.members.iter().filter_map(|member| member.floating.as_ref());
+        own.is_some_and(|own| !own.active)
+            || leader.is_answering_voter() && all.any(|theirs| theirs.missing_in(own).is_some())
+    }
+
+    fn stray_address(&self) -> Option<String> {
+        self.members.iter().find_map(|member| {
+            Some(format!("{} is on node {} from another tool", member.stray_addresses.first()?, member.id))
+        })
+    }
+
     fn leading_member(&self) -> Option<&MemberReport> {
         self.members.iter().find(|member| self.leader.as_ref().is_some_and(|leader| leader.id == member.id))
     }
@@ -118,5 +160,10 @@ impl MemberReport {
             });
         let check = self.check.as_ref().and_then(|check| Some(format!("the check fails: {}", check.detail.as_ref()?)));
         program.into_iter().chain(check).collect()
+    }
+
+    /// Returns whether it can lead, and has told its settings.
+    fn is_answering_voter(&self) -> bool {
+        self.kind == "voter" && self.state != MemberState::Joining && self.version.is_some()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::{
     fmt,
+    net::IpAddr,
     time::{Duration, SystemTime},
 };
 
@@ -104,6 +105,9 @@ pub struct MemberReport {
     /// Its floating addresses, if it has some and can lead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub floating: Option<FloatingReport>,
+    /// The floating addresses that another tool has put on its machine. The leader does not add these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stray_addresses: Vec<IpAddr>,
     /// Whether it leads only if no other can, because its check, its program or its floating address has failed.
     #[serde(default)]
     pub reluctant: bool,
@@ -148,6 +152,8 @@ pub(super) struct NodeReport {
     pub(super) program: Option<ProgramReport>,
     pub(super) check: Option<CheckReport>,
     pub(super) floating: Option<FloatingReport>,
+    #[serde(default)]
+    stray_addresses: Vec<IpAddr>,
     #[serde(default)]
     pub(super) reluctant: bool,
     election_timeout_ms: Option<u64>,
@@ -212,6 +218,7 @@ impl Cluster {
             tenures: self.records.borrow().latest(2),
             program,
             floating: self.monitor.floating(),
+            stray_addresses: self.monitor.stray_addresses(),
             check: self.monitor.check(),
             reluctant: self.monitor.is_reluctant(),
             election_timeout_ms: Some(millis(self.book.node.election_timeout_min)),
@@ -333,6 +340,7 @@ impl Cluster {
             program: node.and_then(|node| node.program.clone()),
             check: node.and_then(|node| node.check.clone()),
             floating: node.and_then(|node| node.floating.clone()),
+            stray_addresses: node.map(|node| node.stray_addresses.clone()).unwrap_or_default(),
             reluctant: node.is_some_and(|node| node.reluctant),
             election_timeout_ms: node.and_then(|node| node.election_timeout_ms),
         }

@@ -9,7 +9,7 @@ use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, MemberState, report::NodeReport};
-use crate::job::{ADDRESS_FAILED, CheckReport, CheckState, HandoverReason};
+use crate::job::{ADDRESS_FAILED, CheckReport, CheckState, FloatingReport, HandoverReason};
 
 /// Longest wait for a member. The job runs nowhere meanwhile, and the choice can do without the response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(250);
@@ -91,11 +91,13 @@ impl Cluster {
         members.retain(|member| member.id != self.id && member.kind == "voter" && !member.joining);
         let reports = join_all(members.iter().map(|member| self.fetch(member, "/v1/node", RESPONSE_TIMEOUT))).await;
         let own_check = self.monitor.check();
+        let own_floating = self.monitor.floating();
         let mut ranked: Vec<_> = members
             .into_iter()
             .zip(reports.into_iter().map(Result::<NodeReport, _>::ok))
             .filter_map(|(member, report)| {
-                let rank = (rank(report.as_ref(), own_check.as_ref())?, Reverse(member.priority));
+                let rank =
+                    (rank(report.as_ref(), own_check.as_ref(), own_floating.as_ref())?, Reverse(member.priority));
                 Some((rank, Candidate { member, is_reluctant: report.is_some_and(|report| report.reluctant) }))
             })
             .collect();
@@ -105,14 +107,19 @@ impl Cluster {
 }
 
 /// Returns a key that is lower for a better successor; none for a member that is worse than this node.
-fn rank(report: Option<&NodeReport>, own_check: Option<&CheckReport>) -> Option<(bool, Reverse<u64>)> {
+fn rank(
+    report: Option<&NodeReport>,
+    own_check: Option<&CheckReport>,
+    own_floating: Option<&FloatingReport>,
+) -> Option<(bool, Reverse<u64>)> {
     // A member that does not answer over HTTP comes right after those that are known never to have failed.
     let Some(report) = report else { return Some((false, Reverse(u64::MAX - 1))) };
     let is_failing = |check: &CheckReport| check.state == CheckState::Failing;
     // A check that tests the program fails on every follower.
     let is_unhealthy =
         report.check.as_ref().is_some_and(is_failing) && !own_check.is_some_and(|check| check.needs_program);
-    let lacks_address = report.floating.as_ref().is_some_and(|floating| floating.problem.is_some());
+    let lacks_address = report.floating.as_ref().is_some_and(|floating| floating.obstacle().is_some())
+        || own_floating.is_some_and(|own| own.missing_in(report.floating.as_ref()).is_some());
     if report.paused
         || lacks_address
         || report.state == MemberState::Retired

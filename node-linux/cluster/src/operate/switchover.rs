@@ -49,6 +49,9 @@ pub struct Switchover {
     /// Whether the node that led already has started its program again.
     #[serde(default)]
     pub restarted: bool,
+    /// Where the voters disagree about the floating addresses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The successor, once it works.
@@ -69,17 +72,27 @@ impl Cluster {
         };
         let successors = report.members.iter().filter(|member| to.map_or(member.id != leader, |to| member.id == to));
         let obstacle = |member: &MemberReport| {
-            member.obstacle().or_else(|| lacks_address(member)).or_else(|| failing_check(&report, leader, member))
+            member
+                .obstacle()
+                .or_else(|| report.floating_obstacle(member))
+                .or_else(|| failing_check(&report, leader, member))
         };
-        if let Some(why) = obstacles(successors, obstacle) {
+        if let Some(why) = obstacles(successors.clone(), obstacle) {
             return Err(conflict(format!("node {leader} stays leader: {why}")));
         }
+
+        // The election knows nothing of addresses, and might choose a voter that lacks one.
+        let must_choose = successors.clone().any(|member| report.lost_address(member).is_some());
+        let fit = successors.filter(|member| must_choose && obstacle(member).is_none());
+        let chosen = fit.max_by_key(|member| (member.floating.is_some(), !member.reluctant, member.priority));
+        let to = to.or(chosen.map(|member| member.id));
 
         let done = self.hand_over_at(leader, to, None).await?;
         let able = report.members.iter().filter(|member| member.obstacle().is_none());
         let willing = able.filter(|member| !member.reluctant || member.id == done.to);
         let best = willing.max_by_key(|member| (member.priority, member.id == done.to)).map(|member| member.id);
-        Ok(Switchover { preferred: best.filter(|best| *best != done.to), ..done })
+        let warnings = report.floating_disagreements(done.to);
+        Ok(Switchover { preferred: best.filter(|best| *best != done.to), warnings, ..done })
     }
 
     /// Lets node `from` carry out [`Self::hand_over`].
@@ -119,6 +132,7 @@ impl Cluster {
                 program,
                 stop_ms: None,
                 restarted,
+                warnings: Vec::new(),
             });
         }
 
@@ -142,6 +156,7 @@ impl Cluster {
             program,
             stop_ms,
             restarted: false,
+            warnings: Vec::new(),
         })
     }
 
@@ -284,11 +299,6 @@ fn why_not_working(report: Result<NodeReport, Problem>) -> String {
         Err(problem) => problem.detail.unwrap_or_default(),
     };
     format!("{what}: {why}")
-}
-
-fn lacks_address(member: &MemberReport) -> Option<String> {
-    let problem = member.floating.as_ref()?.problem.as_ref()?;
-    Some(format!("node {} cannot have the floating address ({problem})", member.id))
 }
 
 /// Returns why the check of a member speaks against it. One that tests the program fails on every follower.

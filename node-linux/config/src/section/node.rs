@@ -1,6 +1,10 @@
 //! Section `[node]`: the election.
 
-use std::{net::SocketAddr, path::PathBuf, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +66,8 @@ pub struct Node {
     pub check_grace: Duration,
     /// Addresses that only the leader has.
     pub floating: Vec<FloatingAddress>,
+    /// Machines that the leader must reach on the network of those addresses, if any voter does.
+    pub floating_neighbours: Vec<IpAddr>,
 }
 
 impl Node {
@@ -114,6 +120,7 @@ impl Default for Node {
             check_passes: 2,
             check_grace: Duration::from_secs(30),
             floating: Vec::new(),
+            floating_neighbours: Vec::new(),
         }
     }
 }

@@ -24,6 +24,21 @@ pub(super) fn check(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
     members(check, node, role);
     job(check, node, role);
     floating(check, node, role);
+    floating_neighbours(check, node);
+}
+
+fn floating_neighbours(check: &mut Check<'_>, node: &Node) {
+    let floating = || node.floating.iter().map(|floating| floating.net.addr());
+    let voters = node.members.iter().filter(|member| member.kind == MemberKind::Voter);
+    let voters = voters.filter_map(|member| Some(member.address.parse::<SocketAddr>().ok()?.ip()));
+    let taken: Vec<_> = voters.chain(floating()).collect();
+    for (index, ip) in node.floating_neighbours.iter().enumerate() {
+        let path = Path::new("node", "floating_neighbours").index(index);
+        let has_network = floating().any(|floating| floating.is_ipv4() == ip.is_ipv4());
+        check.require(has_network, &path, format!("node.floating has no address of the same IP version as {ip}"));
+        let is_other = !(ip.is_unspecified() || ip.is_loopback() || ip.is_multicast() || taken.contains(ip));
+        check.require(is_other, &path, format!("{ip} is no neighbour of all voters; name one, such as the gateway"));
+    }
 }
 
 fn floating(check: &mut Check<'_>, node: &Node, role: Option<Role>) {

@@ -58,6 +58,7 @@ Examples:
 To keep the leadership away from a node, use `symphony pause`.
 With `symphony exec`, the command waits until the old copy of the program has stopped, and the new one has run for \
 half a second and passed its check. --to also chooses a node on which the program has just failed.
+A node is refused if it cannot have a floating address of the leader, or if its node.floating lacks one.
 
 Exit codes: 0 the new leader accepts writes, and its program has started; 1 refused, failed, or not confirmed within \
 30 seconds after the election.";
@@ -234,7 +235,7 @@ fn history_text(history: &History) -> String {
 }
 
 fn switchover_text(
-    &Switchover { from, to, term, gap_ms, preferred, program, stop_ms, restarted }: &Switchover,
+    &Switchover { from, to, term, gap_ms, preferred, program, stop_ms, restarted, ref warnings }: &Switchover,
 ) -> String {
     let mut text = if from == to {
         let program = match (restarted, program) {
@@ -257,6 +258,9 @@ fn switchover_text(
     if let Some(id) = preferred {
         let _ =
             writeln!(text, "Node {id} has a higher priority and will lead soon. `symphony pause {id}` prevents that.");
+    }
+    for warning in warnings {
+        let _ = writeln!(text, "Warning: {}", Cell::plain(warning));
     }
     text
 }

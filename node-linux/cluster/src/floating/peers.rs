@@ -1,0 +1,101 @@
+//! Asks the other members what they know of the floating addresses. The election's datagrams have no room for that.
+//!
+//! Followers ask too, so that a new leader has the reports, and a hand-over waits for no response.
+
+use std::{net::IpAddr, time::Duration};
+
+use futures_util::future::join_all;
+use serde::Deserialize;
+use symphony_client::WebClient;
+use symphony_model::api::MemberInfo;
+use symphony_protocols::{driver::Commander, task};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
+
+use crate::{
+    election::{directory::AddressBook, members},
+    job::FloatingReport,
+};
+
+/// Time between two rounds of requests, and the longest wait for a response.
+const ROUND_INTERVAL: Duration = Duration::from_millis(500);
+/// How long the last report of a member counts.
+const REPORT_AGE_MAX: Duration = Duration::from_secs(5);
+
+/// The latest reports of the other members.
+pub(super) struct Peers {
+    known: watch::Receiver<Vec<Peer>>,
+}
+
+/// A member that has answered.
+#[derive(Clone)]
+pub(super) struct Peer {
+    pub(super) id: u16,
+    pub(super) is_voter: bool,
+    pub(super) asked_at: Instant,
+    pub(super) report: PeerReport,
+}
+
+/// A part of the response to `GET /v1/node`.
+#[derive(Clone, Default, Deserialize)]
+pub(super) struct PeerReport {
+    pub(super) paused: bool,
+    pub(super) floating: Option<FloatingReport>,
+    /// Older releases give none.
+    pub(super) stray_addresses: Option<Vec<IpAddr>>,
+}
+
+struct Poller {
+    client: WebClient,
+    known: watch::Sender<Vec<Peer>>,
+}
+
+impl Peers {
+    /// Starts to ask, until the election ends.
+    pub(super) fn start(commander: Commander, book: AddressBook, client: &WebClient) -> Self {
+        let (sender, known) = watch::channel(Vec::new());
+        task::spawn(Poller { client: client.for_reading(), known: sender }.run(commander, book));
+        Self { known }
+    }
+
+    pub(super) fn latest(&self) -> Vec<Peer> {
+        self.known.borrow().clone()
+    }
+}
+
+impl PeerReport {
+    /// Returns whether the member has this address from another tool.
+    pub(super) fn has_stray(&self, ip: IpAddr) -> bool {
+        if let Some(strays) = &self.stray_addresses {
+            return strays.contains(&ip);
+        }
+        // Older releases tell it only in these words.
+        let problem = self.floating.as_ref().and_then(|floating| floating.problem.as_ref());
+        problem.is_some_and(|problem| problem.starts_with(&format!("{ip} is on this machine already")))
+    }
+}
+
+impl Poller {
+    async fn run(self, commander: Commander, book: AddressBook) {
+        while let Ok(view) = commander.view().await {
+            let mut others = members::info(&view, &book).members;
+            others.retain(|member| member.id != view.status.id.0);
+            tokio::join!(join_all(others.iter().map(|member| self.ask(member))), sleep(ROUND_INTERVAL));
+            self.known.send_modify(|known| known.retain(|peer| peer.asked_at.elapsed() < REPORT_AGE_MAX));
+        }
+    }
+
+    async fn ask(&self, member: &MemberInfo) {
+        let Some(url) = &member.url else { return };
+        let asked_at = Instant::now();
+        let path = format!("/v1/node?node={}", member.id);
+        let Ok(report) = self.client.get_json(url, &path, ROUND_INTERVAL).await else { return };
+        let peer = Peer { id: member.id, is_voter: member.kind == "voter" && !member.joining, asked_at, report };
+        self.known.send_modify(|known| {
+            known.retain(|other| other.id != peer.id);
+            known.insert(known.partition_point(|other| other.id < peer.id), peer);
+        });
+    }
+}

@@ -1,0 +1,210 @@
+//! Decides where a floating address belongs, and in which form it leaves the machine's own network as it is.
+//!
+//! - Within a subnet of the machine, it is a single address: /32 or /128. With the subnet's prefix, it could become the
+//!   primary address, and would keep the subnet's route alive.
+//! - An IPv4 address is on `lo` if possible. Linux deletes an interface's routes with its last IPv4 address. One more
+//!   address there would keep an old default route, and a DHCP client could not add the new one.
+
+use std::{io, net::IpAddr};
+
+use symphony_config::FloatingAddress;
+use symphony_protocols::interface::{Address, Interfaces, IpNet, Link};
+
+use super::AddressError;
+
+/// Where a floating address belongs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Place {
+    /// The address, as the kernel gets it.
+    pub(super) address: Address,
+    /// The interface through which clients reach it.
+    pub(super) link: Link,
+    /// The machine's own address in its subnet.
+    pub(super) own: Option<IpNet>,
+}
+
+/// Looks up interfaces. None means that there is no such interface.
+pub(super) trait Links {
+    fn by_index(&mut self, index: u32) -> io::Result<Option<Link>>;
+    fn by_name(&mut self, name: &str) -> io::Result<Option<Link>>;
+}
+
+impl Place {
+    /// Finds the place of an address. `around` has the machine's own addresses whose subnets contain it.
+    pub(super) fn find(
+        wanted: &FloatingAddress,
+        around: &[Address],
+        last: Option<&Self>,
+        links: &mut impl Links,
+    ) -> Result<Self, AddressError> {
+        let ip = wanted.net.addr();
+        let named = named_link(wanted, last, links)?;
+        let own_on = |link: &Link| around.iter().find(|own| own.link == link.index).map(|own| own.net);
+        // Every interface has the link-local subnet, so that one cannot move.
+        let is_link_local = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
+        let had_subnet = last.is_some_and(|last| last.own.is_some());
+        let follows_subnet = had_subnet && !is_link_local;
+        let link = match (named, &wanted.interface) {
+            (Some(link), _) if own_on(&link).is_some() || !follows_subnet => link,
+            (None, Some(name)) if !follows_subnet => return Err(AddressError::NoInterface(name.clone())),
+            _ => link_of_subnet(wanted, around, last, links)?,
+        };
+
+        let own = own_on(&link);
+        let is_on_loopback = ip.is_ipv4()
+            && wanted.interface.is_none()
+            && link.is_weak_host
+            && links.by_index(Link::LOOPBACK)?.is_some_and(|loopback| loopback.is_up);
+        let address = Address {
+            link: if is_on_loopback { Link::LOOPBACK } else { link.index },
+            net: if own.is_some() { ip.into() } else { wanted.net },
+        };
+        Ok(Self { address, link, own })
+    }
+
+    /// Returns whether the address is on `lo` in place of its interface.
+    pub(super) fn is_on_loopback(&self) -> bool {
+        self.address.link != self.link.index
+    }
+
+    /// Returns whether the address has a subnet of its own, and so brings the route to it.
+    pub(super) fn has_route(&self) -> bool {
+        self.address.net.prefix_len() < self.address.net.max_prefix_len()
+    }
+}
+
+impl Links for Interfaces {
+    fn by_index(&mut self, index: u32) -> io::Result<Option<Link>> {
+        if_present(self.link(index))
+    }
+
+    fn by_name(&mut self, name: &str) -> io::Result<Option<Link>> {
+        if_present(self.link_named(name))
+    }
+}
+
+/// Turns the error for a missing interface into none.
+pub(super) fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.raw_os_error() == Some(libc::ENODEV) => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+/// Returns the interface of the settings, even if it has been renamed. For a port, returns its bridge or bond.
+fn named_link(wanted: &FloatingAddress, last: Option<&Place>, links: &mut impl Links) -> io::Result<Option<Link>> {
+    let Some(name) = &wanted.interface else { return Ok(None) };
+    let mut link = links.by_name(name)?;
+    if let (None, Some(last)) = (&link, last) {
+        link = links.by_index(last.link.index)?;
+    }
+    while let Some(master) = link.as_ref().and_then(|link| link.port_of) {
+        link = links.by_index(master)?;
+    }
+    Ok(link)
+}
+
+/// Returns the interface with the smallest subnet around the address. Of several, it takes one that works, and then the
+/// last one.
+fn link_of_subnet(
+    wanted: &FloatingAddress,
+    around: &[Address],
+    last: Option<&Place>,
+    links: &mut impl Links,
+) -> Result<Link, AddressError> {
+    let is_last = |index| last.is_some_and(|last| last.link.index == index);
+    // A wider subnet on another interface is another network, such as the 10.0.0.0/8 of a tunnel.
+    let length_min = last.and_then(|last| last.own).map_or(0, |own| own.prefix_len().min(wanted.net.prefix_len()));
+    let around = around.iter().filter(|own| is_last(own.link) || own.net.prefix_len() >= length_min);
+    let length = around.clone().map(|own| own.net.prefix_len()).max();
+    let mut candidates = Vec::<Link>::new();
+    for own in around.filter(|own| Some(own.net.prefix_len()) == length) {
+        if candidates.iter().all(|link| link.index != own.link) {
+            candidates.extend(links.by_index(own.link)?);
+        }
+    }
+
+    let rank = |link: &Link| (link.port_of.is_none(), link.is_up, is_last(link.index));
+    let best = candidates.iter().map(rank).max();
+    candidates.retain(|link| Some(rank(link)) == best);
+    match candidates.pop() {
+        Some(link) if candidates.is_empty() => Ok(link),
+        Some(_) => Err(AddressError::Ambiguous(wanted.net)),
+        None => Err(match last {
+            None => AddressError::NoSubnet(wanted.net),
+            Some(last) => match links.by_index(last.link.index)? {
+                // IPv6 addresses go when their interface is switched off.
+                Some(link) if !link.is_up => AddressError::LinkDown(link.name),
+                _ => AddressError::SubnetGone(wanted.net, last.link.name.clone()),
+            },
+        }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Links for Vec<Link> {
+        fn by_index(&mut self, index: u32) -> io::Result<Option<Link>> {
+            Ok(self.iter().find(|link| link.index == index).cloned())
+        }
+
+        fn by_name(&mut self, name: &str) -> io::Result<Option<Link>> {
+            Ok(self.iter().find(|link| link.name == name).cloned())
+        }
+    }
+
+    /// Returns the last place, after a machine has had these sets of addresses. It has `lo` and eth2 to eth6. Of
+    /// these, eth4 ignores ARP for other interfaces, eth5 is down, and eth6 is a port of eth3.
+    fn place(wanted: &str, history: &[&[(u32, &str)]]) -> Result<(u32, String), AddressError> {
+        let link = |index| Link {
+            index,
+            name: format!("eth{index}"),
+            is_weak_host: index != 4,
+            is_up: index != 5,
+            port_of: (index == 6).then_some(3),
+            ..Link::default()
+        };
+        let mut links: Vec<_> = (1..=6).map(link).collect();
+        let wanted = FloatingAddress::try_from(wanted.to_owned()).unwrap();
+        let mut last = None;
+        for own in history {
+            let around: Vec<_> = own.iter().map(|&(link, net)| Address { link, net: net.parse().unwrap() }).collect();
+            last = Some(Place::find(&wanted, &around, last.as_ref(), &mut links)?);
+        }
+        let Address { link, net } = last.unwrap().address;
+        Ok((link, net.to_string()))
+    }
+
+    #[test]
+    fn an_address_shares_no_prefix_with_the_machine() {
+        for (wanted, own, link, net) in [
+            ("10.0.0.9/24", &[(2, "10.0.0.1/24")][..], Link::LOOPBACK, "10.0.0.9/32"),
+            ("10.0.0.9/24", &[(4, "10.0.0.1/24")], 4, "10.0.0.9/32"),
+            ("10.0.0.9/24 dev eth2", &[(2, "10.0.0.1/24")], 2, "10.0.0.9/32"),
+            ("10.0.0.9/24 dev eth2", &[], 2, "10.0.0.9/24"),
+            ("fd00::9/64", &[(2, "fd00::1/64")], 2, "fd00::9/128"),
+        ] {
+            assert_eq!(place(wanted, &[own]).unwrap(), (link, net.to_owned()), "{wanted}");
+        }
+    }
+
+    #[test]
+    fn an_address_follows_its_subnet_to_an_interface_that_works() {
+        let on = |link| (link, "fd00::1/64");
+        for wanted in ["fd00::9/64", "fd00::9/64 dev eth2"] {
+            assert_eq!(place(wanted, &[&[on(2)], &[on(2), on(3)]]).unwrap().0, 2);
+            assert_eq!(place(wanted, &[&[on(2)], &[on(3), on(5), on(6)]]).unwrap().0, 3);
+            assert!(matches!(place(wanted, &[&[on(2)], &[on(3), on(4)]]), Err(AddressError::Ambiguous(_))));
+            assert!(matches!(place(wanted, &[&[on(2)], &[(3, "fd00::1/8")]]), Err(AddressError::SubnetGone(..))));
+        }
+    }
+
+    #[test]
+    fn a_link_local_address_moves_only_to_the_bridge_of_its_interface() {
+        let on = |link| (link, "fe80::2/64");
+        assert_eq!(place("fe80::1/64 dev eth2", &[&[on(2), on(3)], &[on(3)]]).unwrap().0, 2);
+        assert_eq!(place("fe80::1/64 dev eth6", &[&[on(6), on(3)]]).unwrap().0, 3);
+    }
+}
