@@ -37,6 +37,13 @@ vrrp_instance service {{
 Step = Callable[[int], object]
 
 
+def keepalived(_host: int) -> list[str]:
+    # The files of a killed keepalived would keep the next one from starting.
+    folder = tempfile.mkdtemp(dir="/run")
+    files = ["--use-file=keepalived.conf", f"--pid={folder}/pid", f"--vrrp_pid={folder}/vrrp-pid"]
+    return ["keepalived", "--dont-fork", "--log-console", "--vrrp", *files]
+
+
 def trial(client: Client, holders: Holders, fault: Step, repair: Step) -> tuple[float, bool]:
     """Returns the longest time without an answer, in ms, and whether two hosts had the address."""
     time.sleep(SETTLE_S + random.random())
@@ -60,12 +67,6 @@ def main() -> None:
     program = str(options.symphony.resolve())
     isolate()
     lan, holders, client = Lan(), Holders(), Client(IPV4, timeout_s=0.01, pause_s=0.002)
-
-    def keepalived(host: int) -> list[str]:
-        # The files of a killed keepalived would keep the next one from starting.
-        folder = tempfile.mkdtemp(dir="/run")
-        files = ["--use-file=keepalived.conf", f"--pid={folder}/pid", f"--vrrp_pid={folder}/vrrp-pid"]
-        return ["keepalived", "--dont-fork", "--log-console", "--vrrp", *files]
 
     def measure(name: str, hosts: tuple[int, ...], command: Callable[[int], list[str]]) -> None:
         def start(host: int) -> None:

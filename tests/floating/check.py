@@ -1,8 +1,9 @@
 #!/usr/bin/env -S python3 -B
-"""Usage: check.py PROGRAM TEST. Tests `node.floating` on two servers and a witness, in network namespaces."""
+"""Usage: check.py PROGRAM TEST [ARGUMENTS]. Tests `node.floating` on two servers and a witness, in namespaces."""
 
 import json
 import os
+import random
 import socket
 import subprocess
 import sys
@@ -11,7 +12,9 @@ import time
 from pathlib import Path
 from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 
+from beside_keepalived import KEEPALIVED, keepalived
 from lan import HOSTS, IPV4, IPV6, PATIENCE_S, Client, Holders, Lan, configure, isolate, node, shell, until
+from twins import FRONT_IPV4, FRONT_IPV6, GATEWAY_IPV4, GATEWAY_IPV6, RECONFIGURATIONS, add_front_network, batch
 
 PROGRAM = str(Path(sys.argv[1]).resolve())
 WITNESS = 3
@@ -26,6 +29,13 @@ class Cluster(Lan):
         configure(PROGRAM, timeout_s=5)
         self.holders, self.role, self.arguments = Holders(), "node", []
         self.clients = [Client(address, timeout_s=1, pause_s=0.02) for address in (IPV4, IPV6)]
+
+    def use_front_network(self):
+        servers = add_front_network()
+        self.arguments = [f'--set=node.floating=["{FRONT_IPV4}/24", "{FRONT_IPV6}/64"]']
+        self.holders = Holders((FRONT_IPV4, FRONT_IPV6))
+        self.clients = [Client(address, timeout_s=0.3, pause_s=0.02) for address in self.holders.now]
+        return servers
 
     def launch(self, *hosts, rights=None):
         for host in hosts:
@@ -43,6 +53,17 @@ class Cluster(Lan):
     def problem(self, host):
         members = (member for member in self.status()["members"] if member["id"] == host)
         return next((member["floating"]["problem"] for member in members if member.get("floating")), None) or ""
+
+    def alarms(self):
+        return " ".join(alarm for member in self.status()["members"] for alarm in member["alarms"])
+
+    def config_warnings(self, host):
+        command = self.on(host, PROGRAM, "config", "check", f"--set=node.id={host}")
+        return subprocess.run(command, check=True, capture_output=True, text=True).stderr
+
+    def await_renewals(self, count):
+        changes = self.holders.changes + count * len(self.holders.now)
+        until("renewals", lambda: self.holders.changes >= changes)
 
     def served_by(self, other_than=None):
         """Waits until one host has both addresses, and both clients have reached it."""
@@ -93,13 +114,158 @@ def announcements(cluster):
     listener.settimeout(PATIENCE_S)
     cluster.launch(*HOSTS)
     ipv4, ipv6 = socket.inet_aton(IPV4), socket.inet_pton(socket.AF_INET6, IPV6)
-    requests, advertisements, deadline = 0, 0, time.monotonic() + PATIENCE_S
-    while min(requests, advertisements) < 3:
-        assert time.monotonic() < deadline, (requests, advertisements)
-        packet, (_, ether_type, *_, sender) = listener.recvfrom(2000)
-        requests += ether_type == 0x0806 and packet[6:28] == b"\0\1" + sender + ipv4 + bytes(6) + ipv4
-        # Its type, the flag Override without Solicited, the target and its link-layer address.
-        advertisements += packet[40:41] == b"\x88" and packet[44:] == b"\x20\0\0\0" + ipv6 + b"\2\1" + sender
+
+    def hear(flags, hardware=None):
+        """Waits for three announcements of each address within two seconds, which only a new series has."""
+        requests, advertisements, deadline = [], [], time.monotonic() + PATIENCE_S
+        while not all(len(times) >= 3 and times[-1] - times[-3] < 2 for times in (requests, advertisements)):
+            assert time.monotonic() < deadline, (requests, advertisements)
+            packet, (_, ether_type, *_, sender) = listener.recvfrom(2000)
+            sender = hardware or sender
+            if ether_type == 0x0806 and packet[6:28] == b"\0\1" + sender + ipv4 + bytes(6) + ipv4:
+                requests.append(time.monotonic())
+            # Its type, the flags, the target and its link-layer address.
+            if packet[40:41] == b"\x88" and packet[44:] == bytes([flags, 0, 0, 0]) + ipv6 + b"\2\1" + sender:
+                advertisements.append(time.monotonic())
+
+    router, override = 0x80, 0x20
+    hear(override)
+    host = cluster.served_by()
+    for forwarding, flags in (1, router | override), (0, override):
+        shell(f"ip netns exec {host} sh -c 'echo {forwarding} > /proc/sys/net/ipv6/conf/eth0/forwarding'")
+        hear(flags)
+    shell(f"ip -n {host} link set eth0 address 02:00:00:00:00:01")
+    hear(override, bytes([2, 0, 0, 0, 0, 1]))
+
+
+def series(cluster, seed="1", rounds="1"):
+    """In each round, the holder gets every reconfiguration and a switchover, in an order that the seed decides."""
+
+    def switchover(server):
+        cluster.switch_over(3 - server.host)
+
+    servers = cluster.use_front_network()
+    cluster.launch(*HOSTS)
+    steps = [*RECONFIGURATIONS, switchover] * int(rounds)
+    random.Random(int(seed)).shuffle(steps)
+    host = cluster.served_by()
+    for step in steps:
+        print(f"seed {seed}: {step.__name__} on host {host}", file=sys.stderr)
+        step(servers[host])
+        cluster.await_renewals(1)
+        try:
+            until("the routes of the twins", lambda: not any(server.differences() for server in servers.values()))
+        except TimeoutError as error:
+            raise AssertionError([server.differences() for server in servers.values()]) from error
+        host = cluster.served_by()
+        assert FRONT_IPV6 in batch(host, [f"address show dev {servers[host].link}"])
+    until("no alarm", lambda: not cluster.alarms())
+
+
+def busy_host(cluster):
+    """`arp_ignore` brings the IPv4 address to the interface, and thousands of other addresses change."""
+    servers = cluster.use_front_network()
+    cluster.launch(*HOSTS)
+    server = servers[cluster.served_by()]
+    term = cluster.status()["term"]
+    server.sysctl("ipv4/conf/all/arp_ignore", True)
+    until("the move", lambda: FRONT_IPV4 in batch(server.host, [f"address show dev {server.link}"]))
+
+    others = [f"10.96.{number // 250}.{number % 250}/32 dev services" for number in range(2000)]
+    batch(server.host, ["link add services type bridge", *(f"address add {other}" for other in others)])
+    renewals = cluster.holders.changes + 30
+    while cluster.holders.changes < renewals:
+        batch(server.host, [f"address {verb} {other}" for other in others for verb in ("del", "add")])
+    assert cluster.served_by() == server.host
+    assert cluster.status()["term"] == term
+
+    batch(server.host, ["link del services"])
+    server.set_again()
+    until("the routes of the twin", lambda: not server.differences())
+
+
+def dead_network(cluster):
+    servers = cluster.use_front_network()
+    cluster.arguments.append(f'--set=node.floating_neighbours=["{GATEWAY_IPV4}", "{GATEWAY_IPV6}"]')
+    cluster.launch(*HOSTS)
+    old = cluster.served_by()
+    shell(f"ip link set {servers[old].port} nomaster")
+    cluster.served_by(other_than=old)
+    cluster.ended_by("address_failed")
+    assert "cannot have the floating address" in cluster.command("switchover", f"--to={old}").stderr
+    shell(f"ip link set {servers[old].port} master front")
+    until("no alarm", lambda: not cluster.alarms())
+
+    term = cluster.status()["term"]
+    shell("ip address flush dev front scope global")
+    until("the alarms", lambda: cluster.alarms().count(f"{GATEWAY_IPV4}, {GATEWAY_IPV6}") == 2)
+    shell(f"ip address add {GATEWAY_IPV4}/24 dev front; ip address add {GATEWAY_IPV6}/64 dev front nodad")
+    until("no alarm", lambda: not cluster.alarms())
+    assert cluster.served_by() == 3 - old
+    assert cluster.status()["term"] == term
+
+
+def duplicates(cluster):
+    strays = {1: f"{IPV4}/24 dev eth0", WITNESS: f"{IPV6}/64 dev eth0"}
+    for host, stray in strays.items():
+        shell(f"ip -n {host} address add {stray}")
+        assert stray.split("/")[0] in cluster.config_warnings(host)
+    cluster.launch(*HOSTS)
+    until("a leader", lambda: any(it["id"] == 2 and it["lease_ms"] for it in cluster.status()["members"]))
+    assert cluster.command("status").returncode == 4
+    assert "floating_duplicate" in cluster.alarms()
+    for host, stray in strays.items():
+        shell(f"ip -n {host} address del {stray}")
+        until("the address", lambda stray=stray: cluster.holders.now[stray.split("/")[0]] == {2})
+    assert "floating" not in cluster.config_warnings(cluster.served_by())
+
+    # Another tool takes an address over from the holder.
+    shell(f"ip -n 2 address replace {IPV6}/128 dev eth0 nodad")
+    cluster.clients[0].answer(other_than=2)
+    shell(f"ip -n 2 address del {IPV6}/128 dev eth0")
+    assert cluster.served_by() == 1
+
+    # The client is no member. The alarm names the first address that has a rival.
+    for address, options in (IPV6, "nodad"), (IPV4, ""):
+        shell(f"ip address add {address} dev switch {options}")
+        until("the alarm", lambda address=address: f"answers for {address}" in cluster.alarms())
+
+
+def other_settings(cluster):
+    cluster.launch(1, WITNESS)
+    cluster.arguments = ["--set=node.floating=[]"]
+    cluster.served_by()
+    cluster.launch(2)
+    until("the alarm", lambda: "floating_settings" in cluster.alarms())
+    for arguments in [], ["--to=2"]:
+        refusal = cluster.command("switchover", *arguments)
+        assert refusal.returncode == 1 and IPV4 in refusal.stderr, refusal
+    assert cluster.served_by() == 1
+    until("the pause", lambda: cluster.command("pause", "1").returncode == 0)
+    until("a leader without the address", lambda: cluster.command("status").returncode == 4)
+    assert cluster.command("resume", "1").returncode == 0
+    assert IPV4 in until("a switchover", lambda: cluster.command("switchover", "--to=1").stdout)
+
+
+def from_keepalived(cluster):
+    """Follows the steps of the manual."""
+    Path("keepalived.conf").write_text(KEEPALIVED)
+    daemons = {1: subprocess.Popen(cluster.on(1, *keepalived(1)))}
+    client = cluster.clients[0]
+    client.answer()
+    daemons[2] = subprocess.Popen(cluster.on(2, *keepalived(2)))
+    assert [IPV4 in cluster.config_warnings(host) for host in HOSTS] == [True, False, False]
+
+    cluster.launch(*HOSTS)
+    until("a leader", lambda: cluster.holders.now[IPV6] == {2})
+    assert f"{IPV4} is on node 1 from another tool" in cluster.command("status").stdout
+    for host in 2, 1:
+        daemons[host].terminate()
+        daemons[host].wait(PATIENCE_S)
+    assert cluster.served_by() == 2
+    until("no alarm", lambda: not cluster.alarms())
+    cluster.switch_over(1)
+    cluster.served_by(other_than=2)
 
 
 def program(cluster):
@@ -184,10 +350,10 @@ def main():
         os.chdir(folder)
         cluster = Cluster()
         try:
-            globals()[sys.argv[2]](cluster)
+            globals()[sys.argv[2]](cluster, *sys.argv[3:])
             assert not cluster.holders.doubled, cluster.holders.doubled
         except Exception:
-            shell("tail -n 40 ./*.log >&2")
+            shell("tail -n 40 ./*.log >&2 || true")
             raise
 
 

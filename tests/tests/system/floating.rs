@@ -9,9 +9,14 @@ use crate::PROGRAM;
 
 const PROGRAMS: [&str; 3] = ["python3", "ip", "setpriv"];
 
-const TESTS: [(&str, &str); 7] = [
+const TESTS: [(&str, &str); 12] = [
     ("faults", "an address is never on two hosts, through kills, freezes, cuts and switchovers"),
-    ("announcements", "the leader announces its addresses several times"),
+    ("announcements", "the leader announces its addresses several times, and again after a change"),
+    ("series", "a host that is reconfigured has the routes of its twin, and the address stays reachable"),
+    ("busy_host", "changes among thousands of other addresses cause no failover"),
+    ("dead_network", "a holder hands over if only another node reaches the neighbours"),
+    ("duplicates", "an address that a member has is not added, and one that a stranger has raises an alarm"),
+    ("other_settings", "a voter without the addresses raises an alarm, and gets no switchover"),
     ("program", "the addresses come before the program, and go after it"),
     ("web_nodes", "the addresses follow the leader of the web nodes"),
     ("link_down", "a node whose link is down hands over, and says why"),
