@@ -255,6 +255,18 @@ tests:
           - exp_labels: { severity: warning, instance: "manager:8000", dependency: mail }
             exp_annotations: { summary: "manager:8000 fails at its mail server. Its /readyz says why." }
 
+  - name: another machine has the floating address
+    interval: 1m
+    input_series:
+      - { series: 'symphony_dependency_up{instance="node1:8090", dependency="floating_duplicate"}', values: 1x4 0x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: FloatingAddress }
+      - eval_time: 7m
+        alertname: FloatingAddress
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "node1:8090", dependency: floating_duplicate }
+            exp_annotations: { summary: "node1:8090 has the alarm floating_duplicate. symphony status says why." }
+
   - name: the program fails, and its node is unhealthy
     interval: 1m
     input_series:

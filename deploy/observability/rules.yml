@@ -40,6 +40,12 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} fails its check. symphony status says why." }
 
+      - alert: FloatingAddress
+        expr: symphony_dependency_up{dependency=~"floating.*"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has the alarm {{ $labels.dependency }}. symphony status says why." }
+
       - alert: Down
         expr: up{job="symphony"} == 0
         for: 30s
