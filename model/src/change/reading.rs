@@ -12,10 +12,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0xcefa_3d2a;
+pub const PAGE_READER: u32 = 0x8088_d21e;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0xac05_a02d;
+pub const LIST_READER: u32 = 0x4e2e_3606;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
