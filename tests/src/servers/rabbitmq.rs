@@ -50,7 +50,9 @@ impl RabbitMq {
     pub fn new() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         fs::write(folder.path().join("plugins"), "[].").expect("a file in it");
-        fs::write(folder.path().join("settings.conf"), settings("")).expect("a file of settings");
+        // Translating a file in the usual format takes a fifth of the time to start.
+        let settings = format!("[{{rabbit, [{{default_pass, <<{PASSWORD:?}>>}}]}}].\n");
+        fs::write(folder.path().join("settings.config"), settings).expect("a file of settings");
         let port_mapper_port = free_port();
         let port_mapper = Command::new(find_program("epmd").expect("epmd is installed"))
             .process_group(0)
@@ -218,7 +220,9 @@ impl RabbitMq {
     }
 
     fn configure(&self, more: &str) {
-        fs::write(self.folder.path().join("settings.conf"), settings(more)).expect("a file of settings");
+        let _ = fs::remove_file(self.folder.path().join("settings.config"));
+        let settings = format!("default_pass = {PASSWORD}\n{more}");
+        fs::write(self.folder.path().join("settings.conf"), settings).expect("a file of settings");
     }
 
     /// Returns the command for a script of RabbitMQ, with the settings of this node.
@@ -239,6 +243,8 @@ impl RabbitMq {
             .env("RABBITMQ_CONFIG_FILE", folder.join("settings"))
             .env("RABBITMQ_CONF_ENV_FILE", folder.join("none.conf"))
             .env("RABBITMQ_ENABLED_PLUGINS_FILE", folder.join("plugins"))
+            // By default, the busiest thread of every node is bound to the first processor.
+            .env("RABBITMQ_SCHEDULER_BIND_TYPE", "u")
             .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}")
             .stdin(Stdio::null());
         command
@@ -261,8 +267,4 @@ impl Drop for RabbitMq {
         self.port_mapper.1.end();
         let _ = self.port_mapper.0.wait();
     }
-}
-
-fn settings(more: &str) -> String {
-    format!("default_pass = {PASSWORD}\n{more}")
 }
