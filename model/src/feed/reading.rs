@@ -68,6 +68,8 @@ pub struct KeyColumn {
 
 /// What a feed knows of its earlier lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+// A reading has only one, so a box would save nothing.
+#[allow(clippy::large_enum_variant)]
 pub enum FeedMemory {
     /// It has no items, so any key will do.
     #[default]
