@@ -195,3 +195,26 @@ fn goods_from_a_later_day_are_not_in_stock() {
         assert_eq!(stock(cells), json!(["in_stock"]), "{cells}");
     }
 }
+
+#[test]
+fn a_position_a_place_or_a_size_is_no_key() {
+    for (heading, [one, two, three]) in [
+        ("Item Sr. No", ["1", "2", "3"]),
+        ("Xa", ["001", "002", "003"]),
+        ("Xa", ["1.", "2.", "3."]),
+        ("Xa", ["1.1.1", "1.1.2", "1.2.1"]),
+        ("Xa", ["1-2", "3-5", "5-7"]),
+        ("Xa", ["10x20", "20x30", "600x400"]),
+        ("Regal", ["A-1", "A-2", "B-1"]),
+        ("Product type code", ["T1", "T1", "T2"]),
+    ] {
+        let it = read(&format!("{heading};Name;Price|{one};Bolt;1,50|{two};Nut;2,50|{three};Saw;4,00"));
+        assert_eq!(it.key(), ["Name"], "{heading} {one}");
+    }
+}
+
+#[test]
+fn a_second_column_of_text_adds_to_a_name_and_does_not_replace_it() {
+    assert_eq!(read("SKU;Xa;Xb;Price|a;Tea;loose leaf;3|b;Oil;mild;4").field("name"), json!([null, null]));
+    assert_eq!(read("Saw;Acme;5.50|Saw;Apex;6.50|Hoe;Acme;7.50").prices(), "5.50 6.50 7.50");
+}

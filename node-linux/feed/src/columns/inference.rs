@@ -65,7 +65,7 @@ pub(super) fn add_roles(headings: &mut Headings, rows: &[Row], settings: &FeedSe
         let columns = match role {
             ColumnRole::Gtin => Vec::from_iter(gtin(&free)),
             ColumnRole::Sku if are_names_codes(headings, &items) => Vec::new(),
-            ColumnRole::Sku => Vec::from_iter(sku(&free)),
+            ColumnRole::Sku => Vec::from_iter(sku(&free, has_known_label)),
             ColumnRole::Price => prices(&free, settings),
             ColumnRole::Name => Vec::from_iter(name(&free, has_known_label)),
             ColumnRole::Availability => Vec::from_iter(only(&free, |it| it.hint == Hint::Stock && it.has_stock())),
@@ -159,9 +159,9 @@ fn gtin(free: &[Profile<'_>]) -> Option<usize> {
         .or_else(|| only(free, |it| it.hint == Hint::Code && it.has_evidence() && it.has_gtins()))
 }
 
-fn sku(free: &[Profile<'_>]) -> Option<usize> {
+fn sku(free: &[Profile<'_>], has_known_label: bool) -> Option<usize> {
     first(free, |it| it.hint == Hint::Sku && it.is_mostly_unique())
-        .or_else(|| first(free, |it| it.hint == Hint::Sku && it.is_filled() && it.distinct() > 1))
+        .or_else(|| first(free, |it| it.hint == Hint::Sku && it.is_filled() && it.distinct() > 1 && !has_known_label))
         .or_else(|| first(free, |it| it.hint == Hint::Code && it.is_mostly_unique()))
         .or_else(|| first(free, |it| it.hint == Hint::Article && it.is_mostly_unique() && it.has_codes()))
         .or_else(|| first(free, |it| it.hint == Hint::Unknown && it.has_article_numbers()))
@@ -172,10 +172,9 @@ fn name(free: &[Profile<'_>], has_known_label: bool) -> Option<usize> {
     let hints = [Hint::Name, Hint::Article, Hint::Description];
     let by_words = hints.into_iter().flat_map(|hint| texts().filter(move |it| it.hint == hint));
     let by_words = by_words.filter(|it| it.hint != Hint::Article || it.is_mostly_unique() || !has_known_label);
-    let by_values = texts().filter(|it| {
-        it.hint == Hint::Unknown && it.has_evidence() && it.is_mostly_unique() && (it.has_phrases() || !has_known_label)
-    });
-    let by_values = by_values.min_by_key(|it| (Reverse(it.distinct()), !it.has_phrases()));
+    let by_values = texts().filter(|it| it.hint == Hint::Unknown && it.has_evidence() && it.is_mostly_unique());
+    let by_values = by_values.min_by_key(|it| (it.has_codes(), Reverse(it.distinct()), !it.has_mostly_phrases()));
+    let by_values = by_values.filter(|it| it.has_phrases() || !has_known_label);
     // A name may be repeated for each size.
     let repeated = || texts().find(|it| it.hint == Hint::Unknown && it.distinct() > 1 && !has_known_label);
     by_words.min_by_key(|it| !it.is_mostly_unique()).or(by_values).or_else(repeated).map(|it| it.column)

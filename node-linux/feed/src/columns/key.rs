@@ -235,7 +235,9 @@ impl Key {
     /// If many rows share this key, returns one with further columns of text that tells all rows apart.
     fn with_attributes(&self, headings: &Headings, sample: &Sample) -> Option<Self> {
         let Faults { repeated, .. } = self.faults(sample);
-        if repeated < 2 || 10 * repeated <= sample.rows {
+        // One repetition under a known heading is a mistake in the list.
+        let is_mistake = repeated < 2 && !headings.is_inferred(self.first());
+        if is_mistake || 10 * repeated <= sample.rows {
             return None;
         }
 

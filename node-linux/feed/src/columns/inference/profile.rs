@@ -79,7 +79,8 @@ impl<'r> Profile<'r> {
         let are_numbers = 2 * self.count(|cell| amount(cell).is_some() && !is_padded(cell)) > self.cells.len();
         // Numbers further right are as likely prices, weights or pieces, which change.
         let are_regular = self.column == 0 && len >= CODE_DIGITS_MIN && self.most(|cell| cell.text.len() == len);
-        self.has_evidence() && self.distinct() == self.rows && self.has_codes() && (!are_numbers || are_regular)
+        let are_codes = self.has_codes() && !self.most(is_position_or_size);
+        self.has_evidence() && self.distinct() == self.rows && are_codes && (!are_numbers || are_regular)
     }
 
     pub(super) fn has_texts(&self) -> bool {
@@ -90,6 +91,11 @@ impl<'r> Profile<'r> {
     /// Returns whether at least half of the cells have several words.
     pub(super) fn has_phrases(&self) -> bool {
         2 * self.count(|cell| cell.text.contains(' ')) >= self.cells.len()
+    }
+
+    /// Returns whether most cells have several words.
+    pub(super) fn has_mostly_phrases(&self) -> bool {
+        self.most(|cell| cell.text.contains(' '))
     }
 
     pub(super) fn has_urls(&self) -> bool {
@@ -145,6 +151,14 @@ fn is_most(part: usize, whole: usize) -> bool {
 fn amount(cell: &Cell) -> Option<CellPrice<'_>> {
     let is_one_word = cell.text.bytes().all(|byte| byte.is_ascii_alphanumeric());
     amount_of(cell).filter(|it| cell.is_number || it.sign.is_none() || !is_one_word)
+}
+
+/// Returns whether a cell is like `001`, `2.`, `1.2.1`, `3-5` or `600x400`. The next list may give it to another article.
+fn is_position_or_size(cell: &Cell) -> bool {
+    let digits = cell.text.matches(char::is_numeric).count();
+    let has_only = |marks: &str| cell.text.chars().all(|char| char.is_numeric() || marks.contains(char));
+    let is_size = has_only("x×*.,") && cell.text.contains(['x', '×', '*']);
+    is_size || (has_only(".-–/#)") && digits < CODE_DIGITS_MIN)
 }
 
 fn is_url(cell: &Cell) -> bool {
