@@ -218,3 +218,30 @@ fn a_second_column_of_text_adds_to_a_name_and_does_not_replace_it() {
     assert_eq!(read("SKU;Xa;Xb;Price|a;Tea;loose leaf;3|b;Oil;mild;4").field("name"), json!([null, null]));
     assert_eq!(read("Saw;Acme;5.50|Saw;Apex;6.50|Hoe;Acme;7.50").prices(), "5.50 6.50 7.50");
 }
+
+#[test]
+fn a_column_that_only_mentions_the_stock_gives_none() {
+    for heading in
+        ["Lagerfach", "Lagertemperatur", "Stock medio", "Control stock", "Stock on order", "Available for pickup"]
+    {
+        assert_eq!(read(&format!("SKU;Price;{heading}|a;1;0")).field("availability"), json!([null]), "{heading}");
+    }
+}
+
+#[test]
+fn only_the_day_on_which_goods_come_makes_a_preorder() {
+    let stock = |cells: &str| read(&format!("SKU;Price;Stock;Release date|a;1;{cells}")).field("availability");
+    for cells in [
+        "in stock (as of 12/10);",
+        "auf Lager (Nachschub 15.03.2027);",
+        "5 in stock, restock 2027-03-01;",
+        "in stock Luton;",
+        "в наличии Липецк;",
+        "yes;2026-01-01",
+    ] {
+        assert_eq!(stock(cells), json!(["in_stock"]), "{cells}");
+    }
+    for cells in ["available 2027-03;", "lieferbar (ab 1.7.2026);", "available July 1, 2026;", "yes;2027-05-01"] {
+        assert_eq!(stock(cells), json!(["preorder"]), "{cells}");
+    }
+}

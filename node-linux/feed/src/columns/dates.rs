@@ -23,8 +23,7 @@ const LAST_FOR_END: &str = "au al do";
 
 const PERIOD: &str =
     "date dates *datum fecha data дата period* *zeitraum valid* gultig* gueltig* geldig* valable wazn* деиств*";
-const AVAILABLE: &str =
-    "avail* lieferbar* verfugbar* verfuegbar* erhaltlich dispo* leverbaar beschikbaar dostepn* доступ*";
+const AVAILABLE: &str = "avail* lieferbar* verfugbar* verfuegbar* erhaltlich dispo* leverbaar beschikbaar dostepn* доступ* release erschein*";
 
 /// The columns with dates.
 #[derive(Debug, Default)]
@@ -32,7 +31,7 @@ pub(crate) struct DateColumns {
     /// The column of the price that the dates of a sale are about.
     pub(crate) sale_price: Option<usize>,
     sale: Vec<DateColumn>,
-    available_from: Option<DateColumn>,
+    available_from: Vec<DateColumn>,
 }
 
 #[derive(Debug)]
@@ -97,7 +96,7 @@ impl DateColumns {
                 found.sale.push(DateColumn { column, bound, is_day_first });
             } else if has_any(&words, AVAILABLE) && bound != Some(Bound::End) && !has_any(&words, "next nachst* wieder")
             {
-                found.available_from.get_or_insert(DateColumn { column, bound: Some(Bound::Start), is_day_first });
+                found.available_from.push(DateColumn { column, bound: Some(Bound::Start), is_day_first });
             }
         }
         found
@@ -115,7 +114,7 @@ impl DateColumns {
 
     /// Returns whether the goods of a row are available only from a later day.
     pub(crate) fn is_available_later(&self, row: &Row, calendar: &Calendar) -> bool {
-        self.available_from.as_ref().is_some_and(|column| column.validity(row, calendar) == Validity::Outside)
+        self.available_from.iter().any(|column| column.validity(row, calendar) == Validity::Outside)
     }
 }
 

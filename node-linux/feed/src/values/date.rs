@@ -17,18 +17,18 @@ const TEXT_SIZE_MAX: usize = 120;
 const YEARS: RangeInclusive<i32> = 1900..=9999;
 
 const MONTHS: [&str; 12] = [
-    "jan janu* janv* janeiro ene enero gennaio stycz* янв* січ*",
-    "feb febr* febbraio fev* lut* фев* лют*",
-    "mar march marz marzo mrz mars maart marco marca март* берез*",
+    "jan janu* janv* janeiro ene enero gennaio stycz* янв* січня січень",
+    "feb febr* febbraio fev* luty lutego фев* лютого лютии",
+    "mar march marz marzo mrz mars maart marco marca март марта марте березня березень",
     "apr april* avr* abr abril kwie* апр* квіт*",
-    "may mai mayo maio mei maggio maja мая трав*",
-    "jun june juni* junho juin giugno czerw* июн* черв*",
-    "jul july juli* julho juil* luglio lipca июл* лип*",
-    "aug august* aout agosto sierp* авг* серп*",
-    "sep sept* settembre setembro wrze* сен* верес*",
-    "oct octo* octubre okt* ottobre outubro pazdz* окт* жовт*",
+    "may mai mayo maio mei maggio maja мая травня травень",
+    "jun june juni* junho juin giugno czerwca czerwiec июн* червня червень",
+    "jul july juli* julho juil* luglio lipca июл* липня липень",
+    "aug august* aout agosto sierp* авг* серпня серпень",
+    "sep sept* settembre setembro wrze* сен сент* верес*",
+    "oct octo* octubre okt* ottobre outubro pazdz* окт* жовтня жовтень",
     "nov novem* noviembre listopad* ноя* листоп*",
-    "dec decem* dez dezem* dic dicembre diciembre grud* дек* груд*",
+    "dec decem* dez dezem* dic dicembre diciembre grudnia grudzien дек декабр* грудня грудень",
 ];
 
 /// A date as a cell has it. `03/04/2027` has two meanings, and `13/04/2027` only one.

@@ -40,8 +40,13 @@ static WEEKS: Phrases = Phrases::new(
 
 /// Words with which a later day says nothing against today's stock.
 static NOT_FROM: Phrases = Phrases::new(
-    "since|seit|depuis|updated|stand|may be|until|till|through|more|next delivery|best before|exp|expires|bis|weitere|mhd|jusqu*|hasta|tot|fino|до",
+    "since|seit|depuis|updated|stand|may be|restock*|nachschub|nachlieferung|reassort|\
+     until|till|through|more|next delivery|best before|exp|expires|bis|weitere|mhd|jusqu*|hasta|tot|fino|до",
 );
+
+/// Words with which a second clause says from when the goods are available.
+const FROM: &str = "from on in ab a des desde dal vanaf od с з eta expected voraus* ca avail* dispo* liefer* verfug* ship* \
+                    deliver* versand* livraison release* pre*";
 
 /// Later times that are no dates.
 const LATER: &str = "q1 q2 q3 q4 next nachste* prochain* spring summer autumn fruhjahr sommer herbst winter tomorrow morgen \
@@ -54,10 +59,17 @@ pub(crate) fn names_later_day(text: &str, calendar: &Calendar) -> bool {
         return false;
     }
     let text = fold(text);
-    if NOT_FROM.occur_in(&text) {
+    let text = without_aside(&text);
+    if NOT_FROM.occur_in(text) {
         return false;
-    } else if let Some(date) = date::find_all(&text).first() {
+    } else if let Some(date) = date::find_all(text).first() {
         return date.meanings().any(|day| !calendar.has_begun(day));
+    }
+
+    // A month such as `2027-03` counts from its first day.
+    let ends_with_month = text.rsplit([' ', '-']).nth(1).is_some_and(|year| year.len() == 4 && year.starts_with("20"));
+    if ends_with_month && let Some(month) = date::find_all(&format!("{text}-01")).first() {
+        return month.meanings().any(|day| !calendar.has_begun(day));
     }
 
     // "In stock, ships on Monday" is in stock.
@@ -107,6 +119,14 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
         None if is_in(NO, &folded) => (Some(Stock::OutOfStock), None),
         None => (None, Some(text.into())),
     }
+}
+
+/// Cuts off a second clause that has another subject, as in "in stock (counted 12/10)".
+fn without_aside(text: &str) -> &str {
+    let Some((statement, rest)) = text.split_once([',', ';', '(']) else { return text };
+    let word = rest.split(|char: char| !char.is_alphanumeric()).find(|word| !word.is_empty()).unwrap_or_default();
+    let is_time = word.starts_with(char::is_numeric) || date::month_named(word).is_some() || matches_any(word, LATER);
+    if is_time || matches_any(word, FROM) { text } else { statement }
 }
 
 /// Returns whether a word is like `15.3.`, `15/03` or `03/2027`.

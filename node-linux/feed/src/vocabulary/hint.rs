@@ -53,12 +53,15 @@ const NAME: &str = "*name names title* titel titre titul* *bezeichnung* bez *naa
 const DESCRIPTION: &str = "desc descr* *beschreib* *schrijving omschr beskriv* opis* popis* опис* kuvaus aciklama* \
     particulars detalle concepto *text περιγραφη";
 
-const STOCK: &str = "stock stocks stok stoc soh qoh avail* inventory *bestand lager* verfug* verfueg* dispon* exist* \
+const STOCK: &str = "stock stocks stok stoc soh qoh avail* inventory *bestand *lager lagermenge lagerstatus lagerstand lagerantal lagernd \
+    verfug* verfueg* dispon* exist* \
     *voorraad giacenz* estoque dostepn* magazyn* sklad* *saldo keszlet налич* остат* наявн* залиш* *库存* *在庫* *재고*";
 
 /// Words beside which one of [`STOCK`] is not about the pieces that can be ordered now.
 const NO_STOCK: &str = "min* max* reorder melde* soll* safety low alert threshold incoming next expected reserv* out not no \
-    non nicht sin from ab since until days value wert manage* track* policy *platz *ort мин* ожид* резерв*";
+    non nicht sin from ab since until days value wert manage* track* policy *platz *ort мин* ожид* резерв* \
+    control* gestion* average avg medio moyen target opening initial inicial order* backorder* bestell* transit due \
+    allocated committed damaged sold pickup collection rent* *temperatur*";
 
 const URL: &str = "url link lien enlace ссылка посилання";
 const PAGE: &str = "page web website shop";
