@@ -68,6 +68,11 @@ fn a_price_that_is_not_clear_is_a_question() {
         "SKU;Xa;Xb|a;0,5;25|b;1,2;40",
         "SKU;Ostohinta;Myyntihinta|a;1,50;2,50|b;3,50;4,50",
         "SKU;Shipping weight|a;1,50|b;3,50",
+        "SKU;Xa;Xb|a;19,00;25|b;19,00;40",
+        "SKU;Xa;Xb|a;0,25;25|b;0,15;40",
+        "SKU;Customs tariff|a;73181500|b;73181600",
+        "SKU;Cost centre|a;4100|b;4200",
+        "SKU;Statiegeld|a;3,90|b;1,50",
         "SKU;Old cost|a;1,50|b;3,50",
         "SKU;Xa|a;5|b;12",
         "Rake;9;14,50 €;15,60 €|Hoe;8;12,20 €;13,10 €|Saw;7;3,10 €;4,20 €",
@@ -75,6 +80,7 @@ fn a_price_that_is_not_clear_is_a_question() {
     ] {
         assert!(read(list).report.refusal.is_some_and(|it| it.contains("`columns.price`")), "{list}");
     }
+    assert!(read("SKU;List price;Jobber|a;5,00;2,50|b;9,00;4,50").doubts().contains("Jobber"));
     assert!(read("Tuote;Netto;Hinta|Saha;0,80;9,50").doubts().contains("Hinta"));
     assert!(read("Tuote;Hinta;Xa|Saha;9,50;1|Naula;4,00;100").doubts().contains("`columns.price_unit`"));
 }

@@ -198,6 +198,7 @@ fn prices(free: &[Profile<'_>], settings: &FeedSettings) -> Vec<usize> {
         [one] if !one.has_evidence() || !one.is_filled() => Vec::new(),
         // Beside weights such as 0.5, the whole numbers may be the prices.
         [one] if !(one.hint == Hint::Amount || one.has_currency() || one.has_cents()) => unnamed,
+        [one] if one.has_rates() => unnamed,
         _ => likely,
     };
     possible.iter().map(|it| it.column).collect()

@@ -211,9 +211,13 @@ impl Chooser<'_> {
             let is_known =
                 headings.candidates.prices.iter().any(|known| known.column == *other) || role_of(&cell.text).is_some();
             let counts = sample.counts(*other);
-            let is_named = counts.has_prices() && Hint::from_heading(&cell.text) == Hint::Price;
+            let hint = Hint::from_heading(&cell.text);
+            let is_named = counts.has_prices() && hint == Hint::Price;
+            let has_cents =
+                matches!(hint, Hint::Price | Hint::Amount | Hint::Unknown) && 2 * counts.cents > counts.filled;
+            let has_money = has_cents || counts.with_currency > 0;
             let is_weak = heading.is_vague || heading.kind >= PriceKind::Other;
-            !is_known && ((is_list_price && counts.with_currency > 0) || (is_weak && is_named))
+            !is_known && ((is_list_price && has_money) || (is_weak && is_named))
         };
         let unknown: Vec<_> = headings.row.filled().filter(is_unknown_price).map(|(column, _)| column).collect();
         let is_clear = unknown.is_empty() && rivals.iter().all(is_plainly_worse);

@@ -16,6 +16,10 @@ const PRICE: &str = "price* prc pricing preis* prix prijs* precio* prezz* preco*
     *価* *値段* *가격* 단가 판매가 *ราคา* *سعر* قیمت מחיר मूल्य cost costs coste costo custo cout kosten koszt tarif* стоим* \
     вартість rrp srp msrp mrp pvp uvp ek vk";
 
+/// Words beside which one of [`PRICE`] is a number or a further charge, as in "Customs tariff" and "Cost centre".
+const NO_PRICE: &str =
+    "customs zoll* douan* hs commodity centre center centro number nr handling setup recycling frakt* kargo";
+
 /// Words for a price in some lists, and for a quantity or a percentage in others.
 const AMOUNT: &str = "rate rates amount amt fee valor vlr vl importe importo montant monto betrag bedrag";
 
@@ -78,7 +82,8 @@ const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp gr
     fecha data дата year* time* hs hsn ncm taric customs zoll* country origin* location* bin shelf note* remark* \
     comment* bemerk* observ* uwagi примеч* коммент* rating* score phone* tel zip postal batch lot serial currency \
     shipping freight versand* fracht* deposit pfand discount* rabat* remise descuento sconto скидк* percent margin* \
-    total* option* attribute* meta seo contact* *zeit regal *fach rack aisle pos position lfd sr sl seq row";
+    total* option* attribute* meta seo contact* *zeit regal *fach rack aisle pos position lfd sr sl seq row \
+    pant pantti statiegeld consigne kaucja korting desconto sleva alennus iskonto indirim disc *steuer* surcharge duty";
 
 /// The same, but these also stand in headings of prices, as in "Cost per pack with tax".
 const QUANTITIES: &str = "qty quantit* *menge anzahl cantidad aantal antal ilosc кол колич* moq pack* carton case outer \
@@ -114,7 +119,7 @@ impl Hint {
         let has = |list| has_any(&words, list);
         let is_about_article = has(ARTICLE);
         match () {
-            () if has(PRICE) && denies_price(&translated(heading)) => Self::Other,
+            () if has(PRICE) && (has(NO_PRICE) || denies_price(&translated(heading))) => Self::Other,
             () if has(PRICE) => Self::Price,
             () if has(OTHER_SUBJECTS) => Self::Other,
             () if has(STOCK) && ![NO_STOCK, CODE, NUMBER, NAME].into_iter().any(has) => Self::Stock,

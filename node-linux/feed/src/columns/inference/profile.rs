@@ -123,6 +123,11 @@ impl<'r> Profile<'r> {
         2 * self.amounts(|it| it.places == 2) >= self.cells.len()
     }
 
+    /// Returns whether the amounts are all the same or mostly below 1, as rates of tax and deposits are.
+    pub(super) fn has_rates(&self) -> bool {
+        self.distinct() == 1 || is_most(self.amounts(|it| it.amount.approximate() < 1.0), self.cells.len())
+    }
+
     /// Returns whether the amounts are small whole numbers.
     pub(super) fn has_counts(&self) -> bool {
         self.amounts(|it| it.places > 0 || it.sign.is_some()) == 0
