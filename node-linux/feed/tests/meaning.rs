@@ -251,3 +251,19 @@ fn only_the_day_on_which_goods_come_makes_a_preorder() {
         assert_eq!(stock(cells), json!(["preorder"]), "{cells}");
     }
 }
+
+#[test]
+fn a_price_has_the_currency_that_the_list_means() {
+    for (list, expected) in [
+        ("SKU;Price;Manufacturer|a;5;NOK|b;6;NOK", "EUR EUR"),
+        ("SKU;Price;Xa|a;5;NOK|b;6;Acme", "EUR EUR"),
+        ("SKU;Price;Xa|a;5;US Dollars|b;6;Pound Sterling|c;7;Swiss francs", "USD GBP CHF"),
+        ("SKU;Price ($)|a;5", "USD"),
+        ("SKU;价格（元）|a;5", "CNY"),
+        ("SKU;Fiyat (TL)|a;5", "TRY"),
+        ("SKU;Nettó ár (Ft)|a;500", "HUF"),
+        ("SKU;Price/Ft|a;5", "EUR"),
+    ] {
+        assert_eq!(currencies(&read(list)).join(" "), expected, "{list}");
+    }
+}

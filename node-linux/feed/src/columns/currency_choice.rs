@@ -31,8 +31,10 @@ pub(super) fn choose(
     let price_heading = compact(headings.text(price.column));
     let is_about_price = |column: &usize| {
         let heading = headings.text(*column);
-        sample.counts(*column).currencies > 0
-            && (!qualifies_currency(heading) || compact(heading).starts_with(&price_heading))
+        let counts = sample.counts(*column);
+        // Among other words, "NOK" is a make and "EUR" a pallet.
+        let is_pure = counts.currencies > 0 && 10 * counts.currencies >= 9 * counts.filled;
+        is_pure && (!qualifies_currency(heading) || compact(heading).starts_with(&price_heading))
     };
     let fitting: Vec<_> = possible.iter().copied().filter(is_about_price).collect();
     let is_stated = price.sign.is_some() || sample.counts(price.column).with_currency > 0;

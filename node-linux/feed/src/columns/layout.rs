@@ -213,10 +213,14 @@ impl Layout {
             ));
         }
 
-        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok()).map(Sign::from_currency);
+        // The setting tells which dollars "Price ($)" means, but does not make euros of them.
+        let heading_sign = self.price.as_ref().and_then(|it| it.sign);
+        let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
+        let currency = currency
+            .filter(|it| heading_sign.is_none_or(|sign| sign.only_currency().is_some() || sign.stands_for(*it)));
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
-        let signs = [self.price.as_ref().and_then(|it| it.sign), currency, headings.title_sign, note_sign];
+        let signs = [heading_sign, currency.map(Sign::from_currency), headings.title_sign, note_sign];
         self.remove_columns_with_roles(&mut used, settings);
         self.others = field_names(&used, &self.roles);
         self.prices = statistics.decide(separator, signs.into_iter().flatten());

@@ -15,10 +15,11 @@ use crate::{
     cell::Cell,
     refusal::{Refusal, quoted},
     remarks::Remarks,
+    values::currency,
     vocabulary::{
         DISCOUNT, SALES_UNIT, SHOP, compact,
-        hint::Hint,
-        price_heading::{PriceHeading, PriceKind, Scale, Tax, currency_in, is_in_thousands},
+        hint::{Hint, has_any},
+        price_heading::{PriceHeading, PriceKind, Scale, Tax, currency_in, is_in_thousands, words},
     },
 };
 
@@ -72,7 +73,12 @@ pub(crate) fn choose(
         chooser.by_kind()?
     };
     choice.sale = headings.candidates.for_role(ColumnRole::SalePrice).first().copied().or(choice.sale);
-    choice.sign = currency_in(headings.text(choice.column));
+    let heading = headings.text(choice.column);
+    choice.sign = currency_in(heading);
+    // After an English word, "Ft" means feet.
+    if choice.sign.is_none() && !has_any(&words(heading), "price* cost* rate* per") {
+        choice.sign = currency::abbreviated_in(heading);
+    }
     chooser.scale(&mut choice);
     chooser.report_sale(&choice);
     Ok(Some(choice))

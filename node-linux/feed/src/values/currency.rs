@@ -5,14 +5,25 @@ use symphony_extract::locale::Sign;
 use super::price::{has_digit, sign_of};
 use crate::{
     cell::Cell,
-    vocabulary::{compact, is_in, is_unit},
+    vocabulary::{compact, is_in, is_unit, price_heading::split_words},
 };
 
 /// Longest name of a currency, in bytes.
-const SIZE_MAX: usize = 12;
+const SIZE_MAX: usize = 20;
 
 /// Codes and signs of currencies that lists more often use for units, sizes and goods.
 const OTHER_WORDS: &str = "all top cup kgs gel mop sos std amd ft fr rm sr ks km lb pound pounds";
+
+/// Names of currencies, without spaces and in the singular.
+const NAMES: [(&str, &str); 7] = [
+    ("USD", "usdollar"),
+    ("CAD", "canadiandollar"),
+    ("AUD", "australiandollar"),
+    ("GBP", "sterling poundsterling poundssterling britishpound"),
+    ("CHF", "swissfranc schweizerfranken"),
+    ("JPY", "japaneseyen"),
+    ("CNY", "chineseyuan renminbi"),
+];
 
 /// Returns the currency that is the whole text of a cell, apart from a unit as in `USD/m`.
 pub(crate) fn named_by(cell: &Cell) -> Option<Sign> {
@@ -22,8 +33,7 @@ pub(crate) fn named_by(cell: &Cell) -> Option<Sign> {
     }
     let text = match text.split_once('/') {
         Some((currency, unit)) if is_unit(&compact(unit)) => currency.trim_end(),
-        _ if is_in("usdollar usdollars", &compact(text)) => "USD",
-        _ => text,
+        _ => code_of_name(text).unwrap_or(text),
     };
 
     let sign = sign_of(&Cell::from_text(text))?;
@@ -32,4 +42,14 @@ pub(crate) fn named_by(cell: &Cell) -> Option<Sign> {
     let lowercase = text.to_lowercase();
     let is_word = is_letter || sign.is_weak() || is_in("pen try mad bob cop", &lowercase);
     ((is_code || !is_word) && !is_in(OTHER_WORDS, &lowercase)).then_some(sign)
+}
+
+/// Returns the currency whose abbreviation ends a heading, as in "Fiyat (TL)".
+pub(crate) fn abbreviated_in(heading: &str) -> Option<Sign> {
+    split_words(heading).last().filter(|word| is_in("TL Ft Rs Rp RM kr lei", word)).and_then(Sign::whole)
+}
+
+fn code_of_name(text: &str) -> Option<&'static str> {
+    let name = compact(text);
+    NAMES.iter().find(|(_, names)| is_in(names, name.trim_end_matches('s'))).map(|(code, _)| *code)
 }

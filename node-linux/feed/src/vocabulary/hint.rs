@@ -154,7 +154,10 @@ pub(crate) fn price_heading(heading: &str) -> Option<PriceHeading> {
 pub(crate) fn qualifies_currency(heading: &str) -> bool {
     let mut words = words(heading);
     words.retain(|word| !is_in("currency price preis prix precio", word));
-    has_any(&words, PRICE) || has_any(&words, OTHER_SUBJECTS) || has_any(&words, "list retail purchase base home local")
+    let other_prices = "list retail purchase base home local";
+    let properties =
+        "manufactur* make maker mfr hersteller fabrica* producent производит* lang language palet* pallet* format";
+    [PRICE, OTHER_SUBJECTS, other_prices, properties].into_iter().any(|list| has_any(&words, list))
 }
 
 /// Returns whether one of some folded words is in a list of patterns.
