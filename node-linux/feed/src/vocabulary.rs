@@ -157,7 +157,9 @@ pub(crate) const MEASURES: &str = "g gr gram gramm kg kilo t lb lbs oz ml cl l l
 /// Labels of a row with sums.
 pub(crate) const TOTALS: &str = "total totals subtotal grandtotal sum summe gesamt gesamtsumme gesamtergebnis insgesamt \
                                  zwischensumme ergebnis totaux totalgeneral soustotal somme suma totales sumatotal \
-                                 totaal subtotaal totale razem ogolem итого всего сумма разом всього сума";
+                                 totaal subtotaal totale razem ogolem итого всего сумма разом всього сума \
+                                 yhteensa totalt ialt celkem spolu ukupno osszesen toplam geneltoplam jumlah συνολο \
+                                 合计 总计 小计 合計 小計";
 
 /// What stands in the place of a price that is not given. A dash has no letters, and counts too.
 const NO_PRICE: &str = "onrequest priceonrequest poa na tba tbd call aufanfrage preisaufanfrage aa surdemande \

@@ -267,3 +267,12 @@ fn a_price_has_the_currency_that_the_list_means() {
         assert_eq!(currencies(&read(list)).join(" "), expected, "{list}");
     }
 }
+
+#[test]
+fn a_sum_is_no_item_in_further_languages() {
+    assert_plain(&[
+        ("Tuote;Hinta|Saha;5,00|Naula;7,00|Yhteensä;12,00", "5.00 7.00"),
+        ("Ürün;Fiyat|Vida;5,00|Somun;7,00|Toplam;12,00", "5.00 7.00"),
+        ("商品名称;单价|甲;5.00|乙;7.00|合计;12.00", "5.00 7.00"),
+    ]);
+}
