@@ -292,7 +292,13 @@ fn a_row_does_not_get_the_price_of_a_later_row_with_an_inch_mark() {
 
 #[test]
 fn a_cell_whose_lines_look_like_rows_stays_one_cell() {
-    for name in ["Hose; green\n25 m; with reel", "Set;12.50\r\n102;reel", "Hose; red\n25; size 3", "38;39\n40;41"] {
+    for name in [
+        "Hose; green\n25 m; with reel",
+        "Set;12.50\r\n102;reel",
+        "Hose; red\n25; size 3",
+        "38;39\n40;41",
+        "Hose;2.50\ngreen;",
+    ] {
         for separator in [";", ",", "\t"] {
             let list = format!("sku;name;price EUR\n101;\"{name}\";19.50\n103;Mug;2.50\n").replace(';', separator);
             assert_eq!(clean(list), "101 19.50 EUR, 103 2.50 EUR");

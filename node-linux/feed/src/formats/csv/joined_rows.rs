@@ -18,7 +18,10 @@ const LINES_MAX: usize = 10;
 
 /// Returns whether the last line of a row has an inch mark, and an earlier line has a price in the same column as it.
 pub(super) fn seem_joined(row: &[u8], last: &Split<'_>, separator: u8) -> bool {
-    if !last.cells.iter().any(|(_, text)| ends_with_own_mark(text)) {
+    // A lone mark also ends a cell whose last character is the separator. A ditto mark is closed by another.
+    let first = row.split(|byte| b"\r\n".contains(byte)).next().unwrap_or_default();
+    let are_ditto_marks = has_lone_mark(last) && has_lone_mark(&split_escaped(first, separator));
+    if !are_ditto_marks && !last.cells.iter().any(|(_, text)| ends_with_inch_mark(text)) {
         return false;
     }
     let lines = row.split(|byte| b"\r\n".contains(byte)).rev().skip(1).take(LINES_MAX);
@@ -31,11 +34,15 @@ pub(super) fn seem_joined(row: &[u8], last: &Split<'_>, separator: u8) -> bool {
     })
 }
 
-/// Returns whether a cell ends with an inch mark, as `Pipe 2"` and `3/4"` do, or is a ditto mark.
-fn ends_with_own_mark(text: &[u8]) -> bool {
+fn has_lone_mark(line: &Split<'_>) -> bool {
+    line.cells.iter().any(|(_, text)| text.trim_ascii() == b"\"")
+}
+
+/// Returns whether a cell ends with an inch mark, as `Pipe 2"` and `3/4"` do.
+fn ends_with_inch_mark(text: &[u8]) -> bool {
     let text = String::from_utf8_lossy(text);
     let is_measure = |text: &str| text.ends_with(char::is_numeric) && text.parse::<f64>().is_err();
-    text.trim().strip_suffix('"').is_some_and(|rest| rest.is_empty() || is_measure(rest))
+    text.trim().strip_suffix('"').is_some_and(is_measure)
 }
 
 /// Returns whether two cells look like prices of one column.
