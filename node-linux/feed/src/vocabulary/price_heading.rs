@@ -357,7 +357,7 @@ pub(crate) fn denies_price(heading: &str) -> bool {
 
 /// Returns the parts of a text between spaces and punctuation.
 pub(crate) fn split_words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|char: char| char.is_whitespace() || "()[]_-/,.:;*".contains(char)).filter(|word| !word.is_empty())
+    text.split(|char: char| char.is_whitespace() || "()[]（）_-/,.:;*".contains(char)).filter(|word| !word.is_empty())
 }
 
 /// Returns the currency that a word is. Abbreviations such as "Fr" or "Rs" may mean anything in a heading.
