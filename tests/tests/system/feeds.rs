@@ -271,6 +271,11 @@ fn a_sale_ends_without_a_new_list(url: &str) {
         let list = read(&database, "/full.csv", 1, content.into()).await;
         assert_eq!(offers(&database).await, ["Pipe 40.00", "Pump 150.00"]);
 
+        let token = database.leader().await.unwrap().unwrap().token;
+        let expired = Expired { files: i64::MAX, messages: 0, mails: 0, ledger: 0, dead_mails: 0 };
+        let deleted = database.delete_expired(&token, &expired).await.unwrap();
+        assert_eq!(deleted.files, 0, "retention keeps a file that has a date ahead");
+
         // Instead of the clock, the end of the sale moves: in the file, and in what was noted of it.
         let ended = upload(&database, "/other.csv", 1, content.replace("2999", "2020")).await;
         let until_ms = list.valid_until_ms().unwrap();
