@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 from contextlib import ExitStack
+from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -22,11 +23,14 @@ SHOPS = 30
 IMPORTED_AT_ONCE = 1000
 REQUESTS = 31
 
+requested_paths: list[str] = []
+
 
 class Shop(BaseHTTPRequestHandler):
     """Has the product N at /N."""
 
     def do_GET(self) -> None:
+        requested_paths.append(self.path)
         is_product = self.path[1:].isdigit()
         self.send_response(200 if is_product else 404)
         self.send_header("Content-Type", "text/html")
@@ -49,6 +53,39 @@ def start_shop(number: int) -> str:
     return f"http://{host}:{server.server_port}"
 
 
+@dataclass
+class Serve:
+    process: int
+    url: str
+    token: str
+    first_name: str
+
+
+def track(program: Path, shops: list[str], count: int, settings: dict[str, str], stack: ExitStack) -> Serve:
+    """Starts `serve`, adds products with these settings, and waits for their first checks."""
+    # /tmp may be in memory, where writes are not counted.
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=program.parent)))
+    address = f"127.0.0.1:{free_port()}"
+    url = f"http://{address}"
+    options = ["--listen", address, "--private-network", "--set=manager.listen=127.0.0.1:0"]
+    process = stack.enter_context(subprocess.Popen([program, "serve", *options], cwd=folder, stdout=subprocess.DEVNULL))
+    stack.callback(process.kill)
+    wait_for("serve", lambda: fetch(f"{url}/leader"), despite=[OSError])
+    token = (folder / "symphony-data/api.token").read_text()
+
+    sites = [{"start": [f"{shops[number % len(shops)]}/{number}"], "products_only": True} for number in range(count)]
+    wanted = [{"site": site | settings, "rule": {"per_product": True, "target": "30 EUR"}} for site in sites]
+    for start in range(0, count, IMPORTED_AT_ONCE):
+        report = json.loads(fetch(f"{url}/v1/imports", token, {"sites": wanted[start : start + IMPORTED_AT_ONCE]}))
+
+    def is_checked() -> bool:
+        time.sleep(2)
+        return json.loads(fetch(f"{url}/v1/watchlist?search=drill&limit=1", token))["total"] == count
+
+    wait_for("the first checks", is_checked, seconds=60 + count)
+    return Serve(process.pid, url, token, report["added"][0])
+
+
 def median_ms(url: str, token: str) -> float:
     times = []
     for _ in range(REQUESTS):
@@ -60,28 +97,10 @@ def median_ms(url: str, token: str) -> float:
 
 
 def main(program: Path, count: int, stack: ExitStack) -> None:
-    folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-    address = f"127.0.0.1:{free_port()}"
-    url = f"http://{address}"
-    options = ["--listen", address, "--private-network", "--set=manager.listen=127.0.0.1:0"]
-    process = stack.enter_context(subprocess.Popen([program, "serve", *options], cwd=folder, stdout=subprocess.DEVNULL))
-    stack.callback(process.kill)
-    wait_for("serve", lambda: fetch(f"{url}/leader"), despite=[OSError])
-    token = (folder / "symphony-data/api.token").read_text()
-
-    shops = [start_shop(number) for number in range(SHOPS)]
-    sites = [{"start": [f"{shops[number % SHOPS]}/{number}"], "products_only": True} for number in range(count)]
-    wanted = [{"site": site, "rule": {"per_product": True, "target": "30 EUR"}} for site in sites]
-    for start in range(0, count, IMPORTED_AT_ONCE):
-        report = json.loads(fetch(f"{url}/v1/imports", token, {"sites": wanted[start : start + IMPORTED_AT_ONCE]}))
-
-    def is_checked() -> bool:
-        time.sleep(2)
-        return json.loads(fetch(f"{url}/v1/watchlist?search=drill&limit=1", token))["total"] == count
-
-    wait_for("the first checks", is_checked, seconds=60 + count)
+    serve = track(program, [start_shop(number) for number in range(SHOPS)], count, {}, stack)
+    url, token = serve.url, serve.token
     plain_ms = median_ms(f"{url}/v1/items", token)
-    product = f"/app/products/{report['added'][0]}"
+    product = f"/app/products/{serve.first_name}"
     for path in ["/app/", "/app/watchlist?show=deals", "/v1/watchlist", product, "/app/changes", "/app/compare"]:
         own_ms = median_ms(url + path, token)
         print(f"{path:40}{own_ms:7.1f} ms {own_ms / plain_ms:6.1f} pages of items")
