@@ -189,11 +189,15 @@ def dead_network(cluster):
     cluster.arguments.append(f'--set=node.floating_neighbours=["{GATEWAY_IPV4}", "{GATEWAY_IPV6}"]')
     cluster.launch(*HOSTS)
     old = cluster.served_by()
-    shell(f"ip link set {servers[old].port} nomaster")
+    # The holder cannot send, but still hears the gateway ask for an address that nobody has.
+    Client("198.51.100.99", timeout_s=0.3, pause_s=0.02)
+    queue = f"dev {servers[old].link} root pfifo limit 0"
+    shell(f"tc -n {old} qdisc add {queue}")
+    until("the alarm", lambda: f"{GATEWAY_IPV4}, {GATEWAY_IPV6}" in cluster.alarms())
     cluster.served_by(other_than=old)
     cluster.ended_by("address_failed")
     assert "cannot have the floating address" in cluster.command("switchover", f"--to={old}").stderr
-    shell(f"ip link set {servers[old].port} master front")
+    shell(f"tc -n {old} qdisc del {queue}")
     until("no alarm", lambda: not cluster.alarms())
 
     term = cluster.status()["term"]

@@ -3,6 +3,7 @@
 use std::{
     io::{self, Read as _},
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddrV6},
+    ops::Range,
 };
 
 use socket2::{SockAddr, SockFilter, Socket};
@@ -18,6 +19,13 @@ const PACKETS_MAX: usize = 256;
 const PACKET_SIZE_MAX: usize = 128;
 /// Where an ARP packet has its sender's IPv4 address.
 const ARP_SENDER_OFFSET: u32 = 14;
+/// Two more fields of an ARP packet (RFC 826).
+const ARP_OPERATION: Range<usize> = 6..8;
+const ARP_TARGET_HARDWARE: Range<usize> = 18..24;
+const ARP_REPLY: [u8; 2] = [0, 2];
+/// Where a neighbour advertisement has its flags.
+const FLAGS_OFFSET: usize = 4;
+const SOLICITED: u8 = 0x40;
 /// Where a neighbour advertisement has the last four bytes of its target.
 const TARGET_END_OFFSET: u32 = 20;
 /// The prefix of solicited-node multicast addresses (RFC 4291, section 2.7.1).
@@ -27,6 +35,8 @@ const SOLICITED_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 1, 0xff00, 0
 pub struct Probe {
     socket: Socket,
     target: IpAddr,
+    /// This machine's Ethernet address on the link.
+    hardware: Hardware,
     question: Vec<u8>,
     receivers: SockAddr,
 }
@@ -47,7 +57,7 @@ impl Probe {
                 let sender = sender.unwrap_or(Ipv4Addr::UNSPECIFIED).octets();
                 let question =
                     [&ETHERNET_AND_IPV4[..], &[0, 1], &hardware, &sender, &[0; 6], &address.octets()].concat();
-                Ok(Self { socket, target, question, receivers })
+                Ok(Self { socket, target, hardware, question, receivers })
             }
             IpAddr::V6(address) => {
                 const SOLICITATION: [u8; 8] = [135, 0, 0, 0, 0, 0, 0, 0];
@@ -58,7 +68,8 @@ impl Probe {
 
                 let group = SOLICITED_NODES | Ipv6Addr::from_bits(address.to_bits() & 0xff_ffff);
                 let question = [&SOLICITATION[..], &address.octets(), &SOURCE_LINK_LAYER_OPTION, &hardware].concat();
-                Ok(Self { socket, target, question, receivers: SocketAddrV6::new(group, 0, 0, link.index).into() })
+                let receivers = SocketAddrV6::new(group, 0, 0, link.index).into();
+                Ok(Self { socket, target, hardware, question, receivers })
             }
         }
     }
@@ -69,12 +80,35 @@ impl Probe {
     }
 
     /// Returns who has claimed the address since the last call, asked or not. Does not wait.
-    pub fn answers(&mut self) -> Vec<Hardware> {
+    pub fn claimants(&self) -> Vec<Hardware> {
+        self.receive(|_| true)
+    }
+
+    /// Returns whether a question was answered since the last call. Does not wait.
+    ///
+    /// The target's own questions and announcements do not count: they also reach a machine that cannot send.
+    pub fn has_reply(&self) -> bool {
+        !self.receive(|packet| self.is_reply(packet)).is_empty()
+    }
+
+    fn is_reply(&self, packet: &[u8]) -> bool {
+        match self.target {
+            IpAddr::V4(_) => {
+                packet.get(ARP_OPERATION) == Some(&ARP_REPLY[..])
+                    && packet.get(ARP_TARGET_HARDWARE) == Some(&self.hardware[..])
+            }
+            IpAddr::V6(_) => packet.get(FLAGS_OFFSET).is_some_and(|flags| flags & SOLICITED != 0),
+        }
+    }
+
+    /// Reads the waiting packets, and returns the claimants in those that are wanted.
+    fn receive(&self, is_wanted: impl Fn(&[u8]) -> bool) -> Vec<Hardware> {
         let mut buffer = [0; PACKET_SIZE_MAX];
         let mut found = Vec::new();
         for _ in 0..PACKETS_MAX {
-            let Ok(length) = self.socket.read(&mut buffer) else { break };
-            found.extend(buffer.get(..length).and_then(|packet| claimant(packet, self.target)));
+            let Ok(length) = (&self.socket).read(&mut buffer) else { break };
+            let packet = buffer.get(..length).filter(|packet| is_wanted(packet));
+            found.extend(packet.and_then(|packet| claimant(packet, self.target)));
         }
         found
     }

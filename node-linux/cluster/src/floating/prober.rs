@@ -130,7 +130,7 @@ impl NeighbourWatch {
             return;
         };
 
-        let has_answer = self.probe.as_mut().is_some_and(|(probe, _)| !probe.answers().is_empty());
+        let has_answer = self.probe.as_ref().is_some_and(|(probe, _)| probe.has_reply());
         self.answered = if has_answer { self.answered.saturating_add(1) } else { 0 };
         self.missed = if has_answer { 0 } else { self.missed.saturating_add(1) };
 
@@ -155,7 +155,7 @@ impl RivalWatch {
     }
 
     fn advance(&mut self) {
-        let mut answers = self.probe.answers();
+        let mut answers = self.probe.claimants();
         answers.retain(|answer| Some(*answer) != self.place.link.hardware);
         if !answers.is_empty() {
             // A second interface of this machine on the same network answers too.
