@@ -94,9 +94,13 @@ impl Slot {
     /// Takes note of the machine's addresses. Those in `floating` are not its own.
     pub(super) fn observe(&mut self, list: &[Assigned], floating: &[IpAddr]) {
         let ip = self.ip();
-        let is_own = |address: &Address| !floating.contains(&address.net.addr());
+        let known = std::mem::take(&mut self.around);
+        // An address that never had a long lifetime floats too: it belongs to another cluster on this machine.
+        let is_own = |it: &Assigned| {
+            !floating.contains(&it.address.net.addr()) && (it.seconds > LIFETIME_MAX || known.contains(&it.address))
+        };
         let related: Vec<_> = list.iter().filter(|it| it.address.net.contains(&ip)).collect();
-        self.around = related.iter().map(|it| it.address).filter(is_own).collect();
+        self.around = related.iter().filter(|it| is_own(it)).map(|it| it.address).collect();
 
         // Whoever gives the address a longer life takes it over.
         self.added.take_if(|added| related.iter().any(|it| it.address == *added && it.seconds > LIFETIME_MAX));
@@ -107,8 +111,8 @@ impl Slot {
 
         self.is_ahead = self.added.is_some_and(|added| {
             let on_link = list.iter().filter(|it| it.address.link == added.link && it.is_global);
-            let mut sources = on_link.map(|it| it.address).filter(|it| it.net.addr().is_ipv4());
-            sources.find(|it| *it == added || is_own(it)) == Some(added) && sources.any(|it| is_own(&it))
+            let mut sources = on_link.filter(|it| it.address.net.addr().is_ipv4());
+            sources.find(|it| is_added(it) || is_own(it)).is_some_and(is_added) && sources.any(is_own)
         });
     }
 
@@ -188,6 +192,30 @@ impl Slot {
             && let Err(error) = interfaces.set_label(ip, has_label)
         {
             tracing::debug!(address = %ip, %error, "cannot change the label of the floating address");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_floating_address_of_another_cluster_is_not_the_machines_own() {
+        let assigned = |net: &str, seconds| Assigned {
+            address: Address { link: 2, net: net.parse().unwrap() },
+            seconds,
+            is_global: true,
+        };
+        let ours = assigned("10.0.0.9/24", 1);
+        let mut slot = Slot::new(FloatingAddress::try_from("10.0.0.9/24 dev eth0".to_owned()).unwrap());
+        slot.added = Some(ours.address);
+
+        // The last one is a DHCP lease that runs out.
+        for (seconds, is_own) in [(LIFETIME_MAX, false), (3600, true), (1, true)] {
+            slot.observe(&[ours, assigned("10.0.0.8/24", seconds)], &[slot.ip()]);
+            assert_eq!(slot.around.len(), usize::from(is_own), "{seconds}");
+            assert_eq!(slot.is_ahead, is_own, "{seconds}");
         }
     }
 }
