@@ -174,7 +174,9 @@ def busy_host(cluster):
     others = [f"10.96.{number // 250}.{number % 250}/32 dev services" for number in range(2000)]
     batch(server.host, ["link add services type bridge", *(f"address add {other}" for other in others)])
     renewals = cluster.holders.changes + 30
+    deadline = time.monotonic() + PATIENCE_S
     while cluster.holders.changes < renewals:
+        assert time.monotonic() < deadline, "the addresses are not renewed"
         batch(server.host, [f"address {verb} {other}" for other in others for verb in ("del", "add")])
     assert cluster.served_by() == server.host
     assert cluster.status()["term"] == term
@@ -216,8 +218,8 @@ def duplicates(cluster):
         assert stray.split("/")[0] in cluster.config_warnings(host)
     cluster.launch(*HOSTS)
     until("a leader", lambda: any(it["id"] == 2 and it["lease_ms"] for it in cluster.status()["members"]))
-    assert cluster.command("status").returncode == 4
-    assert "floating_duplicate" in cluster.alarms()
+    until("a leader without the address", lambda: cluster.command("status").returncode == 4)
+    until("the alarm", lambda: "floating_duplicate" in cluster.alarms())
     for host, stray in strays.items():
         shell(f"ip -n {host} address del {stray}")
         until("the address", lambda stray=stray: cluster.holders.now[stray.split("/")[0]] == {2})
@@ -262,7 +264,7 @@ def from_keepalived(cluster):
 
     cluster.launch(*HOSTS)
     until("a leader", lambda: cluster.holders.now[IPV6] == {2})
-    assert f"{IPV4} is on node 1 from another tool" in cluster.command("status").stdout
+    until("the report", lambda: f"{IPV4} is on node 1 from another tool" in cluster.command("status").stdout)
     for host in 2, 1:
         daemons[host].terminate()
         daemons[host].wait(PATIENCE_S)
