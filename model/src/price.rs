@@ -52,14 +52,17 @@ impl Money {
     /// below one hundredth counts as one, so that it keeps its sign. Returns none if the prices cannot be compared, or
     /// `old` is not above zero.
     pub fn change_from(&self, old: &Self) -> Option<i64> {
-        let whole = self.whole_change_from(old)?;
-        let order = self.compare(old)?;
-        Some(if whole == 0 { order as i64 } else { whole })
+        match self.whole_change_from(old)? {
+            0 => self.compare(old).map(|order| order as i64),
+            whole => Some(whole),
+        }
     }
 
     /// As [`Money::change_from`], but always rounded towards zero.
     pub(crate) fn whole_change_from(&self, old: &Self) -> Option<i64> {
-        self.compare(old)?;
+        if self.currency != old.currency {
+            return None;
+        }
         let old = i128::from(old.micros()?);
         let new = i128::from(self.micros()?);
         (old > 0).then(|| i64::try_from((new - old) * 10_000 / old).ok())?

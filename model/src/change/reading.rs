@@ -12,10 +12,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0x8088_d21e;
+pub const PAGE_READER: u32 = 0xc2f5_ba60;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x4e2e_3606;
+pub const LIST_READER: u32 = 0xa795_6e11;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -32,26 +32,37 @@ pub struct Product {
     pub baseline: ProductBaseline,
 }
 
-/// The part of a product that is read for all products at once.
+/// The part of a product that is read for all products at once. Empty members would be a third of its JSON.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProductSummary {
     /// The shop's title.
     pub(super) title: String,
     /// The offer at the last good check, with the last known price.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) offer: Option<ProductOffer>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_price_doubted: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) old_price: Option<Money>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) changed_at_ms: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) lowest: Option<Money>,
     /// Id of the item of the chosen variant.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) variant: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) gtin: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) mpn: Option<String>,
     /// Time between checks.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) every_ms: Option<i64>,
     /// Changes with the picture.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) picture: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) failing: Option<Failing>,
 }
 

@@ -111,15 +111,22 @@ pub fn best_offers(mut products: Vec<ProductView>, joined: &HashMap<String, Stri
     for product in &mut products {
         product.numbers.joined = product.item_id.as_ref().and_then(|id| joined.get(id)).cloned();
     }
-    let marks = |product: &ProductView| product.numbers.marks(&product.name);
-    let matching: Matching = products.iter().map(marks).collect();
-    products.sort_by_cached_key(|product| (!product.can_be_bought(), product.price.as_ref().and_then(Money::micros)));
+    let marks: Vec<_> = products.iter().map(|product| product.numbers.marks(&product.name)).collect();
+    let matching: Matching = marks.iter().copied().collect();
+
+    // A product has over 500 bytes, so its number is sorted in its place.
+    let rank = |product: &ProductView| (!product.can_be_bought(), product.price.as_ref().and_then(Money::micros));
+    let mut order: Vec<_> = products.iter().map(rank).zip(0_usize..).collect();
+    order.sort_unstable();
+    let mut products: Vec<_> = products.into_iter().map(Some).collect();
 
     let mut rows: Vec<ProductView> = Vec::with_capacity(products.len());
-    let mut places = HashMap::new();
-    for product in products {
+    let mut places = HashMap::with_capacity(products.len());
+    for (product, marks) in
+        order.into_iter().filter_map(|(_, number)| products.get_mut(number)?.take().zip(marks.get(number)))
+    {
         let price = product.price.as_ref().filter(|_| product.health == Health::Current && product.problem.is_none());
-        let key = price.map(|price| (matching.product(marks(&product)), price.currency.clone()));
+        let key = price.map(|price| (matching.product(*marks), price.currency.clone()));
         let place = key.map(|key| *places.entry(key).or_insert(rows.len()));
         match place.and_then(|place| rows.get_mut(place)).filter(|best| best.shop != product.shop) {
             Some(best) => {

@@ -2,7 +2,7 @@
 
 pub(crate) mod labels;
 
-use std::collections::HashMap;
+use std::{collections::HashMap, mem};
 
 use symphony_model::watchlist::{self, ProductAlert, ProductView, TrackedSite};
 use symphony_store::{DatabaseError, ProductSet};
@@ -43,7 +43,7 @@ pub(crate) async fn with_problems(web: &WebState) -> Result<Vec<ProductView>, Da
 async fn read(web: &WebState, set: ProductSet<'_>, now_ms: i64) -> Result<Vec<ProductView>, DatabaseError> {
     let defined = web.definitions.current().await?;
     let watches = web.database.usual_watches().await?;
-    let rows = web.database.product_rows(set).await?;
+    let mut rows = web.database.product_rows(set).await?;
 
     // A product that was just added may have no row yet.
     let sites: Vec<&TrackedSite> = match set {
@@ -51,10 +51,10 @@ async fn read(web: &WebState, set: ProductSet<'_>, now_ms: i64) -> Result<Vec<Pr
         ProductSet::Named(name) => Vec::from_iter(defined.product(name)),
         _ => rows.iter().filter_map(|row| defined.product(&row.name)).collect(),
     };
-    let mut rows: HashMap<_, _> = rows.into_iter().map(|row| (row.name.clone(), row)).collect();
+    let mut rows: HashMap<_, _> = rows.iter_mut().map(|row| (mem::take(&mut row.name), row)).collect();
     let view = |site: &TrackedSite| {
         let alert = ProductAlert::new(defined.rules.product_alert(&site.name), watches.get(&site.name));
-        ProductView::new(site, rows.remove(&site.name).unwrap_or_default(), alert, now_ms)
+        ProductView::new(site, rows.remove(&site.name).map(mem::take).unwrap_or_default(), alert, now_ms)
     };
     Ok(sites.into_iter().map(view).collect())
 }
