@@ -158,7 +158,7 @@ pub(crate) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
     (
         url,
         AbortOnDropHandle::new(tokio::spawn(async {
-            axum::serve(listener, router.into_make_service_with_connect_info::<SocketAddr>()).await.expect("a server")
+            axum::serve(listener, router.into_make_service_with_connect_info::<SocketAddr>()).await.expect("a server");
         })),
     )
 }

@@ -17,7 +17,7 @@ use super::Serve;
 
 pub(super) fn trials() -> Vec<Trial> {
     vec![trial("serve::an_unchanged_check_takes_one_request_and_writes_no_file_of_the_scraper", &[], || {
-        block_on(unchanged())
+        block_on(unchanged());
     })]
 }
 
