@@ -225,8 +225,12 @@ def duplicates(cluster):
         until("the address", lambda stray=stray: cluster.holders.now[stray.split("/")[0]] == {2})
     assert "floating" not in cluster.config_warnings(cluster.served_by())
 
-    # Another tool takes an address over from the holder.
-    shell(f"ip -n 2 address replace {IPV6}/128 dev eth0 nodad")
+    # Another tool takes an address over from the holder. A renewal that is under way takes it back.
+    def take_over():
+        shell(f"ip -n 2 address replace {IPV6}/128 dev eth0 nodad")
+        return 2 not in cluster.holders.now[IPV4]
+
+    until("the hand-over", take_over)
     cluster.clients[0].answer(other_than=2)
     shell(f"ip -n 2 address del {IPV6}/128 dev eth0")
     assert cluster.served_by() == 1
