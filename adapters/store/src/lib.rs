@@ -70,7 +70,6 @@ mod definitions {
 /// The runs of each site, and the summaries of their changes.
 mod sites {
     pub(crate) mod listed;
-    pub(crate) mod messages;
     mod overview;
     pub(crate) mod runs;
     pub(crate) mod summary;
@@ -158,6 +157,7 @@ mod dead_letters;
 mod preferences;
 
 mod retention;
+mod run_messages;
 
 mod status;
 
@@ -184,9 +184,10 @@ pub use self::{
     },
     mails::stuck::StuckNotices,
     products::matches::MatchChoice,
+    run_messages::RunReport,
     schema::check::check,
     search::scan::ItemScan,
-    sites::{messages::RunReport, summary::RunSummary},
+    sites::summary::RunSummary,
     status::DeadCounts,
     store::Store,
     transfer::{
