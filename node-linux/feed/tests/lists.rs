@@ -3,9 +3,10 @@
 // Helpers of tests may panic.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 
+mod reading;
 mod samples;
 
-use std::{io::Write as _, ops::ControlFlow};
+use std::io::Write as _;
 
 use proptest::prelude::*;
 use samples::zipped;
@@ -26,14 +27,7 @@ const GERMAN: &str = "Art.-Nr.;EAN;Bezeichnung;Preis;Bestand;Warengruppe\n\
 fn read_with(content: impl Into<Vec<u8>>, mut settings: Value) -> (ListReport, Vec<Item>) {
     (settings["name"], settings["path"]) = (json!("acme"), json!("*"));
     let (report, list) = check(content.into().into(), &serde_json::from_value(settings).unwrap(), Scope::Whole);
-    let mut items = Vec::new();
-    if let Some(mut list) = list {
-        let collect = |_, item| {
-            items.push(item);
-            ControlFlow::Continue(())
-        };
-        list.items(0, collect).unwrap();
-    }
+    let items = list.map(|list| reading::all_items(list, &report)).unwrap_or_default();
     assert_eq!(items.len() as u64, report.items);
     (report, items)
 }

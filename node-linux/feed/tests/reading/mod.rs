@@ -28,19 +28,26 @@ pub(crate) fn read_next(list: &str, settings: Value, memory: &FeedMemory) -> Rea
 }
 
 pub(crate) fn read_at(list: &str, mut settings: Value, memory: &FeedMemory, now_ms: i64) -> Read {
-    (settings["name"], settings["path"], settings["currency"]) = (json!("acme"), json!("*"), json!("EUR"));
+    settings["name"] = json!("acme");
+    settings["path"] = json!("*");
+    settings["currency"] = json!("EUR");
     let settings = serde_json::from_value(settings).unwrap();
     let (report, list) = check_changes(list.replace('|', "\n").into(), &settings, memory, now_ms, StoredItems::default);
-    let (mut items, has_damaged_key) = (Vec::new(), list.as_ref().is_some_and(CheckedList::has_damaged_key));
-    if let Some(mut list) = list {
-        let collect = |_, item| {
-            items.push(item);
-            ControlFlow::Continue(())
-        };
-        list.items(0, collect).unwrap();
-        assert_eq!(items.len() as u64, report.items);
-    }
+    let has_damaged_key = list.as_ref().is_some_and(CheckedList::has_damaged_key);
+    let items = list.map(|list| all_items(list, &report)).unwrap_or_default();
     Read { report, items, has_damaged_key }
+}
+
+/// Returns the items of a list, and checks their number against its report.
+pub(crate) fn all_items(mut list: CheckedList, report: &ListReport) -> Vec<Item> {
+    let mut items = Vec::new();
+    let collect = |_, item| {
+        items.push(item);
+        ControlFlow::Continue(())
+    };
+    list.items(0, collect).unwrap();
+    assert_eq!(items.len() as u64, report.items);
+    items
 }
 
 pub(crate) fn read_with(list: &str, settings: Value) -> Read {
