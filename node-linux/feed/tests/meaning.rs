@@ -1,4 +1,4 @@
-//! Words, values and dates show what a list means, and a feed keeps what it has found.
+//! The roles of columns follow from headings and values, and stay for later lists. Dates limit sales and stock.
 
 // Helpers of tests may panic.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]

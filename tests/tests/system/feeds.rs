@@ -276,7 +276,7 @@ fn a_sale_ends_without_a_new_list(url: &str) {
         let deleted = database.delete_expired(&token, &expired).await.unwrap();
         assert_eq!(deleted.files, 0, "retention keeps a file that has a date ahead");
 
-        // Instead of the clock, the end of the sale moves: in the file, and in what was noted of it.
+        // Move the end of the sale into the past, in the file and in its stored report. The clock stays as it is.
         let ended = upload(&database, "/other.csv", 1, content.replace("2999", "2020")).await;
         let until_ms = list.valid_until_ms().unwrap();
         let age = format!(

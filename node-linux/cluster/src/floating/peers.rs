@@ -1,4 +1,4 @@
-//! Asks the other members what they know of the floating addresses. The election's datagrams have no room for that.
+//! Polls the other members' reports on the floating addresses. It uses HTTP, because the datagrams have no room for them.
 //!
 //! Followers ask too, so that a new leader has the reports, and a hand-over waits for no response.
 

@@ -102,7 +102,7 @@ impl Slot {
         let related: Vec<_> = list.iter().filter(|it| it.address.net.contains(&ip)).collect();
         self.around = related.iter().filter(|it| is_own(it)).map(|it| it.address).collect();
 
-        // Whoever gives the address a longer life takes it over.
+        // An address with a longer lifetime than a node sets belongs to another tool now.
         self.added.take_if(|added| related.iter().any(|it| it.address == *added && it.seconds > LIFETIME_MAX));
         let is_added = |it: &Assigned| Some(it.address) == self.added;
         let copies = related.iter().filter(|it| it.address.net.addr() == ip && !is_added(it));

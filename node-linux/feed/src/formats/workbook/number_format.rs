@@ -45,7 +45,7 @@ pub(super) enum Positives {
 /// The first section of a code for positive numbers.
 #[derive(Default)]
 struct CodeSection {
-    /// What is shown as it is.
+    /// The literal text, such as a currency or a unit.
     shown: String,
     /// What may stand for a part of the number, in lower case.
     pattern: String,
