@@ -1,7 +1,9 @@
-//! One run over one site, in three steps: `baseline` loads what the database has, `scrape` crawls the site and
-//! publishes what differs, and `finish` writes the state and the report. `product` checks a tracked product.
+//! One run over one site, in three steps: `begin` reads the site's state, which `baseline` compares with the database;
+//! `scrape` crawls the site and publishes what differs; and `finish` writes the state and the report. `product` checks a
+//! tracked product.
 
 mod baseline;
+mod begin;
 mod finish;
 mod product;
 mod scrape;
@@ -23,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use self::baseline::Comparison;
 use self::{
     baseline::Baseline,
+    begin::Begun,
     finish::{Finished, StartTime},
 };
 use crate::{
@@ -36,18 +39,11 @@ use crate::{
         findings::{Finding, Findings, Severity},
     },
     publish::{
-        items::{Publisher, QUEUE_MAX},
+        items::Publisher,
         run_messages::{self, RunEnd, RunReporter},
         upload::WaitingFolders,
     },
-    state::{
-        journal::{self, Journal},
-        ledger::Ledger,
-        pending_removals,
-        reader_upgrade::ReaderUpgrade,
-        routes::RouteHistory,
-        run_start, seen_time,
-    },
+    state::{journal, pending_removals},
 };
 
 /// Largest journal of a small run, in bytes. That is about a thousand items.
@@ -116,19 +112,11 @@ struct SiteRunner {
     fetcher: Arc<Fetcher>,
     limits: CrawlLimits,
     folder: PathBuf,
+    /// Whether the site's journal is that of a large run.
+    is_large: bool,
     meter: Meter,
     job: Arc<Job>,
     shared: Arc<Shared>,
-}
-
-/// The state of a site at the start of a run.
-struct Opened {
-    journal: Journal,
-    ledger: Ledger,
-    upgrade: ReaderUpgrade,
-    history: RouteHistory,
-    /// That of the job, if this state allows it.
-    routine: Option<Routine>,
 }
 
 /// Scrapes a site once, and reports the result. An error in place of the site makes it broken.
@@ -225,7 +213,8 @@ impl SiteRunner {
             let fetcher = Arc::new(Fetcher::sharing(&shared.hosts, &site, &plan, &shared.tls, Arc::clone(&job.pace))?);
             let limits = CrawlLimits::from_site(&site);
             let folder = job.folder.clone();
-            Ok(Self { plan: Arc::new(plan), fetcher, limits, folder, meter, job, shared })
+            let is_large = journal::size(&folder) > SMALL_JOURNAL_SIZE_MAX;
+            Ok(Self { plan: Arc::new(plan), fetcher, limits, folder, is_large, meter, job, shared })
         };
         task::blocking(new).await.map_err(|error| wrong(error.to_string()))?
     }
@@ -233,50 +222,20 @@ impl SiteRunner {
     /// Returns none if the run was stopped.
     async fn run(self: Arc<Self>, mut reporter: Option<&mut RunReporter<'_>>) -> io::Result<Option<Finished>> {
         let started = StartTime::now();
-        let stop = &self.job.stop;
-        let is_large = journal::size(&self.folder).await > SMALL_JOURNAL_SIZE_MAX;
-        if is_large && stop.run_until_cancelled(self.job.budget.enlarge()).await.is_none() {
+        let Some(Begun { opened, compared, is_routine, may_skip_queue }) = self.begin(reporter.as_deref_mut()).await?
+        else {
             return Ok(None);
-        }
-
-        let (mut opened, removals) = self.open().await?;
-        let baseline = self.job.comparison.as_ref().map(|comparison| Baseline { runner: &self, comparison });
-        let is_routine = opened.routine.is_some();
-        // Other programs may read the messages on a server.
-        let may_skip_queue =
-            opened.routine.as_ref().is_some_and(|it| it.may_skip_queue) && self.shared.broker.server().is_none();
-        if let Some(reporter) = &mut reporter {
-            reporter.restart(opened.ledger.run_start_ms);
-            reporter.removals = removals;
-            if baseline.is_none() || (is_routine && !may_skip_queue) {
-                reporter.try_start(stop).await;
-            }
-        }
-
-        let had_pending = !opened.ledger.pending.is_empty();
-        if !self.send_pending(&self.publisher(reporter.as_deref()), &mut opened).await? {
-            return Ok(None);
-        }
-        let mut compared = None;
-        if let Some((baseline, reporter)) = baseline.as_ref().zip(reporter.as_deref_mut()) {
-            if had_pending {
-                // The start must follow these items in the queue.
-                self.start_after(0, &mut opened, reporter).await?;
-            }
-            let Some(adopted) = stop.run_until_cancelled(baseline.adopt(&mut opened, reporter)).await else {
-                return Ok(None);
-            };
-            compared = adopted?;
-        }
+        };
 
         let reporter = reporter.as_deref();
         let started_at_ms = opened.ledger.run_start_ms;
         let Some(crawled) = self.crawl(opened, &self.publisher(reporter), compared.is_some()).await? else {
             return Ok(None);
         };
+
         let runner = Arc::clone(&self);
         let new_picture = crawled.new_picture.clone();
-        let dropped = crawled.absent.dropped.clone();
+        let dropped = Vec::from_iter(crawled.absent.dropped.iter().copied());
         let removals = reporter.map(RunReporter::unconfirmed_removals);
         let (mut finished, notes) = task::blocking(move || runner.finish(crawled, started, removals)).await??;
 
@@ -287,12 +246,13 @@ impl SiteRunner {
         let is_unchanged = is_good && finished.end.result.changes() == 0;
         // An item whose doubts alone have changed is published too, and the result must follow it.
         finished.skips_queue = may_skip_queue && is_unchanged && !reporter.is_some_and(RunReporter::has_published);
-        if let Some((baseline, reporter)) = baseline.as_ref().zip(reporter).filter(|_| is_routine && !is_unchanged) {
+
+        let stop = &self.job.stop;
+        if let Some((baseline, reporter)) = self.baseline().zip(reporter).filter(|_| is_routine && !is_unchanged) {
             stop.run_until_cancelled(baseline.wait_for_start(reporter)).await;
         }
-        if let Some((baseline, compared)) = baseline.zip(compared) {
-            stop.run_until_cancelled(baseline.hand_over(compared, notes, &Vec::from_iter(dropped), started_at_ms))
-                .await;
+        if let Some((baseline, compared)) = self.baseline().zip(compared) {
+            stop.run_until_cancelled(baseline.hand_over(compared, notes, &dropped, started_at_ms)).await;
             if let Some(source) = new_picture {
                 stop.run_until_cancelled(Box::pin(baseline.hand_over_picture(source))).await;
             }
@@ -300,67 +260,9 @@ impl SiteRunner {
         Ok(Some(finished))
     }
 
-    /// Reads the state of the site, and notes the start of a run.
-    async fn open(&self) -> io::Result<(Opened, pending_removals::PendingRemovals)> {
-        let folder = self.folder.clone();
-        let fingerprint = self.plan.fingerprint;
-        let routine = self.job.routine.clone();
-        let is_from_file = self.job.is_from_file;
-        task::blocking(move || {
-            std::fs::create_dir_all(&folder)?;
-            // The journal comes first, because it refuses a folder of a later format.
-            let (journal, mut ledger) = Journal::open(&folder)?;
-            if !is_from_file {
-                seen_time::undo_rounding(&mut ledger, now_ms());
-            }
-            let removals = pending_removals::read(&folder)?;
-
-            let routine = routine.filter(|_| removals.is_empty());
-            let routine_start_ms = routine.as_ref().and_then(|it| run_start::for_routine(it, &ledger, now_ms()));
-            ledger.run_start_ms = match routine_start_ms {
-                Some(start_ms) => start_ms,
-                None => run_start::advance(&folder, &ledger, now_ms())?,
-            };
-            let routine = routine.filter(|_| routine_start_ms.is_some());
-
-            let upgrade = ReaderUpgrade::open(folder.join("pages"), fingerprint, &ledger)?;
-            let history = RouteHistory::read(&folder)?;
-            Ok((Opened { journal, ledger, upgrade, history, routine }, removals))
-        })
-        .await?
-    }
-
-    /// Moves the start of the run to after `at_ms`, and after its start so far.
-    async fn start_after(&self, at_ms: i64, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<()> {
-        let folder = self.folder.clone();
-        let now_ms = now_ms().saturating_add(opened.ledger.clock_offset_ms.unwrap_or(0));
-        let earliest_ms = now_ms.max(at_ms.saturating_add(1));
-        let advance = move || run_start::advance(&folder, &Ledger::default(), earliest_ms);
-        opened.ledger.run_start_ms = task::blocking(advance).await??;
-        reporter.restart(opened.ledger.run_start_ms);
-        Ok(())
-    }
-
-    /// Starts the run again by the database's clock, if its own times are far from that. Returns whether it has.
-    async fn adopt_database_clock(
-        &self,
-        database_now_ms: i64,
-        ledger: &mut Ledger,
-        reporter: &mut RunReporter<'_>,
-    ) -> io::Result<bool> {
-        let own_now_ms = now_ms();
-        let is_needed = run_start::needs_database_clock(ledger.run_start_ms, own_now_ms, database_now_ms);
-        if !is_needed || ledger.clock_offset_ms.is_some() {
-            return Ok(false);
-        }
-
-        let start_ms = database_now_ms.saturating_add(1);
-        let folder = self.folder.clone();
-        task::blocking(move || run_start::write(&folder, start_ms)).await??;
-        ledger.run_start_ms = start_ms;
-        ledger.clock_offset_ms = Some(database_now_ms.saturating_sub(own_now_ms));
-        reporter.restart(start_ms);
-        Ok(true)
+    /// Returns none if the run compares with its folder.
+    fn baseline(&self) -> Option<Baseline<'_>> {
+        self.job.comparison.as_ref().map(|comparison| Baseline { runner: self, comparison })
     }
 
     fn publisher<'a>(&'a self, reporter: Option<&'a RunReporter<'a>>) -> Publisher<'a> {
@@ -368,22 +270,5 @@ impl SiteRunner {
         let meter = &self.meter;
         let shutdown = &self.job.stop;
         Publisher { broker, reporter, meter, shutdown, is_failing: AtomicBool::new(false) }
-    }
-
-    /// Publishes items that an earlier run did not see confirmed. Returns false if the run was stopped first.
-    async fn send_pending(&self, publisher: &Publisher<'_>, opened: &mut Opened) -> io::Result<bool> {
-        let pending: Vec<_> = opened.ledger.pending.values().cloned().collect();
-        self.meter.waiting(pending.len());
-        for batch in pending.chunks(QUEUE_MAX) {
-            tracing::info!(site = self.plan.name, items = batch.len(), "sending what an earlier run left over");
-            let mut confirmations = Vec::new();
-            if !publisher.publish(&mut opened.journal, batch, &mut confirmations).await? {
-                return Ok(false);
-            }
-            for confirmation in confirmations {
-                opened.ledger.confirm(confirmation);
-            }
-        }
-        Ok(true)
     }
 }

@@ -18,7 +18,7 @@ use symphony_model::{
 use symphony_protocols::{backoff::Backoff, task};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Opened, SiteRunner};
+use super::{SiteRunner, begin::Opened};
 use crate::{
     fetch::picture,
     hash::Hash128,

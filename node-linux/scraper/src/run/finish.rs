@@ -95,10 +95,10 @@ impl SiteRunner {
         let reader = upgrade.finish(&ledger, &seen)?;
         context.cache.iter().try_for_each(|cache| cache.tidy(|page_id| routes.contains_key(&page_id), complete))?;
 
-        let published = seen.ids().filter_map(|id| ledger.published.get(&id));
-        let data = Hash128::from_members(["[", "]"], published.map(|published| format!("\"{}\"", published.content)));
         let mut reports = Vec::new();
         if failure.is_none() && self.job.is_from_file {
+            let published = seen.ids().filter_map(|id| ledger.published.get(&id));
+            let data = Hash128::from_members(["[", "]"], published.map(|it| format!("\"{}\"", it.content)));
             let item_file = seen.finish(&ledger)?;
             let report = self.report(started, &statistics, &item_file);
             reports = Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?;

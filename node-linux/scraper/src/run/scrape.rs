@@ -11,7 +11,7 @@ use symphony_model::run::product::ProductResult;
 use symphony_protocols::task;
 use tokio::sync::mpsc;
 
-use super::{Opened, SiteRunner, product::ProductCheck};
+use super::{SiteRunner, begin::Opened, product::ProductCheck};
 use crate::{
     ScrapeError,
     fetch::{browser::Browser, crawl::Crawl, price_drops::PriceDrops, visit::VisitContext},

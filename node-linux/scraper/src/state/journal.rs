@@ -143,9 +143,9 @@ pub(crate) fn read_confirmed(folder: &Path, wanted: &dyn Fn(Hash128) -> bool, li
     Ok(Confirmed { items: ledger.published.into_iter().filter(|(_, it)| it.refused.is_none()).collect(), next })
 }
 
-/// Returns the size of the journal in bytes, which is 0 if it cannot be read.
-pub(crate) async fn size(folder: &Path) -> u64 {
-    tokio::fs::metadata(folder.join(FILE)).await.map_or(0, |metadata| metadata.len())
+/// Returns the size of the journal in bytes, which is 0 if it cannot be read. Blocks.
+pub(crate) fn size(folder: &Path) -> u64 {
+    folder.join(FILE).metadata().map_or(0, |metadata| metadata.len())
 }
 
 /// Returns a text that changes with the journal. Blocks.
