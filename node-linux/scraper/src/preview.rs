@@ -184,6 +184,7 @@ fn stateless_context(
     let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     Ok(VisitContext {
         saves_writes: false,
+        has_former_cache: false,
         plan: Arc::clone(plan),
         fetcher,
         cache: None,

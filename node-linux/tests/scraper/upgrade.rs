@@ -7,6 +7,7 @@ use axum::{
     response::{Html, IntoResponse as _},
 };
 use serde_json::{Value, json};
+use symphony_model::text::fnv;
 
 use crate::{
     automatic::product,
@@ -49,6 +50,27 @@ async fn each_page_has_one_first_reading_and_its_bytes_tell_whether_it_is_unchan
     serve(&tracked, "same", 13);
     serve(&tracked, "late", 15);
     assert_eq!(causes(&tracked).await, json!({"same": null, "late": "reader"}));
+}
+
+#[tokio::test]
+async fn a_page_is_recognised_by_the_hash_that_earlier_versions_have_cached() {
+    let reader = |price| format!("fields.price={{selector='{price}',type='money'}}");
+    let page = "<title>lamp</title><s>€20</s><b>€15</b>";
+    for (cached_page, cause) in [(page, "reader"), ("another page", "unknown")] {
+        let mut tracked = Tracked::new(&reader("s")).await;
+        tracked.site.handle("/", move |_| Html(page).into_response());
+        tracked.run().await;
+
+        let mut files = tracked.state.path().join("test/pages").read_dir().unwrap().map(|entry| entry.unwrap().path());
+        let cache = files.find(|path| path.extension().is_some_and(|it| it == "jsonl")).unwrap();
+        let mut line: Value = serde_json::from_slice(&fs::read(&cache).unwrap()).unwrap();
+        line[1]["evidence"] = json!({"body": fnv(cached_page.as_bytes()), "items": line[1]["evidence"]["items"]});
+        fs::write(cache, format!("\n{line}")).unwrap();
+
+        upgrade(&tracked);
+        tracked.settings.fields = Tracked::new(&reader("b")).await.settings.fields;
+        assert_eq!(causes(&tracked).await, json!({"lamp": cause}));
+    }
 }
 
 #[tokio::test]

@@ -48,6 +48,8 @@ pub(crate) struct VisitContext {
     pub(crate) fetcher: Arc<Fetcher>,
     pub(crate) cache: Option<Arc<PageCache>>,
     pub(crate) cache_check: CacheCheck,
+    /// Whether pages are compared with the cache of another version.
+    pub(crate) has_former_cache: bool,
     /// Whether the cache gets only the pages that are worth a write.
     pub(crate) saves_writes: bool,
     pub(crate) price_drops: Option<PriceDrops>,
@@ -260,7 +262,7 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
 
     // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
     let modified_at_ms = modified_at_ms(target).filter(|_| content.has_items());
-    let evidence = PageDigest::new(&page.body, &content);
+    let evidence = PageDigest::new(&page.body, &content, context.has_former_cache);
     let page = CachedPage { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
     if may_keep_line && context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, &page)) {
         return Break(VisitOutcome::Fetched(page.content));

@@ -146,6 +146,7 @@ impl SiteRunner {
     ) -> io::Result<Prepared> {
         let cache_check = CacheCheck::new(&ledger, !is_compared && self.has_had_leader().await?);
         let cache = upgrade.cache();
+        let has_former_cache = upgrade.has_former_cache();
         history.learn(&ledger);
         let price_drops = Some(PriceDrops::new(self.folder.clone(), &ledger));
 
@@ -167,6 +168,7 @@ impl SiteRunner {
             fetcher: Arc::clone(&self.fetcher),
             cache: Some(cache),
             cache_check,
+            has_former_cache,
             saves_writes: self.job.routine.is_some(),
             price_drops,
             browser: self

@@ -45,20 +45,30 @@ pub(crate) struct CachedPage {
     pub(crate) evidence: PageDigest,
 }
 
-/// What a later version needs to know of a page. Every version must be able to read this.
+/// What a later version needs to know of a page. Every later version must be able to read this.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct PageDigest {
-    /// A hash of the page's bytes.
-    pub(super) body: u64,
+    /// The length of the page in the upper half, and its CRC-32 in the lower.
+    checksum: Option<u64>,
+    /// The FNV hash of the page, which earlier versions have in place of `checksum`.
+    #[serde(rename = "body", skip_serializing_if = "Option::is_none")]
+    fnv: Option<u64>,
     pub(super) items: HashMap<Hash128, ValuesHash>,
 }
 
 impl PageDigest {
-    pub(crate) fn new(body: &[u8], content: &PageContent) -> Self {
+    /// FNV takes a seventh of the time to read a real page, so it is computed only `for_former_cache`.
+    pub(crate) fn new(body: &[u8], content: &PageContent, for_former_cache: bool) -> Self {
         Self {
-            body: fnv(body),
+            checksum: Some((body.len() as u64) << 32 | u64::from(crc32fast::hash(body))),
+            fnv: for_former_cache.then(|| fnv(body)),
             items: content.items.iter().map(|found| (found.id, ValuesHash::from_item(&found.item))).collect(),
         }
+    }
+
+    /// Returns whether both pages are known to have the same bytes.
+    pub(super) fn has_same_bytes(&self, other: &Self) -> bool {
+        self.checksum.zip(other.checksum).or(self.fnv.zip(other.fnv)).is_some_and(|(one, other)| one == other)
     }
 }
 

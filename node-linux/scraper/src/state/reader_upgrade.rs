@@ -119,6 +119,11 @@ impl ReaderUpgrade {
         Arc::clone(&self.cache)
     }
 
+    /// Returns whether pages are compared with the cache of another version.
+    pub(crate) fn has_former_cache(&self) -> bool {
+        self.former.is_some()
+    }
+
     pub(crate) fn has_outdated_items(&self) -> bool {
         !self.record.outdated.is_empty()
     }
@@ -211,7 +216,7 @@ impl ReaderUpgrade {
         let before: AnyPage = former.load(page_id, line)?;
         let now: AnyPage = self.cache.load(page_id, self.cache.find(page_id)?)?;
         let items = match before.evidence {
-            Some(evidence) => (evidence.body == now.evidence?.body).then_some(evidence.items)?,
+            Some(evidence) => evidence.has_same_bytes(&now.evidence?).then_some(evidence.items)?,
             // Many shops send the date of their template as `Last-Modified`, so that alone proves nothing.
             None if now.validators.etag.is_some() && now.validators == before.validators => {
                 let page: ReleasedPage = former.load(page_id, line)?;
