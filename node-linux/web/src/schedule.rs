@@ -9,7 +9,7 @@ use symphony_model::{
     definition::{DefinitionView, Source},
     records::Token,
     schedule::{Schedule, ScheduledSite},
-    work::{Orders, Poll, Routine, SiteRef},
+    work::{Grant, Orders, Poll, Routine, SiteRef},
 };
 use symphony_protocols::http::Bearer;
 use symphony_store::{DatabaseError, Store};
@@ -107,15 +107,7 @@ impl Scheduler {
         let Loaded { schedule, held, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
         let Some(mut orders) = schedule.poll(poll, now_ms) else { return Ok(None) };
 
-        // A scraper may run a site of its file without a grant, so those have no routine.
-        let mut repeated = Vec::new();
-        for grant in &mut orders.start {
-            let site = defined.site(&grant.site.id).filter(|site| site.declared_by.is_empty());
-            grant.settings = site.map(|site| site.settings.clone());
-            let previous_start_ms = schedule.take_previous_start(&poll.scraper, grant).filter(|_| site.is_some());
-            repeated.extend(previous_start_ms.map(|start_ms| (grant.site.clone(), start_ms)));
-        }
-
+        let repeated = repeated_runs(schedule, defined, &poll.scraper, &orders.start);
         for ended in &poll.ended {
             if let Some(site) = defined.site(&ended.run.site) {
                 held.add(&site.name, ended, now_ms);
@@ -131,15 +123,7 @@ impl Scheduler {
             schedule.saved();
         }
 
-        let mut routines = Box::pin(self.database.routines(repeated)).await?;
-        for grant in &mut orders.start {
-            if let Some(product) = defined.product(&grant.site.name) {
-                grant.product = Some(Box::pin(self.database.expected_product(token, product)).await?);
-            }
-            // Only a sole writer has no successor that must know the schedule.
-            let may_skip_queue = self.database.is_sole_writer() && grant.product.is_some();
-            grant.routine = routines.remove(&grant.site.name).map(|routine| Routine { may_skip_queue, ..routine });
-        }
+        Box::pin(self.complete_grants(token, defined, repeated, &mut orders.start)).await?;
         let preview_token = Some(symphony_pipeline::access::preview_token(&self.bearer));
         Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))
     }
@@ -165,6 +149,28 @@ impl Scheduler {
         let mut loaded = self.loaded.lock().await;
         loaded.take();
         change.await
+    }
+
+    /// Adds its settings to each grant, and what the database knows about its site.
+    async fn complete_grants(
+        &self,
+        token: &Token,
+        defined: &Defined,
+        repeated: Vec<(SiteRef, i64)>,
+        grants: &mut [Grant],
+    ) -> Result<(), DatabaseError> {
+        let mut routines = self.database.routines(repeated).await?;
+        let tracked: Vec<_> = grants.iter().filter_map(|grant| defined.product(&grant.site.name)).collect();
+        let mut products = self.database.expected_products(token, &tracked).await?;
+
+        for grant in grants {
+            grant.settings = api_site(defined, grant).map(|site| site.settings.clone());
+            grant.product = products.remove(&grant.site.name);
+            // Only a sole writer has no successor that must know the schedule.
+            let may_skip_queue = self.database.is_sole_writer() && grant.product.is_some();
+            grant.routine = routines.remove(&grant.site.name).map(|routine| Routine { may_skip_queue, ..routine });
+        }
+        Ok(())
     }
 
     /// Returns the schedule with the current sites. `is_asked` says that a scraper asks.
@@ -216,6 +222,21 @@ impl Loaded {
     fn silent_sources(&self) -> Vec<String> {
         self.sources.iter().filter(|source| self.schedule.is_silent(source, self.now_ms())).cloned().collect()
     }
+}
+
+/// Returns the sites whose grants may be routine ones, each with the start of its previous run.
+fn repeated_runs(schedule: &mut Schedule, defined: &Defined, scraper: &str, grants: &[Grant]) -> Vec<(SiteRef, i64)> {
+    let repeated = |grant: &Grant| {
+        let previous_start_ms = schedule.take_previous_start(scraper, grant)?;
+        // A scraper may run a site of its file without a grant, so those have no routine.
+        api_site(defined, grant).map(|_| (grant.site.clone(), previous_start_ms))
+    };
+    grants.iter().filter_map(repeated).collect()
+}
+
+/// Returns the site of a grant, unless a scraper's file declares it.
+fn api_site<'a>(defined: &'a Defined, grant: &Grant) -> Option<&'a DefinedSite> {
+    defined.site(&grant.site.id).filter(|site| site.declared_by.is_empty())
 }
 
 fn scheduled_site(site: &DefinedSite) -> ScheduledSite {

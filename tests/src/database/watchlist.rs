@@ -48,7 +48,7 @@ impl Tracked {
             Rule { site: Some("shop".into()), target, is_product_alert: true, per_product: true, ..rule("shop", &[]) };
 
         let store: Store = database.clone().into();
-        assert!(store.expected_product(&token, &site).await.unwrap().identity.is_some());
+        assert!(store.expected_products(&token, &[&site]).await.unwrap()[&site.name].identity.is_some());
         Self { database, store, token, site, rules: Rules::from_iter([alert]) }
     }
 

@@ -84,7 +84,7 @@ impl Pool {
         Arc::new(Self { connector, turns, slots, state: Mutex::default(), returned: Notify::new(), closed })
     }
 
-    /// Returns a connection that has just answered.
+    /// Returns a connection. One to a server has just answered.
     pub(super) async fn acquire(self: &Arc<Self>) -> Result<Pooled, DatabaseError> {
         let mut failure = None;
         let acquire = async {
@@ -141,6 +141,10 @@ impl Pool {
     async fn take_idle(self: &Arc<Self>) -> Option<Pooled> {
         let (open, _) = self.lock().idle.pop_back()?;
         let mut pooled = self.lend(open);
+        // A connection to a file cannot break while it is unused, and a ping would wake its thread.
+        if self.connector.is_sqlite() {
+            return Some(pooled);
+        }
         pooled.is_reusable = false;
         if let Ok(Ok(())) = timeout(ROUND_TRIP_MAX, pooled.connection().ok()?.ping()).await {
             pooled.is_reusable = true;

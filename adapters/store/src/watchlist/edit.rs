@@ -1,5 +1,7 @@
 //! Stores what users decide about tracked products.
 
+use std::collections::HashMap;
+
 use symphony_model::{
     records::Token,
     watchlist::{ExpectedProduct, Product, TrackedSite},
@@ -54,16 +56,32 @@ impl Store {
         Ok(())
     }
 
-    /// Returns what the next check of a product should find.
-    pub async fn expected_product(&self, token: &Token, site: &TrackedSite) -> Result<ExpectedProduct, DatabaseError> {
-        let stored = row::read(&mut self.session().await?, &site.name).await?;
-        if let Some(product) = stored {
-            return Ok(product.expected(site));
+    /// Returns what the next checks of some products should find, by the names of their sites.
+    pub async fn expected_products(
+        &self,
+        token: &Token,
+        sites: &[&TrackedSite],
+    ) -> Result<HashMap<String, ExpectedProduct>, DatabaseError> {
+        let mut expected = HashMap::new();
+        if sites.is_empty() {
+            return Ok(expected);
         }
+        let mut stored = row::read_many(&mut self.session().await?, sites).await?;
+        for site in sites {
+            let product = match stored.remove(&site.name) {
+                Some(product) => product,
+                None => Box::pin(self.create_product(token, site)).await?,
+            };
+            expected.insert(site.name.clone(), product.expected(site));
+        }
+        Ok(expected)
+    }
+
+    async fn create_product(&self, token: &Token, site: &TrackedSite) -> Result<Product, DatabaseError> {
         let mut write = self.write(token).await?;
         history::lock(&mut write).await?;
         let product = row::read_or_create(&mut write, site).await?;
-        write.commit().await.map(|()| product.expected(site))
+        write.commit().await.map(|()| product)
     }
 }
 

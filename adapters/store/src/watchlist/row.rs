@@ -1,5 +1,7 @@
 //! Reads and writes one tracked product. A transaction that writes must hold the lock of the changes.
 
+use std::collections::HashMap;
+
 use symphony_model::{
     alert::Rules,
     change::{Change, ChangeQuery},
@@ -20,6 +22,10 @@ const CHANGES_MAX: u32 = 5_000;
 
 const SELECT: &str = "SELECT name, own_title, summary, baseline, history FROM tracked_products WHERE name = $1";
 
+const SELECT_MANY: &str = "
+    SELECT name, own_title, summary, baseline, history FROM tracked_products
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
 const SAVE: &str = "
     INSERT INTO tracked_products (name, url_key, shop, own_title, has_problem, summary, baseline, history)
     VALUES ($1, $2, $3, NULLIF($4, ''), $5, $6, $7, $8)
@@ -33,6 +39,14 @@ const ITEMS: &str = "
 
 pub(super) async fn read(session: &mut Session, name: &str) -> Result<Option<Product>, DatabaseError> {
     session.run(SELECT, &[&name]).await?.first()
+}
+
+/// Returns the products of those sites that have a row, by their names.
+pub(super) async fn read_many(
+    session: &mut Session,
+    sites: &[&TrackedSite],
+) -> Result<HashMap<String, Product>, DatabaseError> {
+    session.run(SELECT_MANY, &[&value::keys(sites.iter().map(|site| &site.name))?]).await?.by_key()
 }
 
 /// Returns a product. One that has no row yet gets it from the items, the changes and the last run of its site.

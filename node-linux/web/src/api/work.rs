@@ -10,7 +10,7 @@ use axum::{
 use symphony_model::{
     item::Item,
     records::Token,
-    work::{BODY_SIZE_MAX, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
+    work::{BODY_SIZE_MAX, BaselineCursor, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
 use symphony_protocols::http::Problem;
 use symphony_service::{
@@ -59,10 +59,8 @@ async fn handle(
 
 async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<WorkAnswer, DatabaseError> {
     let database = &web.database;
-    let defined = web.definitions.current().await?;
-    // A scraper whose file has a former name finds the items all the same.
-    let current =
-        |site: SiteRef| SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site };
+    let definitions = &web.definitions;
+    let current = async |site| definitions.current().await.map(|defined| with_present_name(&defined, site));
 
     Ok(match request {
         WorkRequest::Declare { source, process, is_start } => {
@@ -70,47 +68,61 @@ async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<
                 return Ok(WorkAnswer::Duplicate);
             }
             let names: Vec<_> = source.entries.into_iter().map(|entry| entry.name).collect();
-            known_sites(&*web.definitions.current().await?, names)
+            known_sites(&*definitions.current().await?, names)
         }
-        WorkRequest::Identify { names } => known_sites(&defined, names),
+        WorkRequest::Identify { names } => known_sites(&*definitions.current().await?, names),
         WorkRequest::Poll(poll) => {
             web.scheduler.poll(fence, &poll, &web.alerting).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
         }
-        WorkRequest::Baseline { site, .. } if defined.site(&site.id).is_some_and(|it| it.is_busy) => {
-            WorkAnswer::Waiting
-        }
         WorkRequest::Baseline { site, started_at_ms, after } => {
-            let site = current(site);
-            if after.is_none() {
-                let runs = database.site_runs(&site.name).await?.unwrap_or_default();
-                if runs.started_at_ms != started_at_ms {
-                    let later = runs.refuses_up_to(database.now_ms().await?);
-                    return Ok(if started_at_ms <= later {
-                        WorkAnswer::StartAfter(later)
-                    } else {
-                        WorkAnswer::Waiting
-                    });
-                }
+            let defined = definitions.current().await?;
+            if defined.site(&site.id).is_some_and(|it| it.is_busy) {
+                return Ok(WorkAnswer::Waiting);
             }
-            WorkAnswer::Baseline(database.baseline(&site, after).await?)
+            baseline(database, &with_present_name(&defined, site), started_at_ms, after).await?
         }
-        WorkRequest::Items { site, ids } => WorkAnswer::Items(stored_items(database, &current(site).name, ids).await?),
+        WorkRequest::Items { site, ids } => {
+            WorkAnswer::Items(stored_items(database, &current(site).await?.name, ids).await?)
+        }
         WorkRequest::Notes { site } => WorkAnswer::Notes(database.site_notes(&site.id).await?),
         WorkRequest::KeepNotes { site, hash, notes } => {
             database.keep_site_notes(fence, &site.id, &hash, &notes).await?;
             WorkAnswer::Done
         }
         WorkRequest::KeepPicture { site, source, picture } => {
-            if let Some(product) = defined.product(&current(site).name) {
+            let defined = definitions.current().await?;
+            if let Some(product) = defined.product(&with_present_name(&defined, site).name) {
                 database.keep_product_picture(fence, product, &source, picture.as_deref()).await?;
             }
             WorkAnswer::Done
         }
         WorkRequest::Retire { site, ids, at_ms } => {
-            database.retire_items(fence, &current(site).name, &ids, at_ms).await?;
+            database.retire_items(fence, &current(site).await?.name, &ids, at_ms).await?;
             WorkAnswer::Done
         }
     })
+}
+
+/// Returns a site with its present name. So a scraper whose file has a former name finds the items all the same.
+fn with_present_name(defined: &Defined, site: SiteRef) -> SiteRef {
+    SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site }
+}
+
+/// Returns a page of a run's baseline. The first one waits until the start of the run is stored.
+async fn baseline(
+    database: &Store,
+    site: &SiteRef,
+    started_at_ms: i64,
+    after: Option<BaselineCursor>,
+) -> Result<WorkAnswer, DatabaseError> {
+    if after.is_none() {
+        let runs = database.site_runs(&site.name).await?.unwrap_or_default();
+        if runs.started_at_ms != started_at_ms {
+            let later = runs.refuses_up_to(database.now_ms().await?);
+            return Ok(if started_at_ms <= later { WorkAnswer::StartAfter(later) } else { WorkAnswer::Waiting });
+        }
+    }
+    database.baseline(site, after).await.map(WorkAnswer::Baseline)
 }
 
 /// Returns the sites with these names, which may be former ones.
