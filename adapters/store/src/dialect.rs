@@ -156,7 +156,7 @@ static SQLITE: Dialect = Dialect {
     commit: "DELETE FROM token; COMMIT",
     // With a checkpoint after 1,000 pages, each long transaction would write its pages twice. The others keep that
     // default, because the log never shrinks.
-    raise_memory: "PRAGMA cache_size = -24576; PRAGMA wal_autocheckpoint = 10000",
+    raise_memory: "PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 20000",
     commit_long: "DELETE FROM token; COMMIT; PRAGMA cache_size = -2000; PRAGMA wal_autocheckpoint = 1000",
     // SQLite has no LATERAL.
     waiting_alerts: "

@@ -11,10 +11,14 @@ use tokio::{
 
 /// Most items of a batch, and the size of their texts at which it is full.
 pub(super) const BATCH_ITEMS: usize = 500;
-const BATCH_SIZE: usize = 256 * 1024;
+const BATCH_SIZE: usize = 128 * 1024;
 
-/// Most batches in one transaction.
-const BATCHES_MAX: usize = 5;
+/// Most batches in one transaction. SQLite writes most pages of each index in every transaction: with 5, a list of
+/// 100,000 rows took a fifth longer.
+const BATCHES_MAX: usize = 10;
+
+/// The size of texts at which a transaction is full. A batch exceeds its size by up to one row, which may have 1 MiB.
+const STEP_SIZE: usize = BATCHES_MAX * BATCH_SIZE;
 
 /// The time that a transaction should not exceed.
 const STEP_TIME: Duration = Duration::from_millis(500);
@@ -32,6 +36,8 @@ const GAP_EVERY: Duration = Duration::from_millis(2000);
 struct Batch {
     /// Each item with the number of its row.
     rows: Vec<(u32, Item)>,
+    /// The size of their texts.
+    size: usize,
     has_more: bool,
 }
 
@@ -57,10 +63,12 @@ impl Steps {
     /// Returns the items of the next step; none if the list cannot be read.
     pub(super) async fn next(&mut self) -> Option<Vec<(u32, Item)>> {
         let mut rows = Vec::new();
+        let mut size = 0;
         for _ in 0..self.len {
-            if self.has_more {
+            if self.has_more && size < STEP_SIZE {
                 let batch = self.received.recv().await?;
                 rows.extend(batch.rows);
+                size += batch.size;
                 self.has_more = batch.has_more;
             }
         }
@@ -92,8 +100,8 @@ fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender
     let mut size = 0;
     let read = checked.items(after, |row, item| {
         if batch.len() >= BATCH_ITEMS || size >= BATCH_SIZE {
-            size = 0;
-            if batches.blocking_send(Batch { rows: std::mem::take(&mut batch), has_more: true }).is_err() {
+            let full = Batch { rows: std::mem::take(&mut batch), size: std::mem::take(&mut size), has_more: true };
+            if batches.blocking_send(full).is_err() {
                 return ControlFlow::Break(());
             }
         }
@@ -103,6 +111,6 @@ fn send_in_batches(checked: &mut CheckedList, after: u32, batches: &mpsc::Sender
     });
     if read.is_ok() {
         // Without a receiver, there is nothing more to do.
-        let _ = batches.blocking_send(Batch { rows: batch, has_more: false });
+        let _ = batches.blocking_send(Batch { rows: batch, size, has_more: false });
     }
 }
