@@ -20,7 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::{
     cluster::{Cluster, GRACE, TOKEN, until_ready},
-    servers::{free_port, postgres::Postgres, rabbitmq::RabbitMq},
+    servers::{free_port, postgres::Postgres, shared::VirtualHost},
     symphony::{Symphony, Visitor, until},
 };
 
@@ -30,7 +30,7 @@ pub struct Fleet {
     /// The configuration and the folder of all processes.
     pub cluster: Cluster,
     /// The queue.
-    pub rabbitmq: RabbitMq,
+    pub rabbitmq: VirtualHost,
     /// The database's server.
     pub postgres: Postgres,
     /// Its URL.
@@ -55,7 +55,7 @@ pub struct Fleet {
 impl Fleet {
     /// Starts the servers, the web nodes and the managers, and waits until they are ready. A rule reports every change.
     pub async fn start(program: &str, nodes: u16, managers: u16) -> Self {
-        let (rabbitmq, postgres) = block_in_place(|| (RabbitMq::started(), Postgres::start()));
+        let (rabbitmq, postgres) = block_in_place(|| (VirtualHost::take(), Postgres::start()));
         let (database, alerts) = (postgres.create_database(), Arc::<Mutex<BTreeMap<_, _>>>::default());
         let kept = Arc::clone(&alerts);
         let keep = async move |Json(body): Json<Value>| {

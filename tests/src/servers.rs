@@ -10,6 +10,7 @@ pub mod postfix;
 pub mod postgres;
 pub mod process;
 pub mod rabbitmq;
+pub mod shared;
 pub mod smtp;
 pub mod vsftpd;
 
@@ -124,6 +125,12 @@ pub fn wait_until(deadline: Duration, mut condition: impl FnMut() -> bool) -> bo
         if start.elapsed() > deadline {
             return false;
         }
-        thread::sleep(Duration::from_millis(20));
+        thread::sleep(poll_interval(start));
     }
+}
+
+/// Returns the pause between two checks of a condition. It grows with the wait, because each check takes processor time
+/// from the work that is waited for.
+pub(crate) fn poll_interval(waiting_since: Instant) -> Duration {
+    (waiting_since.elapsed() / 8).clamp(Duration::from_millis(20), Duration::from_millis(200))
 }

@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use symphony_adapters::database::{Page, StoredItem};
 
-use crate::servers::{process::Process, wait_until};
+use crate::servers::{poll_interval, process::Process, wait_until};
 
 /// The time limit for every expected event, long enough for a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(120);
@@ -37,7 +37,7 @@ pub async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut look: impl 
             return seen;
         }
         assert!(start.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        tokio::time::sleep(poll_interval(start)).await;
     }
 }
 

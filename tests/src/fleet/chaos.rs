@@ -3,6 +3,8 @@
 //!
 //! A shop moves on when one process has read it for several crawls in a row, so that a whole run has seen each state. It
 //! does not wait for the database, and so states pile up in the queue.
+//!
+//! Some sites are in the scrapers' files. The others come from the API, so most of their runs are routine runs.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -41,6 +43,9 @@ pub const FAULTS: [&str; 10] = [
 const SCRAPERS: [&str; 3] = ["scraper-1", "scraper-2", "scraper-3"];
 const MANAGERS: [&str; 2] = ["manager-1", "manager-2"];
 const SHOPS: u64 = 6;
+
+/// The first shops, whose sites are in the scrapers' files.
+const FILE_SHOPS: u64 = 4;
 
 /// Items of a shop, with those that it does not offer at the moment. They fill three pages.
 const ITEMS: usize = 28;
@@ -117,8 +122,13 @@ pub async fn run(
     for number in 0..SHOPS {
         let (name, shop) = (format!("shop{number}"), Shop::start(ITEMS).await);
         truth.lock().unwrap().note(&name, &Prices::new(), &shop.lock().prices);
-        shop.lock().hook = Some(mover(name.clone(), Rng::new(seed, number), Arc::clone(&truth)));
-        fleet.sites.push(shop.site(&name));
+        let is_from_file = number < FILE_SHOPS;
+        shop.lock().hook = Some(mover(name.clone(), is_from_file, Rng::new(seed, number), Arc::clone(&truth)));
+        if is_from_file {
+            fleet.sites.push(shop.site(&name));
+        } else {
+            fleet.add_site(&fleet.leader().await.1, &shop.site(&name)).await;
+        }
         shops.push((name, shop));
     }
     SCRAPERS.iter().for_each(|name| fleet.launch(name));
@@ -181,10 +191,7 @@ impl Stage {
                 }
             }
             "a scraper frozen" => self.frozen(&self.busy_scraper()).await,
-            "broker killed" => block_in_place(|| {
-                self.fleet.rabbitmq.crash();
-                self.fleet.rabbitmq.start();
-            }),
+            "broker killed" => block_in_place(|| self.fleet.rabbitmq.crash_node()),
             "database killed" => block_in_place(|| {
                 self.fleet.postgres.crash();
                 self.fleet.postgres.resume();
@@ -334,14 +341,17 @@ impl Truth {
 }
 
 /// Returns the hook that changes a shop at the start of a crawl. There are few prices, so that earlier states return.
-fn mover(site: String, mut rng: Rng, truth: Arc<Mutex<Truth>>) -> Hook {
-    let (mut agent, mut crawls) = (String::new(), 0);
+fn mover(site: String, is_from_file: bool, mut rng: Rng, truth: Arc<Mutex<Truth>>) -> Hook {
+    let mut last_reader = String::new();
+    let mut crawls = 0;
     Box::new(move |shelves, request| {
         if !request.begins_crawl() {
             return None;
         }
-        crawls = if agent == request.agent { crawls + 1 } else { 0 };
-        agent.clone_from(&request.agent);
+        // A site from the API has the same `User-Agent` in every process, so only its connection tells them apart.
+        let reader = if is_from_file { request.agent.clone() } else { request.peer.to_string() };
+        crawls = if reader == last_reader { crawls + 1 } else { 0 };
+        last_reader = reader;
         let mut truth = truth.lock().unwrap();
         if crawls >= CRAWLS && truth.is_moving {
             let before = shelves.prices.clone();

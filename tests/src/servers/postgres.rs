@@ -14,7 +14,9 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, find_program, free_port, postgresql_folders, process::Guard, wait_until};
+use super::{
+    certificates::Certificate, find_program, free_port, postgresql_folders, process::Guard, shared::Shared, wait_until,
+};
 
 /// Programs that [`Postgres`] needs.
 pub const PROGRAMS: &[&str] = &["initdb", "postgres", "pg_isready", "createdb"];
@@ -59,13 +61,21 @@ impl Postgres {
     /// Starts a server with an empty data folder and further settings, each as `name=value`.
     #[must_use]
     pub fn start_with(settings: &[&str]) -> Self {
-        Self::new(None, settings).initialize()
+        let shared = Shared::hold();
+        let template = shared.postgres_template.get_or_init(|| Self::new(None, &[]).initialize());
+        let mut server = Self::new(None, settings);
+        let copied = Command::new("cp").arg("--archive").arg(template.data()).arg(server.data()).status();
+        assert!(copied.is_ok_and(|status| status.success()), "the data folder cannot be copied");
+        server.resume();
+        server
     }
 
     /// Starts a server with the programs of this folder. See [`recent_programs`].
     #[must_use]
     pub fn start_from(programs: &Path) -> Self {
-        Self::new(Some(programs.to_owned()), &[]).initialize()
+        let mut server = Self::new(Some(programs.to_owned()), &[]).initialize();
+        server.resume();
+        server
     }
 
     /// Starts a standby that streams from this server. It needs the program `pg_basebackup`.
@@ -227,14 +237,14 @@ impl Postgres {
         }
     }
 
-    fn initialize(mut self) -> Self {
+    /// Makes the data folder.
+    fn initialize(self) -> Self {
         let mut initdb = self.command("initdb");
         // SCRAM is slow in a build without optimisation, so only servers with a certificate ask for it.
         initdb.args(["--username=symphony", "--auth=password", "--encoding=UTF8", "--locale=C", "--no-sync"]);
         initdb.arg("--pwfile").arg(self.write("password", PASSWORD)).arg("--pgdata").arg(self.data());
         let output = initdb.output().expect("initdb runs");
         assert!(output.status.success(), "initdb: {}", String::from_utf8_lossy(&output.stderr));
-        self.resume();
         self
     }
 

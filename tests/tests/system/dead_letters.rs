@@ -14,10 +14,7 @@ use symphony_tests::{
     cluster::{Cluster, GRACE, TOKEN},
     contract::{block_on, broker::ready, message},
     database::item,
-    servers::{
-        rabbitmq::{self, RabbitMq},
-        trial,
-    },
+    servers::{rabbitmq, shared::VirtualHost, trial},
     symphony::{Symphony, Visitor, until},
 };
 
@@ -30,7 +27,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     let promise = "what_can_never_be_stored_is_a_dead_letter_and_stops_nothing";
     vec![
         trial(&format!("dead_letters::{promise}::rabbitmq"), rabbitmq::PROGRAMS, || {
-            let rabbitmq = RabbitMq::started();
+            let rabbitmq = VirtualHost::take();
             block_on(bad_messages_among_items(&rabbitmq.url()));
         }),
         trial(&format!("dead_letters::{promise}::embedded"), &[], || {

@@ -45,13 +45,16 @@ use std::{env, process::ExitCode, sync::Mutex};
 
 use libtest_mimic::Arguments;
 use symphony_adapters::descriptors;
-use symphony_tests::symphony::Stand;
+use symphony_tests::{servers::shared::Shared, symphony::Stand};
 
 /// Built from the same sources as these tests.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 
 /// Keeps `symphony dev` from taking the ports that `symphony init --nodes` has just found free.
 static DEFAULT_PORTS: Mutex<()> = Mutex::new(());
+
+/// Parts of the names of tests that take over a minute. They start early, so that they do not end long after all others.
+const LONGEST: [&str; 2] = ["what_is_rare_is_found_at_once", "the_loss_of_one_node_of_three"];
 
 fn main() -> ExitCode {
     // When started through a link named `symphony`, this test program acts as that program.
@@ -103,10 +106,11 @@ fn main() -> ExitCode {
     ];
     // The modules take turns, so that tests that wait run beside tests that compute.
     let mut trials: Vec<_> = modules.into_iter().flat_map(|trials| trials.into_iter().enumerate()).collect();
-    trials.sort_by_key(|(turn, _)| *turn);
+    trials.sort_by_key(|(turn, trial)| (!LONGEST.iter().any(|part| trial.name().contains(part)), *turn));
     // The board's tests come first. They wait for the firmware, which compiles slowly beside other tests.
     let trials = board::trials().into_iter().chain(trials.into_iter().map(|(_, trial)| trial));
     let mut arguments = Arguments::from_args();
     arguments.test_threads = arguments.test_threads.or_else(|| env::var("RUST_TEST_THREADS").ok()?.parse().ok());
+    let _shared = Shared::hold();
     libtest_mimic::run(&arguments, trials.collect()).exit_code()
 }

@@ -17,7 +17,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, programs, until_ready},
-    servers::{find_program, free_port, impossible, postgres::Postgres, process::Process, rabbitmq::RabbitMq, trial},
+    servers::{find_program, free_port, impossible, postgres::Postgres, process::Process, shared::VirtualHost, trial},
     symphony::{Symphony, Visitor, until},
 };
 use tempfile::NamedTempFile;
@@ -69,7 +69,7 @@ fn take_the_manual_to_the_database(folder: &Path) {
     let pages = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "html")).count();
     assert!(pages > 1000 && expected.len() == pages, "{pages} files, {} reachable", expected.len());
     let server = ManualServer::start(folder);
-    let (broker, postgres) = (RabbitMq::started(), Postgres::start());
+    let (broker, postgres) = (VirtualHost::take(), Postgres::start());
     let site: config::Site = toml::from_str(&SITE.replace("URL", &server.url)).unwrap();
     let (ftp, operations) = (free_port(), free_port());
     let more = format!(

@@ -20,7 +20,7 @@ use symphony_tests::{
     },
     database::item,
     proxy::Proxy,
-    servers::{free_port, postgres::Postgres, rabbitmq::RabbitMq, trial},
+    servers::{free_port, postgres::Postgres, shared::VirtualHost, trial},
     symphony::{Symphony, Visitor, until},
 };
 
@@ -34,11 +34,11 @@ const STATES: i64 = 60;
 pub(crate) fn trials() -> Vec<Trial> {
     vec![
         trial("order::managers_that_stop_die_and_freeze_store_every_state_in_order", &programs(&[]), || {
-            let (rabbitmq, postgres) = (RabbitMq::started(), Postgres::start());
+            let (rabbitmq, postgres) = (VirtualHost::take(), Postgres::start());
             block_on(faults(&rabbitmq.url(), &postgres.create_database()));
         }),
         trial("order::a_manager_that_stores_nothing_for_long_is_not_taken_for_dead", &programs(&[]), || {
-            let (rabbitmq, postgres) = (RabbitMq::started(), Postgres::start());
+            let (rabbitmq, postgres) = (VirtualHost::take(), Postgres::start());
             block_on(stalled(&rabbitmq.url(), &postgres.create_database()));
         }),
     ]

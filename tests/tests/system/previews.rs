@@ -7,11 +7,7 @@ use symphony_tests::{
     cluster::{Cluster, TOKEN, until_ready},
     contract::block_on,
     fleet::shop::Shop,
-    servers::{
-        free_port,
-        rabbitmq::{self, RabbitMq},
-        trial,
-    },
+    servers::{free_port, rabbitmq, shared::VirtualHost, trial},
     symphony::{Visitor, until},
 };
 
@@ -19,7 +15,7 @@ use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
     vec![trial("previews::a_scraper_reads_them_for_managers_alone", rabbitmq::PROGRAMS, || {
-        let rabbitmq = RabbitMq::started();
+        let rabbitmq = VirtualHost::take();
         block_on(a_scraper_reads_them(&rabbitmq.url()));
     })]
 }

@@ -12,7 +12,8 @@ use symphony_tests::{
         certificates::Certificates,
         free_port,
         postgres::{self, Postgres},
-        rabbitmq::{self, RabbitMq},
+        rabbitmq,
+        shared::VirtualHost,
         smtp::SmtpServer,
         trial,
         vsftpd::Vsftpd,
@@ -33,7 +34,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 
 async fn no_filter_shows_a_secret() {
     let certificates = Certificates::new();
-    let (postgres, broker, ftp) = (Postgres::start(), RabbitMq::started(), Vsftpd::start());
+    let (postgres, broker, ftp) = (Postgres::start(), VirtualHost::take(), Vsftpd::start());
     // The server offers authentication only over TLS.
     let smtp = SmtpServer::start_with_tls(&certificates.good());
     let shop_address = format!("127.0.0.1:{}", free_port());
