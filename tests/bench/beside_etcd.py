@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Measures failover and idle cost of three `symphony node` processes, and of three etcd servers with the same timing.
 
 A trial kills the leader with SIGKILL, and asks the others over HTTP until one of them leads. All runs on loopback.
@@ -21,6 +21,8 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from pathlib import Path
+
+from table import MISSING, figure, markdown
 
 NODES = (1, 2, 3)
 PATIENCE_S = 60
@@ -233,7 +235,8 @@ class Etcd(Cluster):
         return "leader" in self.status(node)
 
 
-def measure(cluster: Cluster, trials: int) -> None:
+def measure(cluster: Cluster, trials: int) -> dict[str, str]:
+    """Returns the cells of a column, by the names of their rows."""
     try:
         for node in NODES:
             cluster.start(node)
@@ -247,11 +250,15 @@ def measure(cluster: Cluster, trials: int) -> None:
     finally:
         for node in list(cluster.processes):
             cluster.kill(node)
-    print(type(cluster).__name__)
-    print(f"  failover   {statistics.median(times):.0f} ms median, {max(times):.0f} ms longest of {trials}")
-    if planned:
-        print(f"  switchover {statistics.median(planned):.0f} ms median, {max(planned):.0f} ms longest of {trials}")
-    print(f"  idle node  {resident:.1f} MiB resident, {anonymous:.1f} MiB anonymous, {processor:.1f} ms/s of a core")
+    return {
+        "failover, median": figure(statistics.median(times), "ms"),
+        "failover, longest": figure(max(times), "ms"),
+        "switchover, median": figure(statistics.median(planned), "ms") if planned else MISSING,
+        "switchover, longest": figure(max(planned, default=None), "ms"),
+        "resident memory of an idle node": figure(resident, "MiB"),
+        "of that, not mapped from files": figure(anonymous, "MiB"),
+        "processor time of an idle node in each second": figure(processor, "ms"),
+    }
 
 
 def main() -> None:
@@ -261,10 +268,20 @@ def main() -> None:
     parser.add_argument("--trials", type=int, default=50, help="leaders to kill (default: 50)")
     parser.add_argument("--timeout-ms", type=int, default=250, help="shortest election timeout (default: 250)")
     options = parser.parse_args()
-    for kind, program in ((Symphony, options.symphony), (Etcd, options.etcd), (SymphonyExec, options.symphony)):
-        if program:
-            with tempfile.TemporaryDirectory() as folder:
-                measure(kind(program, Path(folder), options.timeout_ms), options.trials)
+    clusters: dict[str, tuple[Callable[[Path, Path, int], Cluster], Path]] = {
+        "`symphony node`": (Symphony, options.symphony),
+        "`symphony exec`": (SymphonyExec, options.symphony),
+    }
+    if options.etcd:
+        version = subprocess.check_output([options.etcd, "--version"], text=True).split()[2]
+        clusters[f"etcd {version}"] = (Etcd, options.etcd)
+
+    columns = []
+    for kind, program in clusters.values():
+        with tempfile.TemporaryDirectory() as folder:
+            columns.append(measure(kind(program, Path(folder), options.timeout_ms), options.trials))
+    rows = [[name, *(column[name] for column in columns)] for name in columns[0]]
+    print(markdown([[f"{options.trials} trials", *clusters], *rows]))
 
 
 if __name__ == "__main__":

@@ -1,58 +1,118 @@
-#!/usr/bin/env python3
-"""Measures what a scheduled check of an unchanged product costs `symphony serve`: `tests/bench/checks.py PROGRAM...`.
+#!/usr/bin/env -S python3 -B
+"""Measures what a scheduled check of an unchanged product costs `symphony serve`, beside changedetection.io.
 
-Each program checks 30 and then 300 products, ten at each shop, every 20 s. The costs include those of being idle.
+Each program checks products with small pages every 20 s, ten at each shop. The costs include those of being idle.
+The ratio is that of the processor time to the first row's.
 """
 
-import re
+import argparse
+import json
+import os
+import subprocess
 import sys
 import time
+from collections.abc import Callable
 from contextlib import ExitStack
-from os import sysconf
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
+from processes import counter, folder_on_disk, processor_seconds, start
+from table import Row, figure, markdown
+from waiting import free_port, wait_for
 from watchlist import requested_paths, start_shop, track
 
 COUNTS = [30, 300]
 PRODUCTS_PER_SHOP = 10
 EVERY_SECONDS = 20
-ROUNDS = 3
+
+# Starts a program with this many products of these shops, waits for their first checks, and returns its process id.
+Tracker = Callable[[list[str], int, ExitStack], int]
 
 
-def counters(process: int) -> dict[str, float]:
-    folder = Path(f"/proc/{process}")
-    ticks = sum(map(int, (folder / "stat").read_text().rpartition(")")[2].split()[11:13]))
-    written = dict(re.findall(r"(\w+): (\d+)", (folder / "io").read_text()))["write_bytes"]
-    return {
-        "checks": sum(path != "/robots.txt" for path in requested_paths),
-        "KB written": int(written) / 1000,
-        "requests": len(requested_paths),
-        "ms of processor time": ticks * 1000 / sysconf("SC_CLK_TCK"),
-    }
+@dataclass
+class Usage:
+    checks: int
+    requests: float
+    written_kb: float
+    processor_ms: float
 
 
-def cost_of_a_check(program: Path, count: int) -> dict[str, float]:
+def usage(process: int) -> Usage:
+    checks = sum(path != "/robots.txt" for path in requested_paths)
+    written_kb = counter(process, "write_bytes") / 1000
+    return Usage(checks, len(requested_paths), written_kb, processor_seconds(process) * 1000)
+
+
+def start_symphony(program: Path, shops: list[str], count: int, stack: ExitStack) -> int:
+    return track(program, shops, count, {"every": f"{EVERY_SECONDS}s"}, stack).process
+
+
+def start_changedetection(program: Path, shops: list[str], count: int, stack: ExitStack) -> int:
+    interval = {"weeks": None, "days": None, "hours": None, "minutes": None, "seconds": EVERY_SECONDS}
+    settings = {"processor": "restock_diff", "time_between_check": interval, "time_between_check_use_default": False}
+    watches = []
+    for number in range(count):
+        watches += ["-u", f"{shops[number % len(shops)]}/{number}", f"-u{number}", json.dumps(settings)]
+    variables = ["DISABLE_VERSION_CHECK=yes", "ALLOW_IANA_RESTRICTED_ADDRESSES=true"]
+    options = ["-d", ".", "-h", "127.0.0.1", "-p", str(free_port()), "-l", "ERROR"]
+
+    requested_paths.clear()
+    process = start(stack, folder_on_disk(stack), "env", *variables, program, *options, *watches)
+    wait_for("the first checks", lambda: len(set(requested_paths)) >= count, seconds=300)
+    return process.pid
+
+
+def cost_of_a_check(tracker: Tracker, count: int, rounds: int) -> Usage:
     with ExitStack() as stack:
-        shops = [start_shop(number) for number in range(count // PRODUCTS_PER_SHOP)]
-        serve = track(program, shops, count, {"every": f"{EVERY_SECONDS}s"}, stack)
+        process = tracker([start_shop(number) for number in range(count // PRODUCTS_PER_SHOP)], count, stack)
         time.sleep(EVERY_SECONDS / 2)
-        before = counters(serve.process)
-        time.sleep(ROUNDS * EVERY_SECONDS)
-        used = {name: value - before[name] for name, value in counters(serve.process).items()}
-    checks = used.pop("checks")
-    return {name: value / checks for name, value in used.items()}
+        before = usage(process)
+        time.sleep(rounds * EVERY_SECONDS)
+        after = usage(process)
+
+    checks = after.checks - before.checks
+    assert checks > count * rounds / 2, f"only {checks} checks of {count} products in {rounds} rounds"
+    return Usage(
+        checks=1,
+        requests=(after.requests - before.requests) / checks,
+        written_kb=(after.written_kb - before.written_kb) / checks,
+        processor_ms=(after.processor_ms - before.processor_ms) / checks,
+    )
 
 
-def main(programs: list[Path]) -> None:
-    first: dict[str, float] = {}
-    print("Each check, and in brackets its ratio to the first line:")
-    for program in programs:
-        for count in COUNTS:
-            cost = cost_of_a_check(program.resolve(), count)
-            first = first or cost
-            figures = [f"{value:.2f} {name} ({value / first[name]:.2f})" for name, value in cost.items() if first[name]]
-            print(f"{program}, {count} products: {', '.join(figures)}", flush=True)
+def isolate() -> None:
+    """Runs this script again in a network namespace, so that the peer cannot call other hosts."""
+    if "CHECKS_ISOLATED" not in os.environ:
+        command = ["unshare", "--map-root-user", "--net", sys.executable, "-B", *sys.argv]
+        os.execvpe(command[0], command, os.environ | {"CHECKS_ISOLATED": "1"})
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("symphony", type=Path, nargs="+", help="one or more builds of the program symphony")
+    parser.add_argument("--changedetection", type=Path, help="the program changedetection.io")
+    parser.add_argument("--rounds", type=int, default=3, help="checks of each product that count (default: 3)")
+    options = parser.parse_args()
+
+    cases: list[tuple[str, Tracker, int]] = []
+    for program in options.symphony:
+        name = str(program) if len(options.symphony) > 1 else "`symphony serve`"
+        cases += [(name, partial(start_symphony, program.resolve()), count) for count in COUNTS]
+    if options.changedetection:
+        isolate()
+        version = subprocess.check_output([options.changedetection, "--version"], text=True).split()[-1]
+        peer = partial(start_changedetection, options.changedetection.absolute())
+        cases.append((f"changedetection.io {version}", peer, COUNTS[0]))
+
+    costs = [cost_of_a_check(tracker, count, options.rounds) for _, tracker, count in cases]
+    table: list[Row] = [["each check by", "products", "written to disk", "requests", "processor time", "ratio"]]
+    for (name, _, count), cost in zip(cases, costs, strict=True):
+        figures = [figure(cost.written_kb, "KB"), f"{cost.requests:.2f}", figure(cost.processor_ms, "ms")]
+        table.append([name, str(count), *figures, f"{cost.processor_ms / costs[0].processor_ms:.2f}"])
+    print(markdown(table))
 
 
 if __name__ == "__main__":
-    main([Path(argument) for argument in sys.argv[1:]] or sys.exit(__doc__))
+    main()

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Times the pages of `symphony serve` with many tracked products: `tests/bench/watchlist.py PROGRAM [PRODUCTS]`.
 
 Each product is at three of 30 shops, and has had a real check. The ratios are those to a page of 50 items in the API.
@@ -6,9 +6,7 @@ Each product is at three of 30 shops, and has had a real check. The ratios are t
 
 import json
 import statistics
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 from contextlib import ExitStack
@@ -17,6 +15,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from idle import fetch
+from processes import folder_on_disk, start
+from table import Row, figure, markdown
 from waiting import free_port, wait_for
 
 SHOPS = 30
@@ -63,20 +63,18 @@ class Serve:
 
 def track(program: Path, shops: list[str], count: int, settings: dict[str, str], stack: ExitStack) -> Serve:
     """Starts `serve`, adds products with these settings, and waits for their first checks."""
-    # /tmp may be in memory, where writes are not counted.
-    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=program.parent)))
+    folder = folder_on_disk(stack)
     address = f"127.0.0.1:{free_port()}"
     url = f"http://{address}"
     options = ["--listen", address, "--private-network", "--set=manager.listen=127.0.0.1:0"]
-    process = stack.enter_context(subprocess.Popen([program, "serve", *options], cwd=folder, stdout=subprocess.DEVNULL))
-    stack.callback(process.kill)
+    process = start(stack, folder, program, "serve", *options)
     wait_for("serve", lambda: fetch(f"{url}/leader"), despite=[OSError])
     token = (folder / "symphony-data/api.token").read_text()
 
     sites = [{"start": [f"{shops[number % len(shops)]}/{number}"], "products_only": True} for number in range(count)]
     wanted = [{"site": site | settings, "rule": {"per_product": True, "target": "30 EUR"}} for site in sites]
-    for start in range(0, count, IMPORTED_AT_ONCE):
-        report = json.loads(fetch(f"{url}/v1/imports", token, {"sites": wanted[start : start + IMPORTED_AT_ONCE]}))
+    for first in range(0, count, IMPORTED_AT_ONCE):
+        report = json.loads(fetch(f"{url}/v1/imports", token, {"sites": wanted[first : first + IMPORTED_AT_ONCE]}))
 
     def is_checked() -> bool:
         time.sleep(2)
@@ -100,10 +98,19 @@ def main(program: Path, count: int, stack: ExitStack) -> None:
     serve = track(program, [start_shop(number) for number in range(SHOPS)], count, {}, stack)
     url, token = serve.url, serve.token
     plain_ms = median_ms(f"{url}/v1/items", token)
-    product = f"/app/products/{serve.first_name}"
-    for path in ["/app/", "/app/watchlist?show=deals", "/v1/watchlist", product, "/app/changes", "/app/compare"]:
+    pages = {
+        "the watchlist": "/app/",
+        "its deals": "/app/watchlist?show=deals",
+        "`/v1/watchlist`": "/v1/watchlist",
+        "a product": f"/app/products/{serve.first_name}",
+        "Changes": "/app/changes",
+        "Compare": "/app/compare",
+    }
+    table: list[Row] = [[f"{count:,} products", "time", "in pages of `/v1/items`"]]
+    for name, path in pages.items():
         own_ms = median_ms(url + path, token)
-        print(f"{path:40}{own_ms:7.1f} ms {own_ms / plain_ms:6.1f} pages of items")
+        table.append([name, figure(own_ms, "ms"), figure(own_ms / plain_ms)])
+    print(markdown(table))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import argparse
 import itertools
 import os
 import random
+import shutil
 import statistics
 import subprocess
 import tempfile
@@ -17,6 +18,7 @@ from pathlib import Path
 from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 
 from lan import HOSTS, IPV4, Client, Holders, Lan, configure, isolate, node, until
+from table import MISSING, figure, markdown
 
 # Time for a repaired host to take part again.
 SETTLE_S = 4
@@ -68,7 +70,9 @@ def main() -> None:
     isolate()
     lan, holders, client = Lan(), Holders(), Client(IPV4, timeout_s=0.01, pause_s=0.002)
 
-    def measure(name: str, hosts: tuple[int, ...], command: Callable[[int], list[str]]) -> None:
+    def measure(name: str, hosts: tuple[int, ...], command: Callable[[int], list[str]]) -> dict[str, str]:
+        """Returns the cells of a column, by the names of the faults."""
+
         def start(host: int) -> None:
             lan.start(host, *command(host))
 
@@ -80,23 +84,30 @@ def main() -> None:
         }
         if name == "Symphony":
             switchover = [program, "switchover", "--url=http://192.0.2.3:8090"]
-            faults["switchover"] = (lambda _: subprocess.run(switchover, check=True, capture_output=True), str)
+            faults["asked to switch over"] = (lambda _: subprocess.check_output(switchover), str)
         for host in hosts:
             start(host)
-        print(name)
+        cells = {}
         for fault, steps in faults.items():
             outages, doubled = zip(*(trial(client, holders, *steps) for _ in range(options.trials)), strict=True)
-            times = f"{statistics.median(outages):5.0f} ms median, {max(outages):5.0f} ms longest"
-            print(f"  {fault:11}{times}; on two hosts in {sum(doubled)} of {options.trials}", flush=True)
+            cells[fault] = figure(statistics.median(outages), "ms")
+            if any(doubled):
+                cells[fault] += f"; on two hosts in {sum(doubled)} of {options.trials} trials"
         for host in hosts:
             lan.end(host, SIGTERM)
+        return cells
 
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         configure(program, timeout_s=3)
         Path("keepalived.conf").write_text(KEEPALIVED)
-        measure("Symphony", HOSTS, lambda host: node(program, host))
-        measure("keepalived", HOSTS[:2], keepalived)
+        columns = {"Symphony": measure("Symphony", HOSTS, lambda host: node(program, host))}
+        if shutil.which("keepalived"):
+            version = subprocess.check_output(["keepalived", "--version"], stderr=subprocess.STDOUT, text=True)
+            name = f"keepalived {version.split()[1].removeprefix('v')}"
+            columns[name] = measure(name, HOSTS[:2], keepalived)
+    rows = [[fault, *(cells.get(fault, MISSING) for cells in columns.values())] for fault in columns["Symphony"]]
+    print(markdown([["the holder of the address is…", *columns], *rows]))
 
 
 if __name__ == "__main__":

@@ -1,19 +1,15 @@
 """A pipeline whose roles are separate processes. Each can run another build of the program."""
 
-import glob
 import http.client
 import http.server
 import json
-import os
-import shutil
-import signal
 import sqlite3
 import subprocess
-import tempfile
 import threading
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+from postgres_server import postgres_url
 from waiting import DEADLINE, free_port, wait_for
 
 TOKEN = "a-token-for-these-tests"
@@ -68,24 +64,8 @@ class Postgres:
 @contextmanager
 def postgres():
     """Runs a server with an empty database."""
-    path = os.pathsep.join([os.environ["PATH"], *glob.glob("/usr/lib/postgresql/*/bin")])
-    initdb, server = (shutil.which(name, path=path) for name in ("initdb", "postgres"))
-    assert initdb and server, "PostgreSQL is not installed"
-    # PostgreSQL refuses to run as root.
-    user, port = "nobody" if os.geteuid() == 0 else None, free_port()
-    with tempfile.TemporaryDirectory() as folder:
-        if user:
-            shutil.chown(folder, user)
-        quiet = {"user": user, "cwd": folder, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        subprocess.run([initdb, "-D", "data", "-U", "symphony", "-E", "UTF8", "-N", "--locale=C"], check=True, **quiet)
-        arguments = [server, "-D", "data", "-h", "127.0.0.1", "-p", str(port), "-k", folder]
-        with subprocess.Popen(arguments, **quiet) as process:
-            try:
-                url = f"postgres://symphony@127.0.0.1:{port}/postgres"
-                wait_for("PostgreSQL", lambda: subprocess.call(["pg_isready", "-qd", url]) == 0)
-                yield Postgres(url)
-            finally:
-                process.send_signal(signal.SIGQUIT)
+    with postgres_url() as url:
+        yield Postgres(url)
 
 
 class Shop(http.server.BaseHTTPRequestHandler):

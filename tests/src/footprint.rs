@@ -5,7 +5,6 @@ mod table;
 
 use std::{
     error::Error,
-    fs,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -16,9 +15,6 @@ use image::{Image, output};
 pub use table::Table;
 
 const NODE_MCU: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../node-mcu");
-
-/// The page with the table of the memory of a node.
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/performance.md");
 
 /// A processor, with the programs and the emulated machine for it.
 struct MeasuredBoard {
@@ -115,6 +111,8 @@ pub struct Measurement {
     /// Code and texts of the whole C library.
     c_code: u64,
     c_run: CRun,
+    /// Rows of a table with the RAM and the state of a node for each `PEERS_MAX`. They are the same on all processors.
+    capacities: [String; 4],
 }
 
 /// The output of `measure.c`.
@@ -188,11 +186,7 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
         return Err("the search for panics does not find the one in footprint-control".into());
     }
     let Run { memory, stack, build: built, handle, refuse } = run(board, &folder.join("footprint-measure"))?;
-    let rows = memory.map(|[peers_max, node, state]| format!("| {peers_max} | {node} | {state} |"));
-    let page = fs::read_to_string(PAGE)?;
-    if !rows.iter().all(|row| page.contains(row)) {
-        return Err(format!("docs/performance.md should have these rows:\n{}", rows.join("\n")).into());
-    }
+    let capacities = memory.map(|[peers_max, node, state]| format!("| {peers_max} | {node} | {state} |"));
     let [_, _, [4, node, state], _] = memory else { return Err("a node with 4 peers is not measured".into()) };
     let (archive, c_run) = measure_c_library(board)?;
     Ok(Measurement {
@@ -211,6 +205,7 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
         refuse: refuse.instructions(board.timer_hz),
         c_code: archive.code,
         c_run,
+        capacities,
     })
 }
 

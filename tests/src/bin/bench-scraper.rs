@@ -1,9 +1,15 @@
 //! Measures the time of a full pass and the memory of a large run, beside another build of the program.
 
-use std::{fs, path::Path, process::ExitCode, time::Duration};
+use std::{
+    fs,
+    path::Path,
+    process::ExitCode,
+    thread,
+    time::{Duration, Instant},
+};
 
 use clap::Parser;
-use serde_json::Value;
+use serde_json::{Value, json};
 use symphony_tests::{
     servers::{free_port, process::status_figure, wait_until},
     symphony::{PATIENCE, Stand, Symphony},
@@ -12,9 +18,15 @@ use symphony_tests::{
 /// Longest run.
 const RUN_TIME_MAX: Duration = Duration::from_secs(3600);
 
+/// Time between two readings of the peak memory. A later peak than the last reading is missed.
+const SAMPLE_EVERY: Duration = Duration::from_millis(20);
+
 /// Measures the time of a full pass and the memory of a large run, beside another build of the program.
 #[derive(Parser)]
 struct Arguments {
+    /// Measure this build of `symphony` instead of the one of this checkout.
+    #[arg(long)]
+    program: Option<String>,
     /// Another build of `symphony`, such as an earlier release.
     #[arg(long, value_name = "PROGRAM")]
     beside: Option<String>,
@@ -27,6 +39,9 @@ struct Arguments {
     /// Items of the large run, which reads the lists of the demonstration shop.
     #[arg(long, default_value_t = 500_000)]
     items: usize,
+    /// Print one JSON object instead of lines.
+    #[arg(long, conflicts_with = "beside")]
+    json: bool,
 }
 
 fn main() -> ExitCode {
@@ -34,10 +49,11 @@ fn main() -> ExitCode {
     if Stand::is_for_program() {
         return symphony::main();
     }
-    let Arguments { beside, pages, rounds, items } = Arguments::parse();
+    let Arguments { program, beside, pages, rounds, items, json } = Arguments::parse();
     let stand = Stand::new();
-    let beside = beside.map(|path| fs::canonicalize(path).expect("the other program").display().to_string());
-    let programs: Vec<_> = std::iter::once(stand.program()).chain(beside).collect();
+    let absolute = |path| fs::canonicalize(path).expect("the program").display().to_string();
+    let program = program.map_or_else(|| stand.program(), absolute);
+    let programs: Vec<_> = std::iter::once(program).chain(beside.map(absolute)).collect();
 
     let rounds: Vec<Vec<f64>> =
         (0..rounds.max(1)).map(|_| programs.iter().map(|it| pass(it, pages)).collect()).collect();
@@ -46,9 +62,13 @@ fn main() -> ExitCode {
         seconds.sort_by(f64::total_cmp);
         seconds[seconds.len() / 2]
     };
-    print(&format!("dev --once, {pages} product pages"), "s", (0..programs.len()).map(median));
-
     let runs: Vec<_> = programs.iter().map(|program| large_run(program, &stand.program(), items)).collect();
+    if json {
+        println!("{}", json!({"pages": pages, "seconds": median(0), "items": items, "memory": runs[0].memory}));
+        return ExitCode::SUCCESS;
+    }
+
+    print(&format!("dev --once, {pages} product pages"), "s", (0..programs.len()).map(median));
     print(&format!("peak memory, {items} items"), "MB", runs.iter().map(|run| run.memory / 1e6));
     print("peak memory for each byte of the reports", "bytes", runs.iter().map(|run| run.memory / run.reports));
     print("largest file of the reports", "MB", runs.iter().map(|run| run.largest / 1e6));
@@ -114,11 +134,12 @@ fn large_run(program: &str, own: &str, items: usize) -> Sizes {
 
     let mut scraper = Symphony::start(program, folder.path(), "scraper", ["scraper", "--once"], &[]);
     let mut memory = 0.0;
-    let has_ended = wait_until(RUN_TIME_MAX, || {
+    let begun = Instant::now();
+    while scraper.is_running() {
+        assert!(begun.elapsed() < RUN_TIME_MAX, "{}", scraper.log());
         memory = status_figure(scraper.id(), "VmHWM").map_or(memory, |kib| kib as f64 * 1024.0);
-        !scraper.is_running()
-    });
-    assert!(has_ended, "{}", scraper.log());
+        thread::sleep(SAMPLE_EVERY);
+    }
     scraper.succeed();
     assert!(scraper.log().contains(&format!(" items_new={items} ")), "{}", scraper.log());
     let sizes = file_sizes(&folder.path().join("ftp"));

@@ -4,7 +4,13 @@ use std::{fs, process::ExitCode, time::Duration};
 
 use clap::Parser;
 use symphony_adapters::descriptors;
-use symphony_tests::{cluster::programs, fleet::bench::measure, servers::missing, symphony::Stand};
+use symphony_tests::{
+    cluster::programs,
+    contract::block_on,
+    fleet::bench::{measure, unchanged},
+    servers::missing,
+    symphony::Stand,
+};
 
 /// Measures many sites that are each due every hour, and what further scrapers add.
 #[derive(Parser)]
@@ -21,6 +27,12 @@ struct Arguments {
     /// Fail if a target is missed. Use this only on an idle machine.
     #[arg(long)]
     check: bool,
+    /// Print one JSON object instead of lines.
+    #[arg(long)]
+    json: bool,
+    /// Measure only the rate of unchanged runs.
+    #[arg(long, conflicts_with_all = ["sites", "check", "json"])]
+    unchanged: bool,
 }
 
 fn main() -> ExitCode {
@@ -37,9 +49,19 @@ fn main() -> ExitCode {
     descriptors::raise_limit();
     let other = arguments.program.map(|path| fs::canonicalize(path).expect("the program").display().to_string());
     let (program, watch) = (other.unwrap_or_else(|| stand.program()), Duration::from_secs(arguments.seconds));
-    let lines = symphony_tests::contract::block_on(measure(&program, arguments.sites.max(1), watch)).lines();
-    for (line, is_met) in &lines {
-        println!("{line}{}", if *is_met { "" } else { ": missed" });
+    if arguments.unchanged {
+        println!("unchanged runs: {:.0} a second", block_on(unchanged(&program, watch)));
+        return ExitCode::SUCCESS;
+    }
+
+    let figures = block_on(measure(&program, arguments.sites.max(1), watch));
+    let lines = figures.lines();
+    if arguments.json {
+        println!("{}", serde_json::to_string(&figures).expect("JSON"));
+    } else {
+        for (line, is_met) in &lines {
+            println!("{line}{}", if *is_met { "" } else { ": missed" });
+        }
     }
     if !arguments.check || lines.iter().all(|(_, is_met)| *is_met) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -49,8 +49,10 @@ pub struct Figures {
     pub page_ms: f64,
     /// Runs without a change that one scraper finishes in a second, until their results are stored.
     pub unchanged_per_s: f64,
-    /// Runs that one scraper, and three, finish in the same time against slow shops.
+    /// Runs that one scraper, and three, finish in `watched_s` against slow shops.
     pub slow_runs: [usize; 2],
+    /// Time for which each rate was watched.
+    pub watched_s: f64,
 }
 
 impl Figures {
@@ -90,7 +92,8 @@ impl Figures {
 pub async fn measure(program: &str, sites: usize, watch: Duration) -> Figures {
     let hourly = Box::pin(hourly(program, sites, watch)).await;
     let unchanged_per_s = Box::pin(unchanged(program, watch)).await;
-    Figures { unchanged_per_s, slow_runs: Box::pin(slow(program, watch)).await, ..hourly }
+    let slow_runs = Box::pin(slow(program, watch)).await;
+    Figures { unchanged_per_s, slow_runs, watched_s: watch.as_secs_f64(), ..hourly }
 }
 
 async fn hourly(program: &str, sites: usize, watch: Duration) -> Figures {
@@ -156,7 +159,8 @@ async fn hourly(program: &str, sites: usize, watch: Duration) -> Figures {
     }
 }
 
-async fn unchanged(program: &str, watch: Duration) -> f64 {
+/// Returns the runs without a change that one scraper finishes in a second.
+pub async fn unchanged(program: &str, watch: Duration) -> f64 {
     let mut fleet = Fleet::start(program, 1, 1).await;
     let (_, leader) = fleet.leader().await;
     let mut shops = Vec::new();

@@ -1,4 +1,4 @@
-//! The table of measurements in `docs/performance.md`.
+//! The tables of measurements in `docs/performance.md`.
 
 use std::{error::Error, fmt};
 
@@ -31,7 +31,7 @@ const ROWS: [Row; 14] = [
     ("C library: stack of later calls", |measured| measured.c_run.stack),
 ];
 
-/// A table with a column for each processor.
+/// A table with a column for each processor, and one with a row for each capacity of a node.
 #[derive(Debug)]
 pub struct Table<'a>(pub &'a [Measurement]);
 
@@ -43,7 +43,9 @@ impl fmt::Display for Table<'_> {
             let values: Vec<_> = self.0.iter().map(|measured| group_digits(value(measured))).collect();
             writeln!(f, "| {name} | {} |", values.join(" | "))?;
         }
-        Ok(())
+
+        writeln!(f, "\n| `PEERS_MAX` | node in RAM | state in flash |\n|---|---|---|")?;
+        self.0.first().iter().flat_map(|measured| &measured.capacities).try_for_each(|row| writeln!(f, "{row}"))
     }
 }
 
@@ -56,7 +58,9 @@ impl Table<'_> {
         let table = page.split_once(BEGIN).and_then(|(_, after)| after.split_once(END));
         let (table, _) = table.ok_or_else(|| format!("no table between {BEGIN} and {END}"))?;
         let measured = self.to_string();
-        let is_equal = table.trim().lines().count() == measured.lines().count()
+        let has_capacities = self.0.iter().flat_map(|measured| &measured.capacities).all(|row| table.contains(row));
+        let is_equal = has_capacities
+            && table.trim().lines().count() == measured.lines().count()
             && table.trim().lines().zip(measured.lines()).all(|(line, measured)| agree(line, measured));
         if is_equal { Ok(()) } else { Err(format!("the table should be\n{measured}").into()) }
     }

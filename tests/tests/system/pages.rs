@@ -65,7 +65,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/floating.md", "", Scripts(&["tests/debian/package"])),
     ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
-    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput", ".ci/steps/simulate"])),
+    ("docs/performance.md", "", Scripts(&[".ci/steps/throughput"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/serve.md", "With Docker", Scripts(&["tests/compose/serve"])),
     ("docs/serve.md", "With Debian", Scripts(&["tests/debian/package"])),
