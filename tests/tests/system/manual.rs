@@ -69,7 +69,8 @@ fn take_the_manual_to_the_database(folder: &Path) {
     let pages = files.filter(|file| file.path().extension().is_some_and(|extension| extension == "html")).count();
     assert!(pages > 1000 && expected.len() == pages, "{pages} files, {} reachable", expected.len());
     let server = ManualServer::start(folder);
-    let (broker, postgres) = (VirtualHost::take(), Postgres::start());
+    let broker = VirtualHost::take();
+    let postgres = Postgres::start();
     let site: config::Site = toml::from_str(&SITE.replace("URL", &server.url)).unwrap();
     let (ftp, operations) = (free_port(), free_port());
     let more = format!(

@@ -34,11 +34,13 @@ const STATES: i64 = 60;
 pub(crate) fn trials() -> Vec<Trial> {
     vec![
         trial("order::managers_that_stop_die_and_freeze_store_every_state_in_order", &programs(&[]), || {
-            let (rabbitmq, postgres) = (VirtualHost::take(), Postgres::start());
+            let rabbitmq = VirtualHost::take();
+            let postgres = Postgres::start();
             block_on(faults(&rabbitmq.url(), &postgres.create_database()));
         }),
         trial("order::a_manager_that_stores_nothing_for_long_is_not_taken_for_dead", &programs(&[]), || {
-            let (rabbitmq, postgres) = (VirtualHost::take(), Postgres::start());
+            let rabbitmq = VirtualHost::take();
+            let postgres = Postgres::start();
             block_on(stalled(&rabbitmq.url(), &postgres.create_database()));
         }),
     ]

@@ -34,7 +34,9 @@ pub(crate) fn trials() -> Vec<Trial> {
 
 async fn no_filter_shows_a_secret() {
     let certificates = Certificates::new();
-    let (postgres, broker, ftp) = (Postgres::start(), VirtualHost::take(), Vsftpd::start());
+    let postgres = Postgres::start();
+    let broker = VirtualHost::take();
+    let ftp = Vsftpd::start();
     // The server offers authentication only over TLS.
     let smtp = SmtpServer::start_with_tls(&certificates.good());
     let shop_address = format!("127.0.0.1:{}", free_port());

@@ -133,7 +133,9 @@ async fn reports_need_no_ftp_server() {
 async fn it_moves_to_other_servers() {
     let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let [folder, second, third] = folders.each_ref().map(tempfile::TempDir::path);
-    let (postgres, broker, ftp) = (Postgres::start(), VirtualHost::take(), FileServer::own(PROGRAM));
+    let postgres = Postgres::start();
+    let broker = VirtualHost::take();
+    let ftp = FileServer::own(PROGRAM);
     let ((_shop, shop), serve) = (shop(folder).await, Serve::start(folder, &[]));
     let before = fill(&serve, &shop).await;
     let url = postgres.create_database();
