@@ -57,7 +57,7 @@ pub(crate) struct PageDigest {
 }
 
 impl PageDigest {
-    /// FNV takes a seventh of the time to read a real page, so it is computed only `for_former_cache`.
+    /// FNV takes an eighth of the time to read a real page, so it is computed only `for_former_cache`.
     pub(crate) fn new(body: &[u8], content: &PageContent, for_former_cache: bool) -> Self {
         Self {
             checksum: Some((body.len() as u64) << 32 | u64::from(crc32fast::hash(body))),
