@@ -1,10 +1,13 @@
 //! What the runs of one scraper share: robots.txt and connections.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use axum::{
-    http::{StatusCode, header},
-    response::IntoResponse as _,
+    http::{HeaderMap, StatusCode, header},
+    response::{IntoResponse as _, Response},
 };
 use symphony::{
     config,
@@ -18,7 +21,12 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::{PATIENCE, automatic::product, recorder::Folder, tracked::Tracked};
+use crate::{
+    PATIENCE,
+    automatic::{product, sitemap},
+    recorder::Folder,
+    tracked::Tracked,
+};
 
 /// Lets one scraper read a site until at least three runs have ended.
 async fn three_runs(tracked: &Tracked) {
@@ -52,6 +60,35 @@ async fn robots_txt_is_kept_unless_it_is_refused_sets_a_cookie_or_excludes_the_s
         three_runs(&tracked).await;
         assert_eq!(tracked.site.hits("/robots.txt").len() == 1, is_kept, "{status} {cookie:?} {rules}");
     }
+}
+
+#[tokio::test]
+async fn sitemaps_that_are_split_renamed_or_added_count_in_the_next_run() {
+    for (later, first_part, second_part) in [
+        ("Sitemap: /1.xml\nSitemap: /2.xml", &["/a"][..], &["/b", "/c"][..]),
+        ("Sitemap: /2.xml", &[], &["/a", "/b", "/c"]),
+        ("Sitemap: /1.xml\nSitemap: /2.xml", &["/a", "/b"], &["/c"]),
+    ] {
+        let listing = |paths: &[&str]| sitemap(&Vec::from_iter(paths.iter().map(|path| (*path, ""))));
+        let tracked = Tracked::new("").await;
+        let site = &tracked.site;
+        site.page("/", "<h1>Welcome</h1>").page("/2.xml", listing(second_part));
+        site.page("/a", product("a", "1")).page("/b", product("b", "2")).page("/c", product("c", "3"));
+        site.handle("/robots.txt", first_and_later("Sitemap: /1.xml".to_owned(), later.to_owned()));
+        site.handle("/1.xml", first_and_later(listing(&["/a", "/b"]), listing(first_part)));
+
+        three_runs(&tracked).await;
+
+        assert_eq!(tracked.stored(), ["a 1.00", "b 2.00", "c 3.00"], "{first_part:?}");
+        assert_eq!(tracked.broker.items().len(), 3, "{first_part:?}: no product was gone in between");
+        assert!(site.hits("/robots.txt").len() <= site.hits("/").len() + 1, "one request for each run");
+    }
+}
+
+/// Returns a handler that gives one answer to its first request, and another to all later ones.
+fn first_and_later(first: String, later: String) -> impl Fn(&HeaderMap) -> Response {
+    let first = Mutex::new(Some(first));
+    move |_| first.lock().unwrap().take().unwrap_or_else(|| later.clone()).into_response()
 }
 
 #[tokio::test]

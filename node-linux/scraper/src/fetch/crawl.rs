@@ -260,6 +260,9 @@ impl<'a> Crawl<'a> {
             }
         }
         let joined = self.visiting.join_next().await;
+        if let Some(Ok(visit)) = &joined {
+            self.renew_robots_for_search(visit).await;
+        }
         self.statistics.pages_left_out = self.frontier.len() as u64;
         joined
     }

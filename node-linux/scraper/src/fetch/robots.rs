@@ -39,23 +39,29 @@ impl SiteRobots {
         Self { hosts, settings, used: Mutex::default() }
     }
 
+    /// Returns the key of the rules for `url`, and notes that this run uses them.
+    fn use_key(&self, url: &Url) -> Hash128 {
+        let key = Hash128::digest(&(self.settings, origin(url)));
+        self.used.lock().unwrap_or_else(PoisonError::into_inner).insert(key);
+        key
+    }
+
+    /// Returns rules from the cache, if they allow `url`. An old copy may allow the first page, but never refuse it.
+    fn kept(&self, url: &Url) -> Option<Arc<Rules>> {
+        self.hosts.robots(self.use_key(url), now_ms()).filter(|rules| rules.allow(url))
+    }
+
     /// Removes the rules that this run has used from the cache.
     pub(super) fn forget(&self) {
         self.used.lock().unwrap_or_else(PoisonError::into_inner).drain().for_each(|key| self.hosts.forget_robots(key));
     }
 }
 
-/// Returns the rules for the origin of `url`. A 4xx status means that there are none. Returns the reason if they cannot
-/// be fetched: then nothing may be fetched from the origin in this run.
-pub(crate) async fn get(fetcher: &Fetcher, url: &Url, statistics: &mut Statistics) -> Result<Arc<Rules>, String> {
-    let SiteRobots { hosts, settings, used } = &*fetcher.robots;
-    let key = Hash128::digest(&(settings, origin(url)));
-    used.lock().unwrap_or_else(PoisonError::into_inner).insert(key);
-    // An old copy may allow the first page, but never refuse it.
-    if let Some(rules) = hosts.robots(key, now_ms()).filter(|rules| rules.allow(url)) {
-        return Ok(rules);
-    }
-
+/// Fetches the rules for the origin of `url`, and keeps them for later runs. A 4xx status means that there are none.
+/// Returns the reason if they cannot be fetched: then nothing may be fetched from the origin in this run.
+async fn fetch_and_keep(fetcher: &Fetcher, url: &Url, statistics: &mut Statistics) -> Result<Arc<Rules>, String> {
+    let hosts = &fetcher.robots.hosts;
+    let key = fetcher.robots.use_key(url);
     let rules = fetch(fetcher, url, statistics).await?.map(Arc::new);
     // A page may depend on a cookie that has come with robots.txt. Then every run must get that cookie.
     match rules.as_ref().filter(|_| fetcher.cookies.is_empty()) {

@@ -14,6 +14,7 @@ use crate::{
         client::{FetchOutcome, Resource},
         frontier::{Target, Via},
         sitemap::{self, Sitemap},
+        visit::{Visit, VisitOutcome},
     },
     hash::PageId,
     memory::{self, SMALL_ITEMS_MAX},
@@ -87,6 +88,22 @@ impl Crawl<'_> {
         self.context.plan.explores() && (target.via == Via::Start || !self.exploration.has_products)
     }
 
+    /// Returns whether a start page stands for itself. The URL of a product tracks that page, also while it shows an error.
+    fn is_item_page(&self, start: &Target, content: &PageContent) -> bool {
+        content.has_items() || self.history.item_pages.contains(&start.page_id)
+    }
+
+    /// Fetches robots.txt if the search begins with this visit. A copy from an earlier run may name other sitemaps, and
+    /// the products in the new ones would seem to be gone.
+    pub(super) async fn renew_robots_for_search(&mut self, visit: &Visit) {
+        let Visit { target, outcome, .. } = visit;
+        let (VisitOutcome::Fetched(content) | VisitOutcome::Unchanged(content)) = outcome else { return };
+        let is_start = target.via == Via::Start && content.refresh.is_none();
+        if is_start && self.context.plan.explores() && !self.is_item_page(target, content) {
+            self.gate.renew(&self.context.fetcher, &target.url, &mut self.statistics).await;
+        }
+    }
+
     /// Removes the links from a page that are not followed now. Returns whether the search goes on from this page.
     pub(super) fn exploration_takes_links(&mut self, target: &Target, content: &mut PageContent) -> bool {
         self.exploration.obstacle = self.exploration.obstacle.or(content.obstacle);
@@ -98,8 +115,7 @@ impl Crawl<'_> {
         }
 
         if target.via == Via::Start {
-            // The URL of a product tracks that page, also while it shows an error.
-            if content.has_items() || self.history.item_pages.contains(&target.page_id) {
+            if self.is_item_page(target, content) {
                 content.links.clear();
                 return false;
             }
