@@ -4,6 +4,7 @@
 pub mod bench;
 pub mod chaos;
 pub mod shop;
+mod streak;
 
 use std::{
     collections::BTreeMap,
@@ -23,6 +24,9 @@ use crate::{
     servers::{free_port, postgres::Postgres, shared::VirtualHost},
     symphony::{Symphony, Visitor, until},
 };
+
+/// Lines of each log in the message of a failure.
+const LOG_LINES: usize = 4;
 
 /// The servers, and the processes by their names: `web-1`, `manager-1`, `scraper-1` and so on.
 pub struct Fleet {
@@ -128,6 +132,18 @@ impl Fleet {
     #[must_use]
     pub fn process(&self, name: &str) -> &Symphony {
         &self.processes[name]
+    }
+
+    /// Returns the last lines of each process's log, for the message of a failure.
+    fn latest_logs(&self) -> String {
+        let mut text = String::new();
+        for (name, process) in &self.processes {
+            let log = process.log();
+            let lines: Vec<_> = log.lines().collect();
+            let latest = &lines[lines.len().saturating_sub(LOG_LINES)..];
+            text.extend(latest.iter().map(|line| format!("{name}: {line}\n")));
+        }
+        text
     }
 
     /// Kills a process.

@@ -15,14 +15,18 @@ use std::{
 use serde::Serialize;
 use symphony_model::change::Change;
 use symphony_sim::rng::Rng;
-use tokio::task::block_in_place;
+use tokio::{task::block_in_place, time::sleep};
 
 use super::{
     Fleet,
-    shop::{Hook, Prices, Shop, words},
+    shop::{Hook, Prices, Request, Shop, words},
+    streak::Streak,
 };
 use crate::{
-    servers::clock::{FakeClock, HOUR, YEAR},
+    servers::{
+        clock::{FakeClock, HOUR, YEAR},
+        poll_interval,
+    },
     symphony::{PATIENCE, until},
 };
 
@@ -283,12 +287,31 @@ impl Stage {
         self.followed.0.extend(self.fleet.changes_after(&mut self.followed.1).await);
     }
 
+    /// Waits until this many shops have had this many more states. Each state may take the time of one event.
     async fn until_moved(&self, states: u32, shops: usize) {
         let before = self.truth.lock().unwrap().states.clone();
         let has_moved = |(name, now): &(&String, &u32)| **now >= before[*name] + states;
-        let moved =
-            async || (self.truth.lock().unwrap().states.iter().filter(has_moved).count() >= shops).then_some(());
-        until("the shops to move on", moved).await;
+        let moved_shops = || self.truth.lock().unwrap().states.iter().filter(has_moved).count();
+        let waiting_since = Instant::now();
+        while moved_shops() < shops {
+            assert!(
+                waiting_since.elapsed() < PATIENCE * states,
+                "the shops do not move on:\n{}\n{}",
+                self.latest_crawls(),
+                self.fleet.latest_logs()
+            );
+            sleep(poll_interval(waiting_since)).await;
+        }
+    }
+
+    /// Describes when each shop was read last, and by whom.
+    fn latest_crawls(&self) -> String {
+        let describe = |crawl: &Request| format!("{:.0?} ago {} on {}", crawl.at.elapsed(), crawl.agent, crawl.peer);
+        let line = |(name, shop): &(String, Shop)| {
+            let crawls: Vec<_> = shop.crawls().iter().rev().take(CRAWLS as usize + 1).map(describe).collect();
+            format!("{name}: {}", crawls.join(", "))
+        };
+        self.shops.iter().map(line).collect::<Vec<_>>().join("\n")
     }
 
     /// Holds the shops still until database, feed and alerts have caught up. Returns the truth.
@@ -342,16 +365,10 @@ impl Truth {
 
 /// Returns the hook that changes a shop at the start of a crawl. There are few prices, so that earlier states return.
 fn mover(site: String, is_from_file: bool, mut rng: Rng, truth: Arc<Mutex<Truth>>) -> Hook {
-    let mut last_reader = String::new();
-    let mut crawls = 0;
+    // A site from the API has the same `User-Agent` in every process.
+    let mut streak = Streak::new(is_from_file);
     Box::new(move |shelves, request| {
-        if !request.begins_crawl() {
-            return None;
-        }
-        // A site from the API has the same `User-Agent` in every process, so only its connection tells them apart.
-        let reader = if is_from_file { request.agent.clone() } else { request.peer.to_string() };
-        crawls = if reader == last_reader { crawls + 1 } else { 0 };
-        last_reader = reader;
+        let crawls = streak.note(request)?;
         let mut truth = truth.lock().unwrap();
         if crawls >= CRAWLS && truth.is_moving {
             let before = shelves.prices.clone();
@@ -363,7 +380,7 @@ fn mover(site: String, is_from_file: bool, mut rng: Rng, truth: Arc<Mutex<Truth>
                 };
             }
             truth.note(&site, &before, &shelves.prices);
-            crawls = 0;
+            streak.restart();
         }
         None
     })
