@@ -139,7 +139,7 @@ def measure(program: Path, pages: list[bytes], rounds: int, stack: ExitStack) ->
     results = [{name: timed(read) for name, read in readers.items()} for _ in range(rounds)]
 
     size = figure(sum(map(len, pages)) / 1e6, "MB")
-    table: list[Row] = [[f"{len(pages)} pages, {size}", "time", "processor time", "time in those of lexbor"]]
+    table: list[Row] = [[f"{len(pages)} pages, {size}", "time", "processor time", "time relative to lexbor"]]
     for name in readers:
         seconds, processor = map(statistics.median, zip(*(result[name] for result in results), strict=True))
         ratios = [result[name][0] / result["lexbor"][0] for result in results if "lexbor" in result]

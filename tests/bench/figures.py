@@ -32,7 +32,7 @@ def parse_options() -> argparse.Namespace:
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--write", action="store_true", help="also put the tables into docs/performance.md")
     mode.add_argument("--quick", action="store_true", help="only try the benchmarks: small, and not optimised")
-    mode.add_argument("--program", type=Path, help="measure another build of symphony, such as an earlier release")
+    parser.add_argument("--program", type=Path, help="measure another build of symphony, such as an earlier release")
     options = parser.parse_args()
 
     for name in set(options.sections) - set(SECTIONS):

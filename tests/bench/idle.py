@@ -55,7 +55,7 @@ def main(program: Path, measured: int, stack: ExitStack) -> None:
     shares = {name: (processor_seconds(it) - seconds_before[name]) / measured for name, it in processes.items()}
     written = {name: counter(it, "write_bytes") - written_before[name] for name, it in processes.items()}
 
-    table: list[Row] = [["command", "share of a core", "in those of `dev`", "resident memory", "written in a minute"]]
+    table: list[Row] = [["command", "share of a core", "relative to `dev`", "resident memory", "written in a minute"]]
     for name, process in processes.items():
         ratio = f"{shares[name] / shares['dev']:.2f}"
         memory = figure(counter(process, "VmRSS") / 1024, "MiB")

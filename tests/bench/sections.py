@@ -38,8 +38,13 @@ class Setup:
         self.pages = pages and pages.resolve()
         self.folder = TARGET / ("debug" if is_quick else "release")
         self.program = program.resolve() if program else self.folder / "symphony"
-        programs = ["symphony", "bench-pipeline", "bench-scraper", "bench-sites", "footprint"]
-        self.build("--package=symphony", "--package=symphony-tests", *(f"--bin={name}" for name in programs))
+        if not program:
+            self.built("symphony")
+
+    def built(self, name: str) -> Path:
+        """Builds `symphony` or a program of the package `symphony-tests`, and returns its path."""
+        self.build("--package=symphony", "--package=symphony-tests", f"--bin={name}")
+        return self.folder / name
 
     def build(self, *selection: str) -> None:
         profile = [] if self.is_quick else ["--release"]
@@ -63,7 +68,7 @@ class Setup:
     def report(self, benchmark: str, quick: str, full: str = "") -> dict[str, Any]:
         """Returns the JSON report of a benchmark of the package `symphony-tests`."""
         options = ["--json", f"--program={self.program}"]
-        return json.loads(self.run(self.folder / benchmark, *options, quick=quick, full=full))
+        return json.loads(self.run(self.built(benchmark), *options, quick=quick, full=full))
 
 
 def machine(setup: Setup) -> str:
@@ -123,6 +128,7 @@ def pipeline(setup: Setup) -> str:
 
     latency = both([report["latency_p50_ms"], report["latency_p99_ms"]], "ms")
     memory = both(report["memory"], "MiB", MIB)
+    search = both(pages["search for a word of 1 % of the items"], "ms")
     compare = both(long_list["compare_ms"], "ms")
     waits = both([long_list["item_ms_max"], long_list["page_ms_max"]], "s", 1000)
     return markdown([
@@ -135,11 +141,11 @@ def pipeline(setup: Setup) -> str:
         [f"the manager's peak memory without mapped files, with {messages} messages waiting", memory],
         [f"the same while it exports {rows} items", figure(report["export_memory"] / MIB, "MiB")],
         [f"the Changes page, with {items} items, and ten times as many changes", both(pages["Changes"], "ms")],
-        ["a search for a word that one item in a hundred has", both(pages["search, one in a hundred"], "ms")],
+        ["a search for a word that one item in a hundred has", search],
         [f"the slowest of {len(pages)} pages and searches ({slowest})", both(pages[slowest], "ms")],
         [f"Compare with {report['rows'][1] // 10:,} products in two sources: at first, and afterwards", compare],
         [f"a price list of {rows} rows", figure(long_list["seconds"], "s")],
-        ["that time in lists of a tenth of the rows", f"{long_list['ratio']:.1f}"],
+        ["that time, relative to a list with a tenth of the rows", f"{long_list['ratio']:.1f}"],
         ["the same list with one row changed", figure(long_list["again_seconds"], "s")],
         ["the longest wait meanwhile: of a scraped item, and for a page", waits],
         ["the web node's peak resident memory with these lists", figure(long_list["memory"] / MIB, "MiB")],
@@ -222,7 +228,7 @@ def footprint(setup: Setup) -> str:
         raise NotMeasured(f"skipped, because it needs {', '.join(missing)}", is_failure=False)
     if setup.is_quick:
         raise NotMeasured("skipped, because it has no quick form", is_failure=False)
-    return setup.run(setup.folder / "footprint")
+    return setup.run(setup.built("footprint"))
 
 
 SECTIONS: dict[str, Callable[[Setup], str]] = {

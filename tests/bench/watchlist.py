@@ -106,7 +106,7 @@ def main(program: Path, count: int, stack: ExitStack) -> None:
         "Changes": "/app/changes",
         "Compare": "/app/compare",
     }
-    table: list[Row] = [[f"{count:,} products", "time", "in pages of `/v1/items`"]]
+    table: list[Row] = [[f"{count:,} products", "time", "relative to a page of `/v1/items`"]]
     for name, path in pages.items():
         own_ms = median_ms(url + path, token)
         table.append([name, figure(own_ms, "ms"), figure(own_ms / plain_ms)])

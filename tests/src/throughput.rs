@@ -1,10 +1,11 @@
 //! Benchmarks the pipeline from publication to committed row.
 //!
-//! It measures the rates of new items and changed prices, compared with the queue alone and the database alone; the latency; the manager's memory with a
-//! long queue; response times with long tables; the memory of an export; price lists; and the page Compare.
+//! It measures the rates of new items and changed prices, compared with the queue alone and the database alone; the
+//! latency; the manager's memory with a long queue; response times with long tables; the memory of an export; price
+//! lists; and the page Compare.
 //!
 //! RabbitMQ, PostgreSQL, the manager and the web node run as separate processes on this machine. The web node records
-//! the history of the items, and checks each against a thousand alert rules.
+//! the history of the items, and checks each against a thousand alert rules. PostgreSQL syncs each commit.
 
 mod bare;
 mod list;

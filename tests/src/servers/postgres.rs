@@ -59,6 +59,8 @@ impl Postgres {
     }
 
     /// Starts a server with an empty data folder and further settings, each as `name=value`.
+    ///
+    /// Servers run with `fsync=off`, which makes tests faster. The setting `fsync=on` restores durable commits.
     #[must_use]
     pub fn start_with(settings: &[&str]) -> Self {
         let shared = Shared::hold();

@@ -121,7 +121,7 @@ impl Report {
             missed.push(format!("the long list takes {ratio:.1} times as long as a tenth of it, and {memory} bytes"));
         }
         if [item_ms_max, page_ms_max].iter().any(|ms| !(..=DELAY_MS_MAX).contains(ms)) {
-            missed.push(format!("beside it, an item waits {item_ms_max:.0} ms, and a page {page_ms_max:.0} ms"));
+            missed.push(format!("during a list, an item waits {item_ms_max:.0} ms, and a page {page_ms_max:.0} ms"));
         }
         if !(..=COMPARE_MS_MAX).contains(&compare_ms) {
             missed.push(format!("Compare takes {compare_ms:.0} ms"));
@@ -132,37 +132,35 @@ impl Report {
     /// Formats the results as a table.
     #[must_use]
     pub fn text(&self) -> String {
-        let mut lines = vec![
-            format!("queue alone                {:>9.0} items/s", self.broker_rate),
-            format!("table alone                {:>9.0} items/s", self.database_rate),
-            format!("pipeline                   {:>9.0} items/s, with history and {RULES} rules", self.pipeline_rate),
-            format!(
-                "changed prices             {:>9.0} items/s, {:.2} of that",
-                self.changed_rate,
-                self.changed_rate / self.pipeline_rate
-            ),
-            format!(
-                "latency at a tenth         {:>9.1} ms p50, {:.1} ms p99",
-                self.latency_p50_ms, self.latency_p99_ms
-            ),
-            format!("messages waiting           {:>9} {:>9}", self.messages[0], self.messages[1]),
-            format!("manager's memory           {:>9} {:>9} kB", self.memory[0] / 1024, self.memory[1] / 1024),
-            format!("rows                       {:>9} {:>9}", self.rows[0], self.rows[1]),
-        ];
-        let pages = self.pages_ms.iter();
-        lines.extend(
-            pages.map(|(what, [short, long])| {
-                format!("{what:<26} {short:>9.1} {long:>9.1} ms, ratio {:.1}", long / short)
-            }),
-        );
-        lines.push(format!("memory during an export    {:>19} kB", self.export_memory / 1024));
+        let mut lines = Vec::new();
+        let mut row = |what: &str, figures: String| lines.push(format!("{what:<42} {figures}"));
+
+        row("queue alone", format!("{:>9.0} items/s", self.broker_rate));
+        row("table alone", format!("{:>9.0} items/s", self.database_rate));
+        row("new items", format!("{:>9.0} items/s, with history and {RULES} rules", self.pipeline_rate));
+        let ratio = self.changed_rate / self.pipeline_rate;
+        row("changed prices", format!("{:>9.0} items/s, {ratio:.2} relative to new items", self.changed_rate));
+        let latency = format!("{:>9.1} ms p50, {:.1} ms p99", self.latency_p50_ms, self.latency_p99_ms);
+        row("latency at a tenth of the full rate", latency);
+
+        row("messages waiting", format!("{:>9} {:>9}", self.messages[0], self.messages[1]));
+        row("manager's memory", format!("{:>9} {:>9} kB", self.memory[0] / 1024, self.memory[1] / 1024));
+
+        row("items in the table", format!("{:>9} {:>9}", self.rows[0], self.rows[1]));
+        for (what, [short, long]) in &self.pages_ms {
+            row(what, format!("{short:>9.1} {long:>9.1} ms, ratio {:.1}", long / short));
+        }
+        row("manager's memory during an export", format!("{:>19} kB", self.export_memory / 1024));
+
         let ListResult { seconds, ratio, memory, again_seconds, item_ms_max, page_ms_max, compare_ms: [first, then] } =
             self.list;
-        lines.push(format!("price list                 {seconds:>19.1} s, ratio {ratio:.1} to a tenth of it"));
-        lines.push(format!("with one row changed       {again_seconds:>19.1} s"));
-        lines.push(format!("slowest item, slowest page {item_ms_max:>9.0} {page_ms_max:>9.0} ms meanwhile"));
-        lines.push(format!("Compare, at first and then {first:>9.1} {then:>9.1} ms for two tenths"));
-        lines.push(format!("web node's peak memory     {:>19} kB", memory / 1024));
+        row("price list", format!("{seconds:>19.1} s, {ratio:.1} relative to a list with a tenth of the rows"));
+        row("the same list with one row changed", format!("{again_seconds:>19.1} s"));
+        row("longest wait of an item meanwhile", format!("{item_ms_max:>19.0} ms"));
+        row("longest wait for a page meanwhile", format!("{page_ms_max:>19.0} ms"));
+        let compare = format!("Compare, {} products in two sources", self.rows[1] / 10);
+        row(&compare, format!("{first:>19.1} ms at first, {then:.1} ms afterwards"));
+        row("web node's peak memory", format!("{:>19} kB", memory / 1024));
         lines.join("\n")
     }
 }

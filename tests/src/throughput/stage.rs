@@ -45,7 +45,8 @@ impl Stage {
     /// Starts everything, and waits until it is ready.
     pub(super) async fn start(program: &str) -> Self {
         let rabbitmq = block_in_place(RabbitMq::started);
-        let postgres = block_in_place(|| Postgres::start_with(&["track_commit_timestamp=on"]));
+        // Each commit waits for the disk, as it must in production.
+        let postgres = block_in_place(|| Postgres::start_with(&["fsync=on", "track_commit_timestamp=on"]));
         let database = block_in_place(|| postgres.create_database());
         let cluster = Cluster::new(
             program,
