@@ -62,9 +62,14 @@ impl Place {
 
     /// Starts `symphony serve`, and waits for its link.
     pub(super) fn serve(&self) -> Symphony {
+        self.serve_until("code=")
+    }
+
+    /// Starts `symphony serve`, and waits until it has printed this text.
+    pub(super) fn serve_until(&self, text: &str) -> Symphony {
         let variables = ["WEB", "MANAGER"].map(|role| format!("SYMPHONY_{role}__LISTEN=127.0.0.1:{}", free_port()));
         let process = self.start("serve", &format!("{} exec symphony serve", variables.join(" ")), &[]);
-        assert!(wait_until(PATIENCE, || process.output().contains("code=")), "{}", process.log());
+        assert!(wait_until(PATIENCE, || process.output().contains(text)), "{}", process.log());
         process
     }
 
