@@ -9,6 +9,7 @@ use symphony_adapters::http::metrics::install;
 const SAMPLES: usize = 1_000_000;
 
 #[test]
+#[cfg_attr(target_os = "macos", ignore = "needs /proc")]
 fn histograms_do_not_grow_while_nobody_scrapes() {
     let registry = install();
     let histogram = metrics::histogram!("waits");

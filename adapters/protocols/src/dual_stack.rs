@@ -31,6 +31,15 @@ pub fn canonical(mut address: SocketAddr) -> SocketAddr {
     address
 }
 
+/// Returns an address as a socket for both families must be given it. Only Linux also accepts plain IPv4 there.
+#[must_use]
+pub fn mapped(address: SocketAddr) -> SocketAddr {
+    match address {
+        SocketAddr::V4(v4) => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
+        SocketAddr::V6(_) => address,
+    }
+}
+
 /// Opens a UDP socket. `[::]` includes IPv4, even if `net.ipv6.bindv6only` is set.
 pub async fn bind_udp(address: SocketAddr) -> io::Result<UdpSocket> {
     if !is_dual(address) {

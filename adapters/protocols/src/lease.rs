@@ -1,10 +1,10 @@
 //! Leases, measured by a clock that also runs while the machine sleeps.
 
+mod clock;
+
 use std::{ops::Add, time::Duration};
 
-use rustix::time::{ClockId, clock_gettime};
-
-/// A time of `CLOCK_BOOTTIME`.
+/// A time of `CLOCK_BOOTTIME`, or of `CLOCK_MONOTONIC_RAW` on macOS.
 ///
 /// `std::time::Instant` stops while the machine sleeps. After a resume, a lease that has ended for other machines would
 /// still seem to be valid.
@@ -15,8 +15,7 @@ impl BootTime {
     /// Returns the current time.
     #[must_use]
     pub fn now() -> Self {
-        let time = clock_gettime(ClockId::Boottime);
-        Self(Duration::new(u64::try_from(time.tv_sec).unwrap_or(0), u32::try_from(time.tv_nsec).unwrap_or(0)))
+        Self(clock::since_boot())
     }
 
     /// Returns the time since the machine started, which all its processes agree on.

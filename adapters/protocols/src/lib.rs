@@ -5,7 +5,7 @@
 //! | modules | contents |
 //! |---|---|
 //! | `driver`, `udp`, `dual_stack`, `state_file`, `key_file`, `lease` | run a node of the election: thread, socket, files, lease |
-//! | `interface` | addresses with a lifetime, through netlink; their announcement by ARP and neighbour discovery |
+//! | `interface`, `address_lifetime` | addresses with a lifetime, through Linux's netlink; their announcement by ARP and neighbour discovery |
 //! | `sql` | connections to PostgreSQL and SQLite: libpq's URLs, the search for the primary, TLS, poolers |
 //! | `broker` | the queue: RabbitMQ, or a table in SQLite |
 //! | `http` | server, requests, token, health, metrics, proxy |
@@ -14,6 +14,8 @@
 //!
 //! This crate promises nothing to other programs. They use `symphony-adapters`.
 
+#[cfg(feature = "netlink")]
+pub mod address_lifetime;
 pub mod backoff;
 #[cfg(any(feature = "amqp", feature = "sql"))]
 pub mod broker;
@@ -30,7 +32,7 @@ pub mod ftp;
 pub mod ftp_server;
 #[cfg(feature = "http")]
 pub mod http;
-#[cfg(feature = "netlink")]
+#[cfg(all(feature = "netlink", not(target_os = "macos")))]
 pub mod interface;
 #[cfg(feature = "udp")]
 pub mod key_file;

@@ -196,6 +196,7 @@ async fn connect_from(source: &str, to: SocketAddr) -> TcpStream {
 }
 
 #[tokio::test]
+#[cfg_attr(target_os = "macos", ignore = "needs the loopback address 127.0.0.2")]
 async fn idle_attackers_cannot_prevent_a_login() {
     let server = Server::start().await;
     let mut strangers = Vec::new();
@@ -368,6 +369,7 @@ async fn incomplete_uploads_are_deleted_at_the_next_start() {
 }
 
 #[tokio::test]
+#[cfg_attr(target_os = "macos", ignore = "needs the loopback address 127.0.0.2")]
 async fn data_connections_from_other_addresses_are_closed() {
     let server = Server::start().await;
     fs::write(server.path("a"), "hello").unwrap();

@@ -116,10 +116,13 @@ async fn wrong_settings_are_refused_before_a_state_file_exists() {
     assert!(!cluster.file("state").exists());
 }
 
+/// A loopback address other than 127.0.0.1.
+const HOST: &str = if cfg!(target_os = "macos") { "[::1]" } else { "127.0.0.2" };
+
 struct Cluster {
     folder: tempfile::TempDir,
     members: Vec<Member>,
-    /// Keeps other tests from the ports that the nodes use at 127.0.0.2.
+    /// Keeps other tests from the ports that the nodes use at [`HOST`].
     reserved: Vec<UdpSocket>,
     report: mpsc::UnboundedSender<Work>,
     started: mpsc::UnboundedReceiver<Work>,
@@ -149,7 +152,7 @@ impl Cluster {
 
     /// Starts a node, and a task with its work.
     async fn start(&mut self, node: u16) -> Driver {
-        let addresses = self.reserved.iter().map(|socket| format!("127.0.0.2:{}", socket.local_addr().unwrap().port()));
+        let addresses = self.reserved.iter().map(|socket| format!("{HOST}:{}", socket.local_addr().unwrap().port()));
         let mut settings = Settings::new(node, (1..).zip(addresses), self.file("keys"), self.file(&node.to_string()));
         settings.members.clone_from(&self.members);
         settings.timing = TIMING;

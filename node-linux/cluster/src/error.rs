@@ -30,4 +30,8 @@ pub enum NodeError {
     /// The lease is not renewed often enough for `exec`.
     #[error("node.heartbeat must be at most a quarter of node.election_timeout_min, to keep the program running")]
     SlowHeartbeat,
+    /// This system lacks a feature.
+    #[cfg(target_os = "macos")]
+    #[error("{0} needs Linux; run this node on a Linux machine, or in a container")]
+    NeedsLinux(&'static str),
 }

@@ -14,7 +14,7 @@ mod link;
 mod run;
 mod wake_timer;
 
-use std::{ffi::OsString, time::Duration};
+use std::time::Duration;
 
 use symphony_config as config;
 use symphony_protocols::{backoff::Backoff, driver::Status};
@@ -29,7 +29,7 @@ use crate::{
     NodeError,
     claim::{Claimant, Leases},
     executable,
-    job::{CHECK_FAILED, HandoverReason, JobMonitor, PROGRAM_FAILED, RunEnd},
+    job::{CHECK_FAILED, HandoverReason, Job, JobMonitor, PROGRAM_FAILED, RunEnd},
     operate::Cluster,
 };
 
@@ -39,15 +39,6 @@ const RESTART_MAX: Duration = Duration::from_secs(30);
 
 /// With a shorter lease, a busy machine interrupts the program.
 const LEASE_ADVISED_MIN: Duration = Duration::from_secs(1);
-
-/// What to run on the leader.
-#[derive(Clone, Debug)]
-pub struct Job {
-    /// The program and its arguments.
-    pub command: Vec<OsString>,
-    /// Whether the program runs without a cgroup of its own.
-    pub no_cgroup: bool,
-}
 
 /// A program for the leader.
 pub(crate) struct Program {

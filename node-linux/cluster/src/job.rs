@@ -8,7 +8,7 @@
 mod report;
 mod state;
 
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{ffi::OsString, net::IpAddr, sync::Arc, time::Duration};
 
 use symphony_config as config;
 use symphony_protocols::driver::{Commander, EndCode, Status};
@@ -21,6 +21,15 @@ use tokio::{
 pub use report::{CheckReport, CheckState, FloatingReport, JobEvent, JobEventKind, ProgramReport, ProgramState};
 pub(crate) use state::RunEnd;
 use state::State;
+
+/// What to run on the leader.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// The program and its arguments.
+    pub command: Vec<OsString>,
+    /// Whether the program runs without a cgroup of its own.
+    pub no_cgroup: bool,
+}
 
 /// Why a node hands over, as a code and in the words of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,16 +15,21 @@
 //! - `job`, `operate::successor`: the state of program and check; when a node is reluctant; where a failed program
 //!   goes.
 //! - `executable`, `processes`, `process_tree`, `orphans`: finds programs; finds, ends and reaps processes.
+//! - The folder `macos`: replaces `exec` and `floating`, which need Linux, with refusals.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+
+#![cfg_attr(target_os = "macos", allow(dead_code, reason = "`exec` and `floating` are the only users of some items"))]
 
 mod check;
 mod claim;
 mod duration;
 pub mod election;
 mod error;
+#[cfg_attr(target_os = "macos", path = "macos/exec.rs")]
 pub mod exec;
 pub mod executable;
+#[cfg_attr(target_os = "macos", path = "macos/floating.rs")]
 pub mod floating;
 mod hook;
 pub mod job;

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use rustix::process::{Signal, getpid, kill_process_group, set_child_subreaper};
+use rustix::process::{Signal, kill_process_group};
 use symphony_service::systemd;
 use tokio::{
     process::{ChildStderr, Command},
@@ -30,8 +30,8 @@ impl ProcessTree {
             command.env_remove(variable);
         }
         // The child adopts its orphans, so no descendant leaves the tree while it runs.
-        // SAFETY: the closure makes two system calls. It neither allocates nor takes a lock.
-        unsafe { command.pre_exec(|| Ok(set_child_subreaper(Some(getpid()))?)) };
+        // SAFETY: the function makes two system calls. It neither allocates nor takes a lock.
+        unsafe { command.pre_exec(processes::adopt_orphans) };
         OwnChild::spawn(command.stdin(Stdio::null()).process_group(0)).map(Self)
     }
 

@@ -1,6 +1,6 @@
-//! Finds and signals processes through `/proc`.
+//! Finds and signals processes through `/proc`. On macOS it finds none, so only process groups are ended there.
 
-use std::{fs, path::Path};
+use std::{fs, io, path::Path};
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -10,6 +10,14 @@ struct Stat {
     has_ended: bool,
     parent: Option<Pid>,
     session: Option<Pid>,
+}
+
+/// Makes this process the parent of descendants whose parent ends. So none can leave the tree, and the end of the last
+/// one sends SIGCHLD to this process. Does nothing on macOS.
+pub(crate) fn adopt_orphans() -> io::Result<()> {
+    #[cfg(not(target_os = "macos"))]
+    rustix::process::set_child_subreaper(Some(rustix::process::getpid()))?;
+    Ok(())
 }
 
 /// Returns the descendants of `root`, parents first, without `except` and its descendants.
@@ -103,6 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(target_os = "macos", ignore = "needs /proc")]
     fn only_a_process_whose_parent_is_another_program_is_an_orphan() {
         let [outer, inner] = ["outer", "inner"].map(|name| format!("{name}{}", std::process::id()));
         let script =

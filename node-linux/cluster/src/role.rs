@@ -15,8 +15,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     NodeError, RunningNode, check, election,
-    exec::{Job, Program},
+    exec::Program,
     hook::{HOOK_TIME_MAX, Hook},
+    job::Job,
     keys::Hangups,
 };
 

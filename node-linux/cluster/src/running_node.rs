@@ -68,6 +68,11 @@ impl RunningNode {
     ) -> Result<Option<(Self, Listener)>, NodeError> {
         task::spawn(orphans::reap());
         let has_addresses = !config.node.floating.is_empty();
+        // Refuse before the node joins its cluster.
+        #[cfg(target_os = "macos")]
+        if has_addresses {
+            floating::check(&config.node.floating)?;
+        }
         prepared.has_exclusive_leases |= has_addresses;
         let bearer = config.api.bearer().ok();
         let client = WebClient::with_tls(tls, bearer.clone())?.private_if(config.api.private);

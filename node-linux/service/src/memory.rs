@@ -1,5 +1,28 @@
-//! The settings of glibc's allocator. By default, it keeps up to 64 MiB for each thread that has read a large page or
-//! price list.
+//! The memory of this process: its peak, and the settings of glibc's allocator. By default, that allocator keeps up to
+//! 64 MiB for each thread that has read a large page or price list.
+
+/// Returns the largest resident set of this process so far. Linux's getrusage(2) would include the parent's.
+#[cfg(not(target_os = "macos"))]
+#[must_use]
+pub fn peak_resident_bytes() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    let kilobytes: u64 = line.trim().trim_end_matches("kB").trim().parse().ok()?;
+    Some(kilobytes * 1024)
+}
+
+/// Returns the largest resident set of this process so far.
+#[cfg(target_os = "macos")]
+#[expect(unsafe_code, reason = "rustix lacks getrusage(2)")]
+#[must_use]
+pub fn peak_resident_bytes() -> Option<u64> {
+    // SAFETY: zeros are a valid `rusage`, and the pointer is valid during the call.
+    let usage = unsafe {
+        let mut usage = std::mem::zeroed::<libc::rusage>();
+        (libc::getrusage(libc::RUSAGE_SELF, &raw mut usage) == 0).then_some(usage)
+    };
+    usage?.ru_maxrss.try_into().ok()
+}
 
 /// Makes the allocator of this process return large blocks and free pages to the system.
 pub fn return_freed_memory() {

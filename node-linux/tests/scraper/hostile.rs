@@ -156,6 +156,7 @@ async fn private() -> Arc<Site> {
 }
 
 #[tokio::test]
+#[cfg_attr(target_os = "macos", ignore = "needs the loopback address 127.0.0.2")]
 async fn a_site_cannot_lead_to_private_addresses() {
     let private = private().await;
     let port = private.url().rsplit_once(':').unwrap().1.to_owned();
@@ -191,6 +192,7 @@ async fn a_site_cannot_lead_to_private_addresses() {
 }
 
 #[tokio::test]
+#[cfg_attr(target_os = "macos", ignore = "needs the loopback address 127.0.0.2")]
 async fn robots_txt_cannot_lead_to_private_addresses() {
     let (site, private) = (Site::start().await, private().await);
     site.page("/", item("a", "€1")).redirect("/robots.txt", &format!("{}/robots.txt", private.url()));

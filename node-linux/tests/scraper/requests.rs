@@ -72,6 +72,7 @@ async fn a_proxy_gets_every_request_and_links_to_twins_of_the_host_are_followed(
 }
 
 #[tokio::test]
+#[cfg_attr(target_os = "macos", ignore = "needs the loopback address 127.0.0.2")]
 async fn neither_a_proxy_nor_a_sitemap_nor_a_refresh_leads_to_a_private_address() {
     let private = Site::start_at((Ipv4Addr::new(127, 0, 0, 2), 0).into()).await;
     let tracked = Tracked::new("").await;

@@ -84,6 +84,7 @@ impl EventLoop {
     ) -> Self {
         let mut tally = Tally::new(node.id());
         let reported = node.stats().latest;
+        let is_dual = socket.local_addr().is_ok_and(dual_stack::is_dual);
         tally.update(clock.now(), &status.borrow());
         Self {
             parts: Parts::begin(&mut node),
@@ -92,7 +93,7 @@ impl EventLoop {
             clock,
             timer,
             socket,
-            routes: Routes::new(addresses),
+            routes: Routes::new(addresses, is_dual),
             status,
             requests,
             disk: Disk::new(store),

@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, io, net::SocketAddr};
 use symphony_raft::{Duration, Instant, NodeId};
 use tokio::{net::UdpSocket, sync::watch};
 
-use crate::udp::{AddressBook, Candidates};
+use crate::{
+    dual_stack,
+    udp::{AddressBook, Candidates},
+};
 
 /// How long the source of a datagram serves as the address of its sender.
 const SOURCE_LIFETIME: Duration = Duration::from_secs(10);
@@ -26,6 +29,8 @@ pub(super) enum Addresses {
 
 pub(super) struct Routes {
     addresses: Addresses,
+    /// Whether the socket takes both IPv4 and IPv6.
+    is_dual: bool,
     /// Where and when the latest authentic datagram of each node came from. It stands in for the address of a node that
     /// was just removed, or that was added while this one was away.
     sources: BTreeMap<NodeId, (SocketAddr, Instant)>,
@@ -34,8 +39,8 @@ pub(super) struct Routes {
 }
 
 impl Routes {
-    pub(super) const fn new(addresses: Addresses) -> Self {
-        Self { addresses, sources: BTreeMap::new(), logged: BTreeMap::new() }
+    pub(super) const fn new(addresses: Addresses, is_dual: bool) -> Self {
+        Self { addresses, is_dual, sources: BTreeMap::new(), logged: BTreeMap::new() }
     }
 
     /// Notes the source of an authentic datagram.
@@ -48,7 +53,8 @@ impl Routes {
         let mut failure = None;
         let mut is_sent = false;
         for address in self.targets(now, to).into_iter().flatten() {
-            match socket.try_send_to(datagram, address) {
+            let target = if self.is_dual { dual_stack::mapped(address) } else { address };
+            match socket.try_send_to(datagram, target) {
                 Ok(_) => is_sent = true,
                 // The socket is new, or its buffer is full for a moment.
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
@@ -91,7 +97,7 @@ mod tests {
         let [v4, v6] = ["192.0.2.1:7400", "[2001:db8::1]:7400"].map(|address| address.parse().ok());
         let id = NodeId(2);
         let start = Instant::from_micros(0);
-        let mut routes = Routes::new(Addresses::Resolved(watch::channel([(id, [v4, v6])].into()).1));
+        let mut routes = Routes::new(Addresses::Resolved(watch::channel([(id, [v4, v6])].into()).1), true);
         assert_eq!(routes.targets(start, id), [v4, v6]);
         routes.heard(start, id, "[2001:db8::99]:1".parse().unwrap());
         assert_eq!(routes.targets(start, id), [v6, None]);

@@ -1,76 +1,51 @@
-//! A timer with a resolution of microseconds. Tokio's has milliseconds, which is a tenth of the shortest election
-//! timeouts.
+//! The election's timer. It counts the time in which the machine sleeps, as leases do.
 
-use std::{io, os::fd::OwnedFd, time::Duration};
+#[cfg(any(test, target_os = "macos"))]
+mod portable;
+#[cfg(not(target_os = "macos"))]
+mod timerfd;
 
-use rustix::time::{
-    Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
-};
-use tokio::io::unix::AsyncFd;
-
-/// A timer on the clock that keeps running while the machine sleeps.
-pub(super) struct Timer {
-    timer: AsyncFd<OwnedFd>,
-}
-
-impl Timer {
-    /// Creates a timer. Call it in the context of a tokio runtime.
-    #[expect(unsafe_code, reason = "tokio has no safe way to wait for a file descriptor")]
-    pub(super) fn new() -> io::Result<Self> {
-        let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC)?;
-        // SAFETY: the descriptor is valid, and `AsyncFd` owns it as long as it is registered.
-        Ok(Self { timer: unsafe { AsyncFd::register(timer) }? })
-    }
-
-    /// Waits for at least `wait`. Replaces an earlier wait that was dropped.
-    pub(super) async fn wait(&self, wait: Duration) {
-        if let Err(error) = self.try_wait(wait).await {
-            tracing::warn!(%error, "the system's timer fails");
-            tokio::time::sleep(wait).await;
-        }
-    }
-
-    async fn try_wait(&self, wait: Duration) -> io::Result<()> {
-        let once = Timespec { tv_sec: 0, tv_nsec: 0 };
-        // Zero would stop the timer.
-        let value = Timespec::try_from(wait.max(Duration::from_nanos(1))).map_err(io::Error::other)?;
-        let settings = Itimerspec { it_interval: once, it_value: value };
-        timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &settings)?;
-        loop {
-            let mut ready = self.timer.readable().await?;
-            // After an earlier wait the descriptor may seem readable, although there is nothing to read.
-            if let Ok(read) = ready.try_io(|timer| Ok(rustix::io::read(timer.get_ref(), &mut [0; 8])?)) {
-                return read.map(|_| ());
-            }
-        }
-    }
-}
+#[cfg(target_os = "macos")]
+pub(super) use portable::Timer;
+#[cfg(not(target_os = "macos"))]
+pub(super) use timerfd::Timer;
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
+    use std::time::{Duration, Instant};
 
     use super::*;
 
     #[tokio::test]
     async fn it_waits_as_long_as_told_and_no_earlier_wait_ends_a_later_one() {
         let timer = Timer::new().unwrap();
-        for micros in [0, 1, 300, 5_000, 20_000] {
+        assert_never_early(async |wait| timer.wait(wait).await).await;
+    }
+
+    #[cfg(not(target_os = "macos"))]
+    #[tokio::test]
+    async fn the_portable_timer_never_ends_early() {
+        let timer = portable::Timer::new().unwrap();
+        assert_never_early(async |wait| timer.wait(wait).await).await;
+    }
+
+    async fn assert_never_early(timer: impl AsyncFn(Duration)) {
+        for micros in [0, 1, 300, 5_000, 20_000, 120_000] {
             let wait = Duration::from_micros(micros);
             let began = Instant::now();
-            timer.wait(wait).await;
+            timer(wait).await;
             assert!(began.elapsed() >= wait, "{wait:?}");
         }
         let short = Duration::from_millis(1);
         tokio::select! {
             biased;
-            () = timer.wait(short) => {}
+            () = timer(short) => {}
             () = std::future::ready(()) => {}
         }
         // The timer expires and the runtime notices, but nothing reads the descriptor.
         tokio::time::sleep(short * 5).await;
         let began = Instant::now();
-        timer.wait(short * 20).await;
+        timer(short * 20).await;
         assert!(began.elapsed() >= short * 20, "{:?}", began.elapsed());
     }
 }

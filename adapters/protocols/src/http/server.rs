@@ -50,7 +50,7 @@ use super::{
 pub const BODY_SIZE_MAX: usize = (64 + 1) * 1024 * 1024;
 
 /// Most open connections. When there is one more, another is closed ([`Connections::close_one`]). A connection takes up
-/// to 200 KB while the proxy sends a file to a slow client, and a container of the compose cluster has 192 MiB.
+/// to 200 KB while the proxy sends a file to a slow client, and a role must fit into 192 MiB.
 const CONNECTIONS_MAX: usize = 512;
 /// Longest wait for a client to send or receive the next byte.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);

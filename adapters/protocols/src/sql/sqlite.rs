@@ -13,9 +13,10 @@ use super::{connection::Connection, obstacle::Obstacle};
 
 /// The settings of each connection.
 /// - `FULL`: a commit is on disk when it returns, so acknowledged data survives a power failure.
+/// - `fullfsync`: on macOS, a plain sync leaves the data in the disk's cache. Other systems ignore the setting.
 /// - `MEMORY`: the journal of each insert would go to a temporary file, which takes 6 % of a pass of `dev`.
 const SETUP: &str = "PRAGMA busy_timeout = 5000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; \
-                     PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY";
+                     PRAGMA fullfsync = ON; PRAGMA foreign_keys = ON; PRAGMA temp_store = MEMORY";
 
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

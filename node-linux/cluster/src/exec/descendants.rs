@@ -1,12 +1,11 @@
 //! The descendants of this process, including those that have left their process group or lost their parent.
 
 use std::{
-    io,
     thread::sleep,
     time::{Duration, Instant},
 };
 
-use rustix::process::{Pid, Signal, WaitOptions, getpid, set_child_subreaper, wait};
+use rustix::process::{Pid, Signal, WaitOptions, getpid, wait};
 use symphony_protocols::backoff::Backoff;
 
 use crate::processes;
@@ -16,12 +15,6 @@ const KILL_INTERVAL_MIN: Duration = Duration::from_micros(200);
 const KILL_INTERVAL_MAX: Duration = Duration::from_millis(10);
 /// Time after which a process counts as stuck.
 const KILL_TIME_MAX: Duration = Duration::from_secs(1);
-
-/// Makes this process the parent of descendants whose parent ends. So none can leave the tree, and the end of the last
-/// one sends SIGCHLD to this process.
-pub(super) fn adopt_orphans() -> io::Result<()> {
-    Ok(set_child_subreaper(Some(getpid()))?)
-}
 
 /// Returns all descendants, parents first, without `except` and its descendants.
 pub(super) fn list(except: Option<Pid>) -> Vec<Pid> {

@@ -113,7 +113,7 @@ fn gate(mut guard: &UnixStream, program: &OsStr, arguments: &[OsString]) -> io::
 
 fn guard(node: &UnixStream, stop_timeout: Duration, no_cgroup: bool, command: &[OsString]) -> io::Result<u8> {
     detach()?;
-    descendants::adopt_orphans()?;
+    processes::adopt_orphans()?;
     tokio::runtime::Builder::new_current_thread().enable_io().build()?.block_on(async {
         let mut guard = Guard::prepare(Link::new(node.try_clone()?)?, no_cgroup, command)?;
         // No early return from here on: the program may run.

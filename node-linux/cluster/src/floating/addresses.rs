@@ -4,7 +4,8 @@ use std::{io, net::IpAddr, time::Duration};
 
 use symphony_config::FloatingAddress;
 use symphony_protocols::{
-    interface::{Announcer, Interfaces, REMOVAL_DELAY_MAX, REMOVAL_LEAD_MAX, lifetime_within},
+    address_lifetime::{REMOVAL_DELAY_MAX, REMOVAL_LEAD_MAX, lifetime_within},
+    interface::{Announcer, Interfaces},
     lease::{BootTime, Lease},
 };
 

@@ -2,7 +2,7 @@
 
 use std::{io, net::IpAddr, time::Duration};
 
-use symphony_protocols::interface::IpNet;
+use ipnet::IpNet;
 use thiserror::Error;
 
 /// Why a node cannot have the floating addresses.

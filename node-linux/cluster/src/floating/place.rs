@@ -7,8 +7,9 @@
 
 use std::{io, net::IpAddr};
 
+use ipnet::IpNet;
 use symphony_config::FloatingAddress;
-use symphony_protocols::interface::{Address, Interfaces, IpNet, Link};
+use symphony_protocols::interface::{Address, Interfaces, Link};
 
 use super::AddressError;
 

@@ -4,9 +4,9 @@ use std::{net::IpAddr, time::Duration};
 
 use symphony_config as config;
 use symphony_protocols::{
+    address_lifetime::{REMOVAL_LEAD_MAX, lifetime_within},
     backoff::Backoff,
     driver::{Lease, LeaseHold},
-    interface::{REMOVAL_LEAD_MAX, lifetime_within},
 };
 use tokio::time::Instant;
 

@@ -7,7 +7,10 @@ use std::{
 };
 
 use symphony_config::FloatingAddress;
-use symphony_protocols::interface::{Address, Assigned, Grant, Interfaces, LIFETIME_MAX};
+use symphony_protocols::{
+    address_lifetime::LIFETIME_MAX,
+    interface::{Address, Assigned, Grant, Interfaces},
+};
 
 use super::{
     AddressError,

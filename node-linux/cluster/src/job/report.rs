@@ -2,8 +2,8 @@
 
 use std::{fmt, net::IpAddr};
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
-use symphony_protocols::interface::IpNet;
 
 /// The program of `symphony exec` on one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -2,8 +2,8 @@
 
 use std::{fmt, net::IpAddr, str::FromStr};
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
-use symphony_protocols::interface::IpNet;
 
 /// Longest name of an interface, in bytes.
 const NAME_SIZE_MAX: usize = 15;

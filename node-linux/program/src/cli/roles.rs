@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::{Args, Subcommand};
-use symphony_cluster::exec::Job;
+use symphony_cluster::job::Job;
 use symphony_config::{Role, Setting};
 
 use super::exec;

@@ -1,14 +1,12 @@
 //! `dev --once`: waits for a full pass of the pipeline, and prints its figures.
 
-use std::{
-    fs,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use symphony_model::records::Counts;
 use symphony_protocols::{driver::Status, unix_time::now_ms};
 use symphony_scraper::Severity;
+use symphony_service::memory;
 
 use super::{
     Pipeline,
@@ -124,7 +122,7 @@ fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, faults: &[Stri
         files_delivered: counts.files,
         mails: counts.mails_sent,
         elapsed_ms: started.elapsed().as_millis(),
-        peak_rss_mb: peak_rss_mb().unwrap_or(0),
+        peak_rss_mb: memory::peak_resident_bytes().unwrap_or(0) >> 20,
     }
 }
 
@@ -147,12 +145,4 @@ fn print(pass: &Pass, json: bool) {
             pass.peak_rss_mb,
         ),
     }
-}
-
-/// Returns the largest resident set of this process so far, in MB.
-fn peak_rss_mb() -> Option<u64> {
-    let status = fs::read_to_string("/proc/self/status").ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-    let kilobytes: u64 = line.trim().trim_end_matches("kB").trim().parse().ok()?;
-    Some(kilobytes / 1024)
 }

@@ -87,7 +87,8 @@ impl Poller {
     pub(super) fn new(leader: Leader, id: Option<String>, settings: &Scraper, is_single: bool) -> Self {
         let read = |path| fs::read_to_string(path).unwrap_or_default().trim().to_owned();
         let state = std::path::absolute(&settings.state).unwrap_or_default();
-        let label = format!("scraper {}:{}", read("/proc/sys/kernel/hostname"), state.display());
+        let system = rustix::system::uname();
+        let label = format!("scraper {}:{}", system.nodename().to_string_lossy(), state.display());
         let (id, label) = match leader {
             Leader::InProcess(_) => (id_of(&()), "the scraper of this process".to_owned()),
             Leader::Queue(_) => (id.unwrap_or_else(|| id_of(&(read("/etc/machine-id"), &label))), label),

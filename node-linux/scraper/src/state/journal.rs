@@ -330,6 +330,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[cfg_attr(target_os = "macos", ignore = "needs /dev/full")]
     async fn what_a_full_disk_did_not_take_is_not_written_down() {
         let mut journal = Journal { file: Arc::new(File::options().append(true).open("/dev/full").unwrap()) };
         let publication = publication(&mut Ledger::default(), item("a", "1", 0));

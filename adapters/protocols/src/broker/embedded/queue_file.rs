@@ -122,6 +122,8 @@ impl QueueFile {
         let options = options.filename(&path).create_if_missing(true).busy_timeout(BUSY_TIMEOUT);
         format::check(&options).await?;
         let options = options.journal_mode(SqliteJournalMode::Wal).synchronous(SqliteSynchronous::Full);
+        // On macOS, a plain sync leaves the data in the disk's cache.
+        let options = options.pragma("fullfsync", "ON");
         let unusable = |error| format::unusable(&path, &error);
         let pool = SqlitePoolOptions::new().max_connections(1).connect_with(options).await.map_err(unusable)?;
         sqlx::raw_sql(SCHEMA).execute(&pool).await.map_err(unusable)?;

@@ -1,6 +1,6 @@
 //! Lets a command delete its temporary files when a signal ends it.
 
-use std::{fs, future::pending, io, process::ExitCode};
+use std::{future::pending, io, mem, process::ExitCode, ptr};
 
 use tokio::{
     runtime,
@@ -36,8 +36,13 @@ async fn wait_for(kind: SignalKind) -> io::Result<ExitCode> {
 }
 
 /// Returns whether the parent, such as `nohup`, has made this process ignore a signal.
+#[expect(unsafe_code, reason = "there is no safe way to ask for the action of a signal")]
 fn is_ignored(kind: SignalKind) -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| u128::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    mask.is_some_and(|mask| mask & (1 << (kind.as_raw_value() - 1)) != 0)
+    // SAFETY: zeros are a valid `sigaction`. Without a new action, the call only fills in the present one.
+    let action = unsafe {
+        let mut action = mem::zeroed::<libc::sigaction>();
+        libc::sigaction(kind.as_raw_value(), ptr::null(), &raw mut action);
+        action
+    };
+    action.sa_sigaction == libc::SIG_IGN
 }

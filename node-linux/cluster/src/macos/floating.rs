@@ -1,0 +1,31 @@
+//! `node.floating` on macOS, which refuses. Its safety relies on Linux to remove the addresses of a frozen node.
+
+use std::{io, net::IpAddr, thread};
+
+use symphony_client::WebClient;
+use symphony_config::FloatingAddress;
+use symphony_protocols::{driver::Driver, http::Health};
+
+use crate::{NodeError, claim::Leases, election::directory::AddressBook, job::JobMonitor};
+
+const REFUSAL: NodeError = NodeError::NeedsLinux("a floating address");
+
+/// Refuses all addresses.
+pub fn check(_: &[FloatingAddress]) -> Result<(), NodeError> {
+    Err(REFUSAL)
+}
+
+/// Refuses to look for the addresses of other tools.
+pub fn find_strays(_: &[FloatingAddress]) -> Result<Vec<IpAddr>, NodeError> {
+    Err(REFUSAL)
+}
+
+pub(crate) fn start(
+    _: &Driver,
+    _: JobMonitor,
+    _: &Health,
+    _: &AddressBook,
+    _: &WebClient,
+) -> io::Result<(Leases, thread::JoinHandle<()>)> {
+    Err(io::Error::other(REFUSAL))
+}
