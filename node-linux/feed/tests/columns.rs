@@ -1,17 +1,15 @@
 //! Columns, cells and rows mean what the buyer sees in them, or the report says what is in doubt.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
-
-mod reading;
 
 use std::ops::ControlFlow;
 
 use proptest::prelude::*;
-use reading::{assert_plain, read, read_next, read_with};
 use serde_json::json;
 use symphony_feed::{Scope, check_next};
 use symphony_model::feed::FeedMemory;
+
+use crate::reading::{assert_plain, read, read_next, read_with};
 
 #[test]
 fn what_is_no_price_or_not_the_buyers_is_not_chosen() {

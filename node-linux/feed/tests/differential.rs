@@ -4,17 +4,15 @@
 //! specifications. `PROPTEST_CASES=10000` tries more tables, and `PROPTEST_RNG_SEED=2` tries others.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
-
-mod samples;
 
 use std::io::Cursor;
 
 use calamine::{Ods, Reader, Xls, Xlsx};
 use csv::{QuoteStyle, Terminator};
 use proptest::{collection::vec, prelude::*, sample::select, test_runner::RngSeed};
-use samples::{cell_record, only_sheet, records, xls, zipped};
 use symphony_feed::{CellTexts, cell_texts};
+
+use crate::samples::{cell_record, only_sheet, records, xls, zipped};
 
 /// The pieces of texts. Most of them mean something in one of the formats.
 const PIECES: &[&str] = &[

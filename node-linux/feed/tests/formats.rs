@@ -1,13 +1,11 @@
 //! Each format gives the prices that its reader sees, and a format that is not read is named.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 
-mod samples;
-
-use samples::{compound, excel_xml, ods, read, read_with, records, sheet, texts, xls, xlsx, zipped};
 use symphony_feed::{Scope, is_list};
 use symphony_model::{feed::FeedSettings, item::Item};
+
+use crate::samples::{compound, excel_xml, ods, read, read_with, records, sheet, texts, xls, xlsx, zipped};
 
 const GOOGLE: &str = include_str!("files/google.xml");
 const BMECAT: &str = include_str!("files/bmecat.xml");

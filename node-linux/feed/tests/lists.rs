@@ -1,18 +1,15 @@
 //! Lists as people save them give the items of a clean list, or a message. They never give a wrong price.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
-
-mod reading;
-mod samples;
 
 use std::io::Write as _;
 
 use proptest::prelude::*;
-use samples::zipped;
 use serde_json::{Value, json};
 use symphony_feed::{Scope, check};
 use symphony_model::{feed::ListReport, item::Item};
+
+use crate::{reading, samples::zipped};
 
 const CLEAN: &str = "sku,ean,name,price,currency,stock,warengruppe\n\
                      00123,4006381333931,Bürostuhl „Linus“,1299.50,EUR,12,Möbel\n\

@@ -1,13 +1,11 @@
 //! The roles of columns follow from headings and values, and stay for later lists. Dates limit sales and stock.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 
-mod reading;
-
-use reading::{Read, TODAY_MS, assert_plain, read, read_at, read_next, read_with};
 use serde_json::json;
 use symphony_model::feed::FeedMemory;
+
+use crate::reading::{Read, TODAY_MS, assert_plain, read, read_at, read_next, read_with};
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 

@@ -1,14 +1,12 @@
 //! No damage to a file of any format makes its reader panic, or its report disagree with its items.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
-
-mod samples;
 
 use std::{collections::BTreeSet, fs, path::Path};
 
 use proptest::{prelude::*, sample::Index};
-use samples::fuzzing;
+
+use crate::samples::{self, fuzzing};
 
 /// Pieces that mean something in one of the formats.
 const PIECES: [&[u8]; 12] =

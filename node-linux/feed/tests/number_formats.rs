@@ -1,14 +1,12 @@
 //! A number format gives a price its places, its currency and its unit, and tells dates from durations.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
-
-mod samples;
 
 use quick_xml::escape::escape;
-use samples::{excel_xml, only_sheet, read, read_with, xlsx, zipped};
 use symphony_feed::Scope;
 use symphony_model::feed::FeedSettings;
+
+use crate::samples::{excel_xml, only_sheet, read, read_with, xlsx, zipped};
 
 /// Returns a list whose only price has a format.
 fn list(heading: &str, code: &str, value: &str) -> Vec<u8> {

@@ -1,12 +1,10 @@
 //! No sheet, merged cell or hidden column of a workbook loses or changes a price without a word.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 
-mod samples;
-
-use samples::{read, zipped};
 use symphony_model::item::Item;
+
+use crate::samples::{read, zipped};
 
 const GOODS: &str = "SKU;Name;Price EUR|A1;Axe;31.00|A2;Adze;44.00";
 

@@ -1,7 +1,6 @@
 //! A phrase about the stock means the same on a page, in the text of a selector, and in a list.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::{ops::ControlFlow, time::Duration};
 

@@ -1,14 +1,12 @@
 //! XLS files are read although their writers break the format's rules, unless cells are missing.
 
 // Helpers of tests may panic.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
-
-mod samples;
 
 use std::io::{Cursor, Write as _};
 
 use encoding_rs::{MACINTOSH, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252, WINDOWS_1257};
-use samples::{cell_record, compound, only_sheet, read, records, texts, xls};
+
+use crate::samples::{cell_record, compound, only_sheet, read, records, texts, xls};
 
 // Each of these libraries has written the same list, with a first price of 9 that the program then replaced.
 const JEXCELAPI: &[u8] = include_bytes!("files/jexcelapi.xls");

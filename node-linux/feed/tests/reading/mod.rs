@@ -1,7 +1,6 @@
 //! Reads small lists that a test writes in one line.
 
 // Each test uses some of the helpers.
-#![allow(dead_code)]
 
 use std::ops::ControlFlow;
 

@@ -2,9 +2,6 @@
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "support/poll.rs"]
-mod poll;
-
 use std::{fs, path::Path, process::Stdio, time::Duration};
 
 use reqwest::{Client, Method, RequestBuilder};
@@ -73,7 +70,7 @@ impl Dev {
             // The token is written before the manager answers.
             client().get(format!("{}/healthz", dev.manager)).send().await.unwrap();
             let ask = || dev.request(Method::GET, "/v1/leader").send();
-            poll::until("a leader", async || ask().await.unwrap().status() == 200).await;
+            crate::poll::until("a leader", async || ask().await.unwrap().status() == 200).await;
         };
         timeout(PATIENCE, started).await.unwrap();
         dev

@@ -13,7 +13,7 @@ use symphony_adapters::store::{State, Store};
 use symphony_raft::{Boot, Incarnation, KnownPeer, NodeId, Session};
 use tempfile::TempDir;
 
-const VECTORS: &str = include_str!("../../tests/vectors/xchacha20-poly1305.json");
+const VECTORS: &str = include_str!("../../../tests/vectors/xchacha20-poly1305.json");
 
 fn vectors() -> Vec<Value> {
     serde_json::from_str(VECTORS).unwrap()

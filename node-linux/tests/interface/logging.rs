@@ -17,7 +17,7 @@ const STARTED_BY_TEST: &str = "SYMPHONY_TEST_LOGGING_PROCESS";
 #[test]
 fn every_line_is_one_object_also_for_a_panic() {
     let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", "logging_process", "--nocapture"]).env(STARTED_BY_TEST, "1");
+    command.args(["--exact", "logging::logging_process", "--nocapture"]).env(STARTED_BY_TEST, "1");
     let output = command.stdout(Stdio::null()).output().unwrap();
     let text = String::from_utf8(output.stderr).unwrap();
     let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
@@ -25,7 +25,7 @@ fn every_line_is_one_object_also_for_a_panic() {
     assert_eq!(fields("level"), ["WARN", "ERROR"]);
     assert_eq!(fields("message"), ["two\nlines", "said \"no\""]);
     assert_eq!(lines[0]["node"], 7);
-    assert!(lines[1]["place"].as_str().unwrap().starts_with("node-linux/tests/logging.rs:"), "{text}");
+    assert!(lines[1]["place"].as_str().unwrap().starts_with("node-linux/tests/interface/logging.rs:"), "{text}");
 }
 
 /// Runs as the child process of the test above. Does nothing in a normal test run.

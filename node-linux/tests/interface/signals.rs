@@ -67,7 +67,7 @@ struct BusyProcess {
 impl BusyProcess {
     fn start() -> Self {
         let mut command = Command::new(env::current_exe().unwrap());
-        command.args(["--exact", "busy_process", "--nocapture"]).env(STARTED_BY_TEST, "1");
+        command.args(["--exact", "signals::busy_process", "--nocapture"]).env(STARTED_BY_TEST, "1");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let output = BufReader::new(child.stdout.take().unwrap());
         let (sender, lines) = mpsc::channel();
