@@ -9,6 +9,7 @@ pub mod pgbouncer;
 pub mod postfix;
 pub mod postgres;
 pub mod process;
+pub mod programs;
 pub mod rabbitmq;
 pub mod shared;
 pub mod smtp;
@@ -20,55 +21,19 @@ use std::{
     mem,
     net::{TcpListener, UdpSocket},
     ops::{Range, RangeInclusive},
-    os::unix::fs::MetadataExt as _,
-    path::{Path, PathBuf},
     thread,
     time::{Duration, Instant},
 };
 
 use libtest_mimic::{Failed, Trial};
 
-/// Where Debian keeps programs that are not on everyone's path.
-const FURTHER_FOLDERS: [&str; 2] = ["/usr/sbin", "/usr/local/sbin"];
+pub use self::programs::missing;
 
 /// Below Linux's ephemeral ports, so that no outgoing connection takes a port that was found free.
 const PORTS: Range<u16> = 12_000..30_000;
 
 /// Ports reserved for the short-lived data connections of FTP servers.
 pub const PASSIVE_PORTS: RangeInclusive<u16> = 30_000..=32_767;
-
-/// Returns the path of the program of that name, if it is installed.
-#[must_use]
-pub fn find_program(name: &str) -> Option<PathBuf> {
-    let path = env::var_os("PATH").unwrap_or_default();
-    let folders = env::split_paths(&path).chain(FURTHER_FOLDERS.iter().map(PathBuf::from));
-    // Debian's PostgreSQL programs on the path are slow wrappers.
-    postgresql_folders()
-        .into_iter()
-        .chain(folders)
-        .map(|folder| folder.join(name))
-        .find(|program| is_executable(program))
-}
-
-/// Returns the programs that are not installed.
-#[must_use]
-pub fn missing<'a>(programs: &[&'a str]) -> Vec<&'a str> {
-    programs.iter().copied().filter(|program| find_program(program).is_none()).collect()
-}
-
-/// Returns Debian's folders of PostgreSQL programs, one for each version, the latest first.
-fn postgresql_folders() -> Vec<PathBuf> {
-    let versions = Path::new("/usr/lib/postgresql").read_dir().into_iter().flatten().flatten();
-    let mut folders: Vec<_> = versions.map(|version| version.path().join("bin")).collect();
-    folders.sort();
-    folders.reverse();
-    folders
-}
-
-fn is_executable(program: &Path) -> bool {
-    use std::os::unix::fs::PermissionsExt as _;
-    program.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
-}
 
 /// Returns a test that needs `programs`: ignored where one is missing, or failed if `SYMPHONY_REQUIRE_SERVERS` is set.
 #[must_use]
@@ -77,7 +42,9 @@ pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static
     if !missing.is_empty() {
         return impossible(name, &missing.join(", "));
     }
+    let declared = programs.iter().map(ToString::to_string).collect();
     Trial::test(name, move || {
+        programs::declare_for_thread(declared);
         test();
         Ok(())
     })
@@ -87,9 +54,23 @@ pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static
 #[must_use]
 pub fn impossible(name: &str, need: &str) -> Trial {
     let reason = format!("needs {need}");
-    let is_required = env::var_os("SYMPHONY_REQUIRE_SERVERS").is_some();
     let message = reason.clone();
-    Trial::test(name, move || Err(Failed::from(message))).with_kind(reason).with_ignored_flag(!is_required)
+    Trial::test(name, move || Err(Failed::from(message))).with_kind(reason).with_ignored_flag(!is_strict())
+}
+
+/// Works like [`trial`], for a test that also needs the address `ip` on this machine. Containers often lack `::1`, and
+/// macOS has only 127.0.0.1 of its network.
+#[must_use]
+pub fn trial_at(ip: &str, name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
+    match TcpListener::bind((ip, 0)) {
+        Ok(_) => trial(name, programs, test),
+        Err(_) => impossible(name, &format!("the loopback address {ip}")),
+    }
+}
+
+/// Returns whether this machine is meant to run every test, as in CI.
+fn is_strict() -> bool {
+    env::var_os("SYMPHONY_REQUIRE_SERVERS").is_some()
 }
 
 /// Returns a loopback port outside the ephemeral range that is free for TCP and UDP. A lock file reserves it against
@@ -97,7 +78,7 @@ pub fn impossible(name: &str, need: &str) -> Trial {
 #[must_use]
 pub fn free_port() -> u16 {
     // One folder for each user, because users cannot open each other's lock files.
-    let user = fs::metadata("/proc/self").expect("Linux has /proc").uid();
+    let user = rustix::process::geteuid().as_raw();
     let folder = env::temp_dir().join(format!("symphony-ports-{user}"));
     fs::create_dir_all(&folder).expect("a folder for lock files");
     loop {

@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use symphony_adapters::database::{Page, StoredItem};
 
-use crate::servers::{poll_interval, process::Process, wait_until};
+use crate::servers::{poll_interval, process::Process, programs, wait_until};
 
 /// The time limit for every expected event, long enough for a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(120);
@@ -47,6 +47,7 @@ pub struct Symphony {
     process: Process,
     name: String,
     output: PathBuf,
+    _path: Option<tempfile::TempDir>,
 }
 
 impl Symphony {
@@ -68,10 +69,12 @@ impl Symphony {
             }
         }
         command.args(arguments).current_dir(folder).env("NO_PROXY", "127.0.0.1");
+        let path = programs::restricted_path();
+        command.envs(path.as_ref().map(|folder| ("PATH", folder.path())));
         command.envs(variables.iter().map(|(name, value)| (name, value)));
         command.stdout(File::create(&output).expect("a file for its output"));
         let process = Process::start_with_errors_in(&mut command, folder.join(format!("{name}.log")));
-        Self { process, name: name.to_owned(), output }
+        Self { process, name: name.to_owned(), output, _path: path }
     }
 
     /// Returns its standard output so far.

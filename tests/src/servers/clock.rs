@@ -3,10 +3,11 @@
 use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt as _,
-    process::Command,
 };
 
 use tempfile::TempDir;
+
+use super::programs;
 
 /// One hour, in seconds.
 pub const HOUR: i64 = 3600;
@@ -27,7 +28,7 @@ impl FakeClock {
     /// Starts a clock.
     #[must_use]
     pub fn start() -> Self {
-        let output = Command::new(Self::PROGRAM).args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"]).output();
+        let output = programs::command(Self::PROGRAM).args(["-m", "-f", "+0", "printenv", "LD_PRELOAD"]).output();
         let library = String::from_utf8(output.expect("faketime runs").stdout).expect("a path").trim().to_owned();
 
         // PostgreSQL runs under another account.

@@ -5,13 +5,12 @@ use std::{
     io::{self, Write as _},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
-    process::Command,
     time::Duration,
 };
 
 use libtest_mimic::Trial;
 
-use super::{find_program, impossible, process::Process, wait_until};
+use super::{impossible, process::Process, programs, wait_until};
 
 const MOUNT_TIME_MAX: Duration = Duration::from_secs(60);
 
@@ -41,8 +40,8 @@ impl Disk {
     /// Returns whether this process may mount a disk.
     #[must_use]
     pub fn can_be_had() -> bool {
-        let status = Command::new("unshare").args(["--mount", "--map-root-user", "true"]).status();
-        PROGRAMS.iter().all(|program| find_program(program).is_some()) && status.is_ok_and(|status| status.success())
+        let attempt = || programs::command("unshare").args(["--mount", "--map-root-user", "true"]).output();
+        super::missing(PROGRAMS).is_empty() && attempt().is_ok_and(|output| output.status.success())
     }
 
     /// Creates the folder `mount`, and mounts a disk of this many bytes on it.
@@ -51,7 +50,7 @@ impl Disk {
         fs::create_dir_all(mount).expect("a folder to mount on");
         let script =
             format!("mount -t tmpfs -o size={bytes} tmpfs \"$0\" && touch \"$0/mounted\" && exec sleep infinity");
-        let mut keeper = Command::new("unshare");
+        let mut keeper = programs::command("unshare");
         keeper.args(["--mount", "--map-root-user", "sh", "-c", &script]).arg(mount);
         let keeper = Process::start(&mut keeper, mount.with_extension("log"));
         let disk = Self { pid: keeper.id(), _keeper: keeper, mount: mount.to_owned() };

@@ -1,10 +1,8 @@
 //! Namespaces of a test's own for processes and networks.
 
-use std::process::Command;
-
 use libtest_mimic::Trial;
 
-use super::{impossible, missing};
+use super::{impossible, missing, programs};
 
 /// The arguments with which `unshare` runs a program as the first process of a container.
 pub const FIRST_PROCESS: [&str; 5] = ["--map-root-user", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -13,7 +11,7 @@ pub const FIRST_PROCESS: [&str; 5] = ["--map-root-user", "--pid", "--fork", "--k
 #[must_use]
 pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     let needed = [&["unshare", "nsenter", "mount"], programs].concat();
-    let attempt = || Command::new("unshare").args(FIRST_PROCESS).args(["--net", "true"]).output();
+    let attempt = || programs::command("unshare").args(FIRST_PROCESS).args(["--net", "true"]).output();
     if missing(&needed).is_empty() && !attempt().is_ok_and(|output| output.status.success()) {
         return impossible(name, "the right to make namespaces: unshare --map-root-user --pid --fork --net");
     }

@@ -8,9 +8,10 @@ use std::{
 use tempfile::TempDir;
 
 use super::{
-    find_program, free_port,
+    free_port,
     postgres::{PASSWORD, Postgres, unprivileged},
     process::Process,
+    programs,
 };
 
 /// A pooler in front of one server.
@@ -41,7 +42,7 @@ impl PgBouncer {
         for name in ["", "pgbouncer.ini", "users"] {
             fs::set_permissions(folder.path().join(name), Permissions::from_mode(0o755)).expect("our own file");
         }
-        let mut command = unprivileged(&find_program(Self::PROGRAM).expect("PgBouncer is installed"));
+        let mut command = unprivileged(&programs::path(Self::PROGRAM));
         let mut process =
             Process::start(command.arg("pgbouncer.ini").current_dir(folder.path()), folder.path().join("log"));
         process.wait_for(([127, 0, 0, 1], port).into());

@@ -3,14 +3,14 @@
 use std::{
     fs::{self, Permissions},
     net::{Ipv4Addr, SocketAddr},
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
+    os::unix::fs::PermissionsExt as _,
     process::Command,
 };
 
 use libtest_mimic::Trial;
 use tempfile::TempDir;
 
-use super::{find_program, free_port, impossible, process::Process};
+use super::{free_port, impossible, process::Process, programs};
 
 /// The recipients at `example.org` that exist.
 const USERS: [&str; 2] = ["ann", "bob"];
@@ -27,8 +27,8 @@ impl Postfix {
     /// Returns a test that needs Postfix, which runs only as root.
     #[must_use]
     pub fn trial(name: &str, test: fn()) -> Trial {
-        if fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0) {
-            super::trial(name, &["postfix"], test)
+        if rustix::process::geteuid().is_root() {
+            super::trial(name, &["postconf", "postfix"], test)
         } else {
             impossible(name, "root")
         }
@@ -65,7 +65,7 @@ impl Postfix {
         for (name, content) in [("main.cf", &*main), ("master.cf", &master), ("recipients", ""), ("senders", "")] {
             fs::write(folder.path().join("etc").join(name), content).expect("a file of settings");
         }
-        let (etc, postconf) = (folder.path().join("etc"), find_program("postconf").expect("Postfix is installed"));
+        let (etc, postconf) = (folder.path().join("etc"), programs::path("postconf"));
         // `check` creates the folders of the queue. `postfix start` would detach the server from this process.
         let checked = Command::new(postconf.with_file_name("postfix")).arg("-c").arg(&etc).arg("check").output();
         assert!(checked.as_ref().is_ok_and(|checked| checked.status.success()), "{checked:?}");

@@ -2,20 +2,23 @@
 
 use std::{
     fs,
-    os::unix::{
-        fs::{MetadataExt, chown},
-        process::CommandExt as _,
-    },
+    os::unix::{fs::chown, process::CommandExt as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     sync::atomic::{AtomicU32, Ordering},
     time::Duration,
 };
 
+use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tempfile::TempDir;
 
 use super::{
-    certificates::Certificate, find_program, free_port, postgresql_folders, process::Guard, shared::Shared, wait_until,
+    certificates::Certificate,
+    free_port,
+    process::Guard,
+    programs::{self, postgresql_folders},
+    shared::Shared,
+    wait_until,
 };
 
 /// Programs that [`Postgres`] needs.
@@ -66,7 +69,7 @@ impl Postgres {
         let shared = Shared::hold();
         let template = shared.postgres_template.get_or_init(|| Self::new(None, &[]).initialize());
         let mut server = Self::new(None, settings);
-        let copied = Command::new("cp").arg("--archive").arg(template.data()).arg(server.data()).status();
+        let copied = Command::new("cp").arg("-a").arg(template.data()).arg(server.data()).status();
         assert!(copied.is_ok_and(|status| status.success()), "the data folder cannot be copied");
         server.resume();
         server
@@ -188,9 +191,8 @@ impl Postgres {
     pub fn crash(&mut self) {
         if let Some((mut server, _guard)) = self.server.take() {
             // SIGQUIT is PostgreSQL's immediate shutdown: its children go, too.
-            let signalled = Command::new("kill").args(["-QUIT", &server.id().to_string()]).status();
-            let gone = signalled.is_ok_and(|status| status.success())
-                && wait_until(STOP_TIME_MAX, || !matches!(server.try_wait(), Ok(None)));
+            let signalled = kill_process(Pid::from_child(&server), Signal::QUIT);
+            let gone = signalled.is_ok() && wait_until(STOP_TIME_MAX, || !matches!(server.try_wait(), Ok(None)));
             if !gone {
                 let _ = server.kill();
                 let _ = server.wait();
@@ -266,7 +268,10 @@ impl Postgres {
 
     fn path(&self, program: &str) -> PathBuf {
         let own = self.programs.as_ref().map(|folder| folder.join(program));
-        own.or_else(|| find_program(program)).unwrap_or_else(|| program.into())
+        own.unwrap_or_else(|| {
+            programs::assert_declared("postgres");
+            programs::find(program).unwrap_or_else(|| program.into())
+        })
     }
 
     fn command(&self, program: &str) -> Command {
@@ -300,8 +305,7 @@ pub(super) fn unprivileged(program: &Path) -> Command {
 
 impl SystemUser {
     fn find() -> Option<Self> {
-        let own_uid = fs::metadata("/proc/self").expect("Linux has /proc").uid();
-        if own_uid != 0 {
+        if !geteuid().is_root() {
             return None;
         }
         let accounts = fs::read_to_string("/etc/passwd").expect("Linux has /etc/passwd");

@@ -13,7 +13,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, find_program, free_port, process::Guard, wait_until};
+use super::{certificates::Certificate, free_port, process::Guard, programs, wait_until};
 
 /// The programs without which a node cannot run.
 pub const PROGRAMS: &[&str] = &["rabbitmq-server", "epmd"];
@@ -54,7 +54,7 @@ impl RabbitMq {
         let settings = format!("[{{rabbit, [{{default_pass, <<{PASSWORD:?}>>}}]}}].\n");
         fs::write(folder.path().join("settings.config"), settings).expect("a file of settings");
         let port_mapper_port = free_port();
-        let port_mapper = Command::new(find_program("epmd").expect("epmd is installed"))
+        let port_mapper = programs::command("epmd")
             .process_group(0)
             .args(["-port", &port_mapper_port.to_string(), "-address", "127.0.0.1"])
             .stdin(Stdio::null())
@@ -228,7 +228,7 @@ impl RabbitMq {
     /// Returns the command for a script of RabbitMQ, with the settings of this node.
     fn command(&self, script: &str) -> Command {
         let scripts = env::var_os("RABBITMQ_BIN").map_or_else(|| SCRIPTS.into(), PathBuf::from);
-        let program = Some(scripts.join(script)).filter(|program| program.is_file()).or_else(|| find_program(script));
+        let program = Some(scripts.join(script)).filter(|program| program.is_file()).or_else(|| programs::find(script));
         let (mut command, folder) = (Command::new(program.expect("RabbitMQ is installed")), self.folder.path());
         command
             .env("HOME", folder)

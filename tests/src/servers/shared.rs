@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::{
     postgres::Postgres,
+    programs,
     rabbitmq::{PASSWORD, RabbitMq},
 };
 
@@ -54,6 +55,7 @@ impl VirtualHost {
     /// Takes a virtual host that no other test has used. Blocks while the node starts.
     #[must_use]
     pub fn take() -> Self {
+        programs::assert_declared("rabbitmq-server");
         let shared = Shared::hold();
         let number = shared.hosts_taken.fetch_add(1, Ordering::Relaxed);
         assert!(number < VIRTUAL_HOSTS, "raise VIRTUAL_HOSTS");

@@ -10,7 +10,7 @@ use std::{
 use serde::Deserialize;
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, find_program, free_port, process::Process};
+use super::{certificates::Certificate, free_port, process::Process, programs};
 
 /// A running SMTP server.
 ///
@@ -73,7 +73,7 @@ impl SmtpServer {
     /// Ends it, with all its connections, and starts it again at the same address.
     pub fn restart(&mut self) {
         self.stop();
-        let program = find_program(Self::PROGRAM).expect("aiosmtpd is installed");
+        let program = programs::path(Self::PROGRAM);
         let mut command = Command::new(program);
         command.env("PYTHONPATH", self.folder.path()).args(["--nosetuid", "--listen", &self.address.to_string()]);
         if let Some(Certificate { certificate, key }) = &self.certificate {

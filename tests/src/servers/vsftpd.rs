@@ -9,7 +9,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{PASSIVE_PORTS, certificates::Certificate, find_program, free_port, process::Process};
+use super::{PASSIVE_PORTS, certificates::Certificate, free_port, process::Process, programs};
 
 /// A running vsftpd. It needs no privileges and no accounts: it runs as the current user, without a chroot, so its
 /// users' home is [`Vsftpd::home`] and not `/`.
@@ -104,13 +104,13 @@ impl Vsftpd {
     /// Restarts the server with the same address and files.
     pub fn restart(&mut self) {
         self.stop();
-        let program = find_program(Self::PROGRAM).expect("vsftpd is installed");
+        let program = programs::path(Self::PROGRAM);
         let configuration = self.folder.path().join("vsftpd.conf");
         let mut command = match self.disk {
             HomeDisk::Shared => Command::new(program),
             HomeDisk::Own(bytes) => {
                 let script = format!("mount -t tmpfs -o size={bytes} tmpfs \"$0\" && exec \"$@\"");
-                let mut command = Command::new("unshare");
+                let mut command = programs::command("unshare");
                 command.args(["--mount", "--map-root-user", "sh", "-c", &script]).arg(self.home()).arg(program);
                 command
             }

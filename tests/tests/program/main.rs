@@ -8,6 +8,7 @@ mod layers;
 mod members;
 mod metrics;
 mod operate;
+mod prerequisites;
 mod readers;
 mod recordings;
 mod roles;

@@ -1,7 +1,6 @@
 //! Adds and removes members of a running cluster of processes.
 
 mod addresses;
-mod machines;
 mod one_cluster;
 mod small_member;
 mod waiting;

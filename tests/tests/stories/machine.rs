@@ -12,16 +12,17 @@ use rand::{SeedableRng as _, rngs::StdRng, seq::SliceRandom as _};
 use sqlx::{SqlitePool, sqlite::SqlitePoolOptions};
 use symphony_adapters::unix_time::now_ms;
 use symphony_tests::{
+    mailbox::Mailbox,
     servers::{
         clock::{FakeClock, HOUR},
-        find_program, free_port, wait_until,
+        free_port, missing, wait_until,
     },
     symphony::{PATIENCE, Symphony},
 };
 use tempfile::TempDir;
 use tokio::{task::block_in_place, time::sleep};
 
-use crate::{Outcome, mailbox::Mailbox, user::User};
+use crate::{Outcome, user::User};
 
 const INCIDENTS_PER_MACHINE: usize = 4;
 
@@ -64,7 +65,7 @@ impl Incident {
         }
         all.shuffle(&mut StdRng::seed_from_u64(seed));
 
-        let has_faketime = find_program(FakeClock::PROGRAM).is_some();
+        let has_faketime = missing(&[FakeClock::PROGRAM]).is_empty();
         let possible = |incident: Self| if incident.steps_clock() && !has_faketime { Self::Restart } else { incident };
         all.into_iter().take(INCIDENTS_PER_MACHINE).map(possible).collect()
     }

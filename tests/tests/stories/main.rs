@@ -2,13 +2,12 @@
 //!
 //! - `step`: what happens next. `story`: carries a step out, and compares the outcome with the oracle.
 //! - `oracle`, `series`: what the user must see and be told. They use no code of the program.
-//! - `page`, `shop`, `mailbox`, `user`, `machine`: the world around the program.
+//! - `page`, `shop`, `user`, `machine`: the world around the program.
 //! - `notices`, `watchlist`: read mails and rows, and compare them.
 //!
 //! `STORIES=7` repeats one seed, and `STORIES=0..500` runs many. `STORIES_PROGRAM` names another program.
 
 mod machine;
-mod mailbox;
 mod notices;
 mod oracle;
 mod page;
@@ -45,6 +44,7 @@ const STEPS_PER_INCIDENT: usize = 5;
 type Outcome<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
 
 #[test]
+#[cfg_attr(target_os = "macos", ignore = "needs many loopback addresses")]
 fn stories_agree_with_their_oracle() {
     descriptors::raise_limit();
     let seeds: Vec<_> = seeds().collect();

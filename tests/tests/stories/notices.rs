@@ -1,8 +1,9 @@
 //! Reads the notices of a story from the mails, and compares them with those that the oracle expects.
 
+use symphony_tests::mailbox::{Mail, Mailbox};
+
 use crate::{
     Outcome,
-    mailbox::{Mail, Mailbox},
     page::{Page, Price},
     shop::Shop,
     step::SHOP_OF,

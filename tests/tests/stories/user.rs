@@ -1,9 +1,12 @@
 //! The user, who fills in forms as a browser without scripts does.
 
 use reqwest::{Response, header};
-use scraper::{ElementRef, Html, Selector};
+use scraper::{ElementRef, Html};
 use serde_json::{Value, json};
-use symphony_tests::symphony::{PATIENCE, Visitor};
+use symphony_tests::{
+    html::{default_entries, select},
+    symphony::{PATIENCE, Visitor},
+};
 use url::form_urlencoded;
 
 use crate::{Outcome, page::Price};
@@ -114,7 +117,7 @@ impl Form {
         };
         Ok(Self {
             action: form.attr("action").ok_or("the form has no action")?.to_owned(),
-            values: select(form, "input, select, textarea").into_iter().filter_map(untouched).collect(),
+            values: default_entries(form),
             amounts: select(form, "label").into_iter().filter_map(amount).collect(),
         })
     }
@@ -141,20 +144,6 @@ impl Form {
     }
 }
 
-/// Returns the name and the value that a control sends if the user leaves it alone.
-fn untouched(control: ElementRef<'_>) -> Option<(String, String)> {
-    let value = match (control.value().name(), control.attr("type")) {
-        ("textarea", _) => control.text().collect(),
-        ("select", _) => {
-            let options = [select(control, "[selected]"), select(control, "option")].concat();
-            options.first()?.attr("value")?.to_owned()
-        }
-        (_, Some("checkbox" | "radio")) if control.attr("checked").is_none() => return None,
-        _ => control.attr("value").unwrap_or_default().to_owned(),
-    };
-    Some((control.attr("name")?.to_owned(), value))
-}
-
 async fn accepted(response: Response) -> Outcome<Response> {
     match response.error_for_status_ref() {
         Ok(_) => Ok(response),
@@ -167,8 +156,4 @@ fn complaint(page: &str) -> String {
     let html = Html::parse_document(page);
     let root = html.root_element();
     select(root, ".banner.bad").first().unwrap_or(&root).text().collect()
-}
-
-fn select<'a>(parent: ElementRef<'a>, selector: &str) -> Vec<ElementRef<'a>> {
-    parent.select(&Selector::parse(selector).unwrap()).collect()
 }

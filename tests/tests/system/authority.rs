@@ -1,10 +1,10 @@
 //! Makes certificates with authorities that OpenSSL has created, and lets OpenSSL verify them.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 use libtest_mimic::Trial;
 use symphony::cert::{CertError, CertName, IssuerError, make};
-use symphony_tests::servers::trial;
+use symphony_tests::servers::{programs, trial};
 use tempfile::TempDir;
 
 pub(crate) fn trials() -> Vec<Trial> {
@@ -53,7 +53,7 @@ fn authority(key: &str, name: &str) -> TempDir {
 }
 
 fn openssl(folder: &Path, arguments: &str) -> String {
-    let output = Command::new("openssl").args(arguments.split(' ')).current_dir(folder).output().unwrap();
+    let output = programs::command("openssl").args(arguments.split(' ')).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "openssl {arguments}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }

@@ -55,7 +55,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         ("mistakes are reported at the start", mistakes_are_reported),
         ("the example of --help works", help_example_works),
     ];
-    let programs = ["bash", "flock", "setsid"];
+    let programs = ["flock", "setsid", "timeout"];
     let mut trials = Vec::from(others.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
     trials.extend(watch::TESTS.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
     trials.extend(edges::TESTS.map(|(name, test)| trial(&format!("exec: {name}"), &programs, test)));
@@ -134,7 +134,7 @@ fn help_example_works() {
     let _ports = crate::DEFAULT_PORTS.lock();
     let help = String::from_utf8(Command::new(PROGRAM).arg("--help").output().unwrap().stdout).unwrap();
     let example = help.lines().skip_while(|line| !line.starts_with("Start a cluster of three")).skip(1);
-    let mut script = String::new();
+    let mut script = "PATH=$PWD:$PATH\n".to_owned();
     for line in example.take_while(|line| *line != "Examples:").filter(|line| !line.is_empty()) {
         let wait = |nodes| format!("until [ $(grep -o 'node . works' ../help.out | sort -u | wc -l) -ge {nodes} ]");
         script += &match line.strip_prefix("  ") {
@@ -147,8 +147,7 @@ fn help_example_works() {
     }
     let folder = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(PROGRAM, folder.path().join("symphony")).unwrap();
-    let path = format!("{}:{}", folder.path().display(), env::var("PATH").unwrap());
-    let mut shell = Symphony::start("bash", folder.path(), "help", ["-ec", &script], &[("PATH", path)]);
+    let mut shell = Symphony::start("bash", folder.path(), "help", ["-ec", &script], &[]);
     shell.succeed();
     assert!(shell.output().contains("works in term"), "{}", shell.output());
 }

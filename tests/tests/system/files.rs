@@ -68,7 +68,9 @@ async fn replace(server: FileServer) {
 }
 
 async fn hostile_names(server: FileServer) {
-    let long = "x".repeat(255);
+    // Most file systems allow 255 bytes, and those of some containers fewer.
+    let mut long_names = (100..=255).rev().map(|length| "x".repeat(length));
+    let long = long_names.find(|name| fs::write(server.home().join(name), "").is_ok()).unwrap();
     let good = ["good", "-la", "*", "e\u{301}té \u{1f4e6}", "\u{202e}gnp.exe", long.as_str()];
     let injected = "one\r\n-rw-r--r--    1 0        0               5 Nov 23  2025 injected";
     let injected_facts = "one\r\ntype=file;size=5;modify=20251123000000; injected";
@@ -78,7 +80,10 @@ async fn hostile_names(server: FileServer) {
         fs::write(server.home().join(name), name).unwrap();
     }
     let not_utf8 = <std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(b"\xff\xfe");
-    fs::write(server.home().join(not_utf8), "").unwrap();
+    if let Err(error) = fs::write(server.home().join(not_utf8), "") {
+        // APFS, and ZFS with `utf8only`, cannot have such a name.
+        assert_eq!(error.raw_os_error(), Some(rustix::io::Errno::ILSEQ.raw_os_error()), "{error}");
+    }
     fs::create_dir(server.home().join("folder")).unwrap();
     std::os::unix::fs::symlink("/etc/passwd", server.home().join("link")).unwrap();
     let mut client = server.connect().await;

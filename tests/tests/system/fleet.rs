@@ -12,7 +12,7 @@ use symphony_tests::{
     cluster::programs,
     contract::block_on,
     fleet::{Fleet, chaos, shop::Shop},
-    servers::trial,
+    servers::{programs, trial},
     symphony::until,
 };
 
@@ -50,7 +50,7 @@ async fn repairs() {
     shop.lock().prices.remove("A00");
     one_run(&mut fleet).await;
     let dump = fleet.cluster.folder().join("dump.sql").display().to_string();
-    succeeds(Command::new("pg_dump").args(["--clean", "--if-exists", "--file", &dump, &fleet.database]));
+    succeeds(programs::command("pg_dump").args(["--clean", "--if-exists", "--file", &dump, &fleet.database]));
 
     fleet.lose_folder("scraper-1");
     shop.lock().prices.remove("A01");
@@ -60,7 +60,7 @@ async fn repairs() {
     assert_eq!(fleet.history().await, history);
 
     ["manager-1", "web-1"].into_iter().for_each(|name| fleet.stop(name));
-    succeeds(Command::new("psql").args(["--set", "ON_ERROR_STOP=1", "--file", &dump, &fleet.database]));
+    succeeds(programs::command("psql").args(["--set", "ON_ERROR_STOP=1", "--file", &dump, &fleet.database]));
     ["web-1", "manager-1"].into_iter().for_each(|name| fleet.launch(name));
     fleet.ready().await;
     assert_eq!(fleet.history().await, history[..1]);

@@ -1,9 +1,7 @@
 //! `node.floating` in network namespaces. The tests are in `tests/floating/check.py`.
 
-use std::process::Command;
-
 use libtest_mimic::Trial;
-use symphony_tests::servers::namespaces;
+use symphony_tests::servers::{namespaces, programs};
 
 use crate::PROGRAM;
 
@@ -28,7 +26,7 @@ pub(crate) fn trials() -> Vec<Trial> {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/floating/check.py");
     let trial = |(test, name)| {
         namespaces::trial(&format!("floating: {name}"), &PROGRAMS, move || {
-            let output = Command::new("python3").args(["-B", script, PROGRAM, test]).output().unwrap();
+            let output = programs::command("python3").args(["-B", script, PROGRAM, test]).output().unwrap();
             assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         })
     };

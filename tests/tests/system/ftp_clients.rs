@@ -4,7 +4,6 @@ use std::{
     ffi::OsStr,
     fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
 use libtest_mimic::Trial;
@@ -15,7 +14,7 @@ use symphony_adapters::{
 use symphony_tests::servers::{
     certificates::Certificates,
     disk::{self, Disk},
-    trial,
+    programs, trial,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -122,7 +121,7 @@ assert client.nlst() == []
 
 /// Runs a client to its end and returns what it printed.
 fn run<S: AsRef<OsStr>>(program: &str, arguments: impl IntoIterator<Item = S>) -> String {
-    let output = Command::new(program).args(arguments).output().unwrap();
+    let output = programs::command(program).args(arguments).output().unwrap();
     let (printed, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{program}: {}\n{printed}\n{errors}", output.status);
     printed.into_owned()

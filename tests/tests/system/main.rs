@@ -7,6 +7,7 @@ mod dead_disk;
 mod dead_letters;
 mod definitions;
 mod embedded_queue;
+#[cfg(target_os = "linux")]
 mod exec;
 mod feeds;
 mod files;
@@ -19,6 +20,7 @@ mod links;
 mod lost_states;
 mod mail;
 mod manual;
+mod members;
 mod order;
 mod other_ftp;
 mod other_mail;
@@ -70,6 +72,7 @@ fn main() -> ExitCode {
         dead_letters::trials(),
         definitions::trials(),
         embedded_queue::trials(),
+        #[cfg(target_os = "linux")]
         exec::trials(),
         feeds::trials(),
         files::trials(),
@@ -82,6 +85,7 @@ fn main() -> ExitCode {
         lost_states::trials(),
         mail::trials(),
         manual::trials(),
+        members::trials(),
         order::trials(),
         other_ftp::trials(),
         other_mail::trials(),

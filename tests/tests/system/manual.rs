@@ -4,7 +4,6 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-    process::Command,
     time::{Duration, Instant},
 };
 
@@ -17,7 +16,7 @@ use symphony_adapters::{
 };
 use symphony_tests::{
     cluster::{Cluster, GRACE, programs, until_ready},
-    servers::{find_program, free_port, impossible, postgres::Postgres, process::Process, shared::VirtualHost, trial},
+    servers::{free_port, impossible, postgres::Postgres, process::Process, programs, shared::VirtualHost, trial},
     symphony::{Symphony, Visitor, until},
 };
 use tempfile::NamedTempFile;
@@ -166,7 +165,7 @@ fn read_item(base: &str, item: &Item) -> (String, ManualPage) {
 
 fn read_independently(folder: &Path) -> BTreeMap<String, ManualPage> {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/system/manual.py");
-    let output = Command::new(find_program("python3").unwrap()).arg(script).arg(folder).output().unwrap();
+    let output = programs::command("python3").arg(script).arg(folder).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     serde_json::from_slice(&output.stdout).unwrap()
 }
@@ -181,7 +180,7 @@ struct ManualServer {
 impl ManualServer {
     fn start(folder: &Path) -> Self {
         let (port, log) = (free_port(), NamedTempFile::new().unwrap());
-        let mut command = Command::new(find_program("python3").unwrap());
+        let mut command = programs::command("python3");
         command.args(["-m", "http.server", &port.to_string(), "--bind", "127.0.0.1", "--directory"]).arg(folder);
         let mut process = Process::start(&mut command, log.path().to_owned());
         process.wait_for(([127, 0, 0, 1], port).into());

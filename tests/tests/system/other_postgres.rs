@@ -9,10 +9,7 @@ mod pooler;
 mod replication;
 mod tls;
 
-use std::{
-    net::TcpListener,
-    sync::{Arc, OnceLock},
-};
+use std::sync::{Arc, OnceLock};
 
 use libtest_mimic::Trial;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
@@ -23,7 +20,7 @@ use symphony_tests::{
         impossible,
         pgbouncer::PgBouncer,
         postgres::{self, PROGRAMS, Postgres},
-        trial,
+        trial, trial_at,
     },
 };
 
@@ -76,10 +73,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         check::the_check_of_sqlite_creates_no_file,
     ];
     let ipv6 = name("an_ipv6_address_connects");
-    trials.push(match TcpListener::bind("[::1]:0") {
-        Ok(_) => trial(&ipv6, PROGRAMS, || run(hosts::an_ipv6_address_connects())),
-        Err(_) => impossible(&ipv6, "IPv6 on loopback"),
-    });
+    trials.push(trial_at("::1", &ipv6, PROGRAMS, || run(hosts::an_ipv6_address_connects())));
     let slow = name("a_migration_may_take_longer_than_any_other_transaction");
     trials.push(match postgres::recent_programs() {
         Some(programs) => trial(&slow, &[], move || run(slow_migration(&Postgres::start_from(&programs)))),

@@ -122,7 +122,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         let (programs, run) = match runner {
             Here(programs, run) => (*programs, *run),
             Board(run) => {
-                board_programs = board::programs();
+                board_programs = [board::programs(), vec!["curl"]].concat();
                 (board_programs.as_slice(), *run)
             }
             Tutorial | Scripts(_) | Reads(_) => continue,

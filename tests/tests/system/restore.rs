@@ -1,6 +1,6 @@
 //! A cursor of the feed notices that the database was restored from a backup.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 use libtest_mimic::Trial;
 use serde_json::Value;
@@ -10,9 +10,8 @@ use symphony_tests::{
     contract::block_on,
     database::{incoming, open_as_leader},
     servers::{
-        find_program,
         postgres::{PROGRAMS, Postgres},
-        trial,
+        programs, trial,
     },
     symphony::{Visitor, until},
 };
@@ -91,6 +90,6 @@ async fn ask<const N: usize>(database: &str, queries: &[impl AsRef<str>; N]) -> 
 }
 
 fn run(program: &str, arguments: &[&str], dump: &Path) {
-    let output = Command::new(find_program(program).unwrap()).args(arguments).arg(dump).output().unwrap();
+    let output = programs::command(program).args(arguments).arg(dump).output().unwrap();
     assert!(output.status.success(), "{output:?}");
 }

@@ -1,12 +1,12 @@
 //! The dissector of `contrib/symphony.lua`, on a capture of a running cluster.
 
-use std::{net::UdpSocket, path::Path, process::Command, time::Duration};
+use std::{net::UdpSocket, path::Path, time::Duration};
 
 use libtest_mimic::Trial;
 use symphony_raft::secure::{Envelope, HandshakeHeader, Header};
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
-    servers::{find_program, process::Process, trial, wait_until},
+    servers::{missing, process::Process, programs, trial, wait_until},
     symphony::Symphony,
 };
 
@@ -49,14 +49,16 @@ pub(crate) fn trials() -> Vec<Trial> {
 }
 
 fn may_capture() -> bool {
-    let Some(dumpcap) = find_program("dumpcap") else { return false };
-    let interfaces = Command::new(dumpcap).arg("-D").output();
+    if !missing(&["dumpcap"]).is_empty() {
+        return false;
+    }
+    let interfaces = programs::command("dumpcap").arg("-D").output();
     interfaces.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).lines().any(|line| line.contains(". lo")))
 }
 
 fn start_capture(file: &Path, ports: &[u16]) -> Process {
     let filter: Vec<_> = ports.iter().map(|port| format!("udp dst port {port}")).collect();
-    let mut command = Command::new(find_program("dumpcap").unwrap());
+    let mut command = programs::command("dumpcap");
     command.args(["-q", "-P", "-i", "lo", "-f", &filter.join(" or "), "-w"]).arg(file);
     Process::start(&mut command, file.with_extension("log"))
 }
@@ -64,7 +66,7 @@ fn start_capture(file: &Path, ports: &[u16]) -> Process {
 /// Returns the fields that tshark shows for each datagram in the file.
 fn dissect(file: &Path, ports: &[u16]) -> Vec<Vec<String>> {
     let ports: Vec<_> = ports.iter().map(u16::to_string).collect();
-    let mut command = Command::new(find_program("tshark").unwrap());
+    let mut command = programs::command("tshark");
     command.arg("-r").arg(file).args(["-X", &format!("lua_script:{DISSECTOR}")]);
     command.args(["-o", &format!("symphony.ports:{}", ports.join(",")), "-T", "fields", "-E", "separator=|"]);
     command.args(FIELDS.iter().flat_map(|field| ["-e", field]));

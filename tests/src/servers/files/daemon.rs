@@ -3,7 +3,7 @@
 use std::{
     fs::{self, Permissions},
     net::{Ipv4Addr, SocketAddr},
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown},
+    os::unix::fs::{PermissionsExt as _, chown},
     path::PathBuf,
     process::Command,
 };
@@ -11,7 +11,7 @@ use std::{
 use libtest_mimic::Trial;
 use tempfile::TempDir;
 
-use crate::servers::{PASSIVE_PORTS, find_program, free_port, impossible, process::Process, trial};
+use crate::servers::{PASSIVE_PORTS, free_port, impossible, process::Process, programs, trial};
 
 /// The password `secret`, from `openssl passwd -6`.
 const HASH: &str = "$6$symphony$PQfStrQpxJsnua62ec2cCkfZ2xWrVvOXUvke9qhNTXmcgv6z35WaNFG0vNjXBYBfT7ePhDIrmd/ZwRmWQhM/r/";
@@ -30,7 +30,7 @@ impl FtpDaemon {
     /// Returns a test that needs both servers.
     #[must_use]
     pub fn trial(name: &str, test: impl FnOnce() + Send + 'static) -> Trial {
-        if fs::metadata("/proc/self").is_ok_and(|process| process.uid() != 0) {
+        if !rustix::process::geteuid().is_root() {
             return impossible(name, "root, for ProFTPD and Pure-FTPd");
         }
         trial(name, &["proftpd", "pure-ftpd", "pure-pw"], test)
@@ -82,7 +82,7 @@ impl FtpDaemon {
 }
 
 fn command(program: &str) -> Command {
-    Command::new(find_program(program).expect("the program is installed"))
+    programs::command(program)
 }
 
 /// Creates the home and the file of accounts. `fields` follow the group in the account's line.

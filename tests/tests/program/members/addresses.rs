@@ -1,38 +1,15 @@
 //! Addresses, options and files, as operators write them.
 
-use std::{fs, net::UdpSocket};
+use std::fs;
 
-use symphony_tests::symphony::until;
+use symphony_tests::{machines::Machines, symphony::until};
 
-use super::machines::Machines;
-
-#[tokio::test(flavor = "multi_thread")]
-async fn members_with_ipv4_and_ipv6_addresses_elect_and_reach_each_other_over_http() {
-    if UdpSocket::bind("[::1]:0").is_err() {
-        println!("skipped: this machine has no IPv6");
-        return;
-    }
-    let mut machines = Machines::new();
-    machines.hosts = ["127.0.0.1", "[::1]", "localhost"];
-    let _nodes: Vec<_> = (1..)
-        .zip(machines.ports)
-        .map(|(id, port)| {
-            machines.start(id, &[&format!("node.listen=[::]:{port}"), &format!("node.operations=[::]:{port}")])
-        })
-        .collect();
-    for id in 1..=3 {
-        machines.ready(id).await;
-    }
-    until("all members over HTTP", async || {
-        let report: serde_json::Value = serde_json::from_str(&machines.ask(1, "history --json")).unwrap();
-        report["missing"].as_array().unwrap().is_empty().then_some(())
-    })
-    .await;
-}
+use crate::PROGRAM;
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(target_os = "macos", ignore = "needs the broadcast address of Linux's loopback")]
 async fn the_log_says_why_a_member_gets_no_datagrams() {
-    let mut machines = Machines::new();
+    let mut machines = Machines::new(PROGRAM);
     // Neither needs a name server or a network: the second is refused without the right to broadcast.
     machines.hosts = ["127.0.0.1", "[::1]", "127.255.255.255"];
     let node = machines.start(1, &[]);
@@ -43,7 +20,7 @@ async fn the_log_says_why_a_member_gets_no_datagrams() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn options_that_are_left_out_keep_what_a_member_has() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let _nodes = machines.running().await;
     let third = |options: &str| {
         let members = machines.ask(1, &format!("member add 3 {} --json {options}", machines.address(3)));
@@ -58,7 +35,7 @@ async fn options_that_are_left_out_keep_what_a_member_has() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_find_another_member_and_need_no_scheme() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let [mut first, _second, _third] = machines.running().await;
     machines.ask(1, "value set known");
     until("the addresses on node 1", async || (machines.ready(1).await.version > 1).then_some(())).await;
@@ -70,7 +47,7 @@ async fn commands_find_another_member_and_need_no_scheme() {
 
 #[test]
 fn key_and_token_files_may_be_saved_by_any_editor() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let (keys, shown) = (machines.path("cluster.keys"), machines.ask(1, "key show cluster.keys"));
     let key = fs::read_to_string(&keys).unwrap();
     let editors: [fn(&str) -> Vec<u8>; 4] = [

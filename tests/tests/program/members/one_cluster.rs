@@ -1,12 +1,16 @@
 //! Reinstalled, recovered and misconfigured nodes do not become a second cluster unnoticed.
 
-use symphony_tests::symphony::{Symphony, Visitor, until};
+use symphony_tests::{
+    machines::Machines,
+    symphony::{Symphony, Visitor, until},
+};
 
-use super::{GRACE, machines::Machines};
+use super::GRACE;
+use crate::PROGRAM;
 
 /// Runs a cluster, loses all of it, and recovers the state of node 1.
 async fn recovered() -> Machines {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     machines.running().await.iter_mut().for_each(Symphony::kill);
     machines.ask(1, "member recover --yes");
     machines
@@ -92,7 +96,7 @@ async fn a_recovery_on_a_node_that_missed_the_last_one_gives_higher_tokens() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_has_run_alone_refuses_to_start_beside_others() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let mut alone = machines.start(1, &["node.members=[]"]);
     machines.ready(1).await;
     alone.stop(GRACE);
@@ -106,7 +110,7 @@ async fn a_node_that_has_run_alone_refuses_to_start_beside_others() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_began_alone_grew_and_shrank_starts_with_the_list() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let mut first = machines.start(1, &["node.members=[]"]);
     let origin = machines.ready(1).await.origin;
     let mut second = machines.start(2, &[]);
@@ -140,7 +144,7 @@ async fn a_joiner_that_restarts_without_the_list_of_members_keeps_to_its_cluster
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_start_asks_a_silent_member_and_goes_on() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let silent = std::net::TcpListener::bind(machines.address(3)).unwrap();
     let node = machines.start(1, &[]);
     until("the start of the election", async || node.log().find("just started")).await;

@@ -10,9 +10,9 @@ use std::{
 use symphony_raft::{
     Command, Config, DATAGRAM_SIZE_MAX, Instant, Member, Node, NodeId, Output, PersistentState, Timing,
 };
-use symphony_tests::{nodes::cluster_id, symphony::until};
+use symphony_tests::{machines::Machines, nodes::cluster_id, symphony::until};
 
-use super::machines::Machines;
+use crate::PROGRAM;
 
 /// Runs node 2 like a board without room for a fourth member or a value, until the result is dropped.
 fn start_board(machines: &Machines) -> mpsc::Sender<()> {
@@ -49,7 +49,7 @@ fn start_board(machines: &Machines) -> mpsc::Sender<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_value_and_a_member_that_do_not_fit_can_be_taken_back() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let (_board, _node) = (start_board(&machines), machines.start(1, &[]));
     machines.ready(1).await;
     for (change, undoing) in [("value set too-long", "value set "), ("member add 4 127.0.0.1:9", "member remove 4")] {

@@ -1,18 +1,14 @@
 //! Programs wait for the leadership over HTTP.
 
-use std::{
-    io::{BufRead as _, BufReader},
-    process::{Command, Stdio},
-};
-
 use reqwest::Response;
 use serde_json::Value;
 use symphony_tests::{
     cluster::Cluster,
+    machines::Machines,
     symphony::{Symphony, Visitor, until},
 };
 
-use super::{GRACE, machines::Machines};
+use super::GRACE;
 use crate::PROGRAM;
 
 /// Returns the data of the next event; none at the end of the stream, which must not be cut off.
@@ -55,7 +51,7 @@ async fn leads_and_stops(url: &str, mut stream: Response, mut node: Symphony) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_tells_waiting_programs_when_it_leads_and_lets_them_go_when_it_stops() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let node = machines.start(1, &[]);
     let mut stream = events(&machines.url(1)).await;
     assert_eq!(next_event(&mut stream).await.unwrap()["leads"], false);
@@ -74,7 +70,7 @@ async fn a_web_node_does_the_same() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_number_of_waiting_programs_is_limited() {
-    let machines = Machines::new();
+    let machines = Machines::new(PROGRAM);
     let (_node, url, visitor) = (machines.start(1, &[]), machines.url(1), Visitor::new());
     let mut streams = vec![events(&url).await];
     while streams.len() < 256 {
@@ -85,25 +81,4 @@ async fn the_number_of_waiting_programs_is_limited() {
     }
     drop(streams);
     events(&url).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_python_program_of_the_manual_works_on_the_leader() {
-    let page = include_str!("../../../../docs/integration.md");
-    let program = page.split_once("```python\n").unwrap().1.split_once("```").unwrap().0;
-    assert!(program.lines().count() <= 10, "{program}");
-    let machines = Machines::new();
-    let _node = machines.start(1, &["node.members=[]"]);
-    let term = machines.ready(1).await.term;
-
-    let mut python = Command::new("python3");
-    python.args(["-c", program, &machines.url(1)]).env("no_proxy", "127.0.0.1").stdout(Stdio::piped());
-    let mut python = python.spawn().unwrap();
-    let mut line = String::new();
-    let read = BufReader::new(python.stdout.take().unwrap()).read_line(&mut line);
-    python.kill().unwrap();
-    python.wait().unwrap();
-    read.unwrap();
-    let token: u64 = line.trim().strip_prefix("working with fencing token ").unwrap().parse().unwrap();
-    assert!(token >= term);
 }

@@ -10,7 +10,7 @@ use std::{
 use serde_json::Value;
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
-    servers::{namespaces::FIRST_PROCESS, wait_until},
+    servers::{namespaces::FIRST_PROCESS, programs, wait_until},
     symphony::{PATIENCE, Symphony},
 };
 
@@ -34,8 +34,9 @@ pub(super) fn first_process_reaps() {
     // Each check leaves an orphan, and notes whether the first one is gone from the table of processes.
     let check = "node.check=sleep 1 & echo $! >> orphans; test -e /proc/$(head -n 1 orphans) || touch reaped";
     let node = [PROGRAM, "node", "--listen", "127.0.0.1:0", "--set", "node.operations=127.0.0.1:0", "--set", check];
+    let unshare = programs::path("unshare").display().to_string();
     let node =
-        Symphony::start("unshare", folder.path(), "node", [&FIRST_PROCESS[..], &node, &QUICK_CHECK].concat(), &[]);
+        Symphony::start(&unshare, folder.path(), "node", [&FIRST_PROCESS[..], &node, &QUICK_CHECK].concat(), &[]);
     assert!(wait_until(PATIENCE, || folder.path().join("reaped").exists()), "{}", node.log());
 }
 

@@ -43,10 +43,8 @@ impl Place {
     /// Starts commands in the background.
     pub(super) fn start(&self, name: &str, script: &str, variables: &[(&str, String)]) -> Symphony {
         let program = PathBuf::from(self.stand.program());
-        let path = env::var("PATH").unwrap();
-        let path = format!("{}:{path}", program.parent().unwrap().display());
-        let variables = [&[("PATH", path)], variables].concat();
-        Symphony::start("bash", self.folder.path(), name, ["-euo", "pipefail", "-c", script], &variables)
+        let script = format!("PATH='{}':$PATH; {script}", program.parent().unwrap().display());
+        Symphony::start("bash", self.folder.path(), name, ["-euo", "pipefail", "-c", &script], variables)
     }
 
     /// Runs commands, all of which must succeed. Returns what they print.
@@ -400,7 +398,8 @@ pub(crate) fn emulates_a_board(sections: &[Section]) {
          until curl --silent http://127.0.0.1:{operations}{{1,2}}/metrics | grep '^symphony_leader.* 1$' &&
              grep --quiet 'LeaderChanged.*leader: Some' board.out; do sleep 0.2; done"
     );
-    let mut cluster = place.start("board", &script, &[]);
+    // The script builds the firmware, with all programs of the toolchain.
+    let mut cluster = place.start("board", &script, &[("PATH", env::var("PATH").unwrap())]);
     cluster.succeed_within(board::PATIENCE);
 }
 

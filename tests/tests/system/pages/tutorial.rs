@@ -1,9 +1,6 @@
 //! Follows the tutorial and the tasks after it beside one `symphony serve`, and compares each output with the manual.
 
 mod browser;
-#[path = "../../stories/mailbox.rs"]
-#[expect(dead_code, reason = "only the stories take the mail server away")]
-mod mailbox;
 
 use std::{
     fs::{self, File},
@@ -11,6 +8,7 @@ use std::{
 };
 
 use symphony_tests::{
+    mailbox::Mailbox,
     servers::{free_port, wait_until},
     symphony::{PATIENCE, Symphony},
 };
@@ -21,7 +19,6 @@ use super::{
     reader::{CURL, Place, served_address},
 };
 use browser::Browser;
-use mailbox::Mailbox;
 
 const TUTORIAL: &str = "docs/tracking.md";
 

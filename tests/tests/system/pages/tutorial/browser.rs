@@ -1,9 +1,10 @@
 //! A browser without scripts, which finds links and buttons by the words that the reader sees.
 
 use reqwest::{RequestBuilder, header};
-use scraper::{ElementRef, Html, Selector};
+use scraper::{ElementRef, Html};
 use symphony_tests::{
     contract::block_on,
+    html::{default_entries, select, text},
     symphony::{PATIENCE, Visitor},
 };
 use url::{Url, form_urlencoded};
@@ -42,7 +43,7 @@ impl Browser {
             assert!(!select(form, &format!("[name={name}]")).is_empty(), "no field {name} in: {}", form.html());
         }
 
-        let defaults = select(form, "input, select, textarea").into_iter().filter_map(default_entry);
+        let defaults = default_entries(form).into_iter();
         let body = form_urlencoded::Serializer::new(String::new())
             .extend_pairs(defaults.filter(|(name, _)| entries.iter().all(|(entered, _)| entered != name)))
             .extend_pairs(entries)
@@ -80,29 +81,7 @@ impl Browser {
     }
 }
 
-/// Returns the name and the value that a field sends if the reader leaves it alone.
-fn default_entry(field: ElementRef<'_>) -> Option<(&str, String)> {
-    let value = match (field.value().name(), field.attr("type")) {
-        ("textarea", _) => text(field),
-        ("select", _) => {
-            let option = *[select(field, "[selected]"), select(field, "option")].concat().first()?;
-            option.attr("value").map_or_else(|| text(option), str::to_owned)
-        }
-        (_, Some("checkbox" | "radio")) if field.attr("checked").is_none() => return None,
-        _ => field.attr("value").unwrap_or_default().to_owned(),
-    };
-    Some((field.attr("name")?, value))
-}
-
 fn find<'a>(page: ElementRef<'a>, tag: &str, words: &str) -> ElementRef<'a> {
     let found = select(page, tag).into_iter().find(|element| text(*element).trim() == words);
     found.unwrap_or_else(|| panic!("no <{tag}> says {words:?} in: {}", text(page)))
-}
-
-fn select<'a>(parent: ElementRef<'a>, selector: &str) -> Vec<ElementRef<'a>> {
-    parent.select(&Selector::parse(selector).unwrap()).collect()
-}
-
-fn text(element: ElementRef<'_>) -> String {
-    element.text().collect()
 }

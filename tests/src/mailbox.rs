@@ -1,4 +1,4 @@
-//! A mail server that keeps what it gets. It is a part of the test, so that the stories need no installed program.
+//! A mail server that keeps what it gets. It runs in the process of the test, and needs no installed program.
 
 use std::sync::{
     Arc, Mutex,
@@ -14,21 +14,25 @@ use tokio::{
 
 /// A mail as its reader sees it.
 #[derive(Clone)]
-pub(crate) struct Mail {
-    pub(crate) subject: String,
-    pub(crate) text: String,
+pub struct Mail {
+    /// The decoded subject.
+    pub subject: String,
+    /// The decoded plain text.
+    pub text: String,
 }
 
 /// Clones share the mails.
 #[derive(Clone, Default)]
-pub(crate) struct Mailbox {
-    pub(crate) port: u16,
+pub struct Mailbox {
+    /// The port on 127.0.0.1.
+    pub port: u16,
     mails: Arc<Mutex<Vec<Mail>>>,
     is_away: Arc<AtomicBool>,
 }
 
 impl Mailbox {
-    pub(crate) async fn start() -> Self {
+    /// Starts a server, which lasts as long as the runtime.
+    pub async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mailbox = Self { port: listener.local_addr().unwrap().port(), ..Self::default() };
         let server = mailbox.clone();
@@ -40,12 +44,13 @@ impl Mailbox {
         mailbox
     }
 
-    pub(crate) fn set_away(&self, is_away: bool) {
+    /// Makes the server refuse all connections with 421, or accept them again.
+    pub fn set_away(&self, is_away: bool) {
         self.is_away.store(is_away, Ordering::Relaxed);
     }
 
     /// Returns the mails after the first `skipped`.
-    pub(crate) fn mails_after(&self, skipped: usize) -> Vec<Mail> {
+    pub fn mails_after(&self, skipped: usize) -> Vec<Mail> {
         self.mails.lock().unwrap()[skipped..].to_vec()
     }
 

@@ -3,67 +3,75 @@
 use std::{fs, path::PathBuf};
 
 use symphony_adapters::http::{WebClient, api::Members};
-use symphony_tests::{
+
+use crate::{
     servers::free_port,
     symphony::{Symphony, until},
 };
 
-use crate::PROGRAM;
-
-pub(super) struct Machines {
+/// The settings and files of three machines.
+pub struct Machines {
+    program: &'static str,
     folder: tempfile::TempDir,
     /// The host of each member.
-    pub(super) hosts: [&'static str; 3],
+    pub hosts: [&'static str; 3],
     /// The port of each member, for both UDP and HTTP.
-    pub(super) ports: [u16; 3],
-    pub(super) client: WebClient,
+    pub ports: [u16; 3],
+    /// A client without a token.
+    pub client: WebClient,
 }
 
 impl Machines {
-    pub(super) fn new() -> Self {
+    /// Chooses the ports and creates the key. Starts no node.
+    pub fn new(program: &'static str) -> Self {
         let (folder, client) = (tempfile::tempdir().unwrap(), WebClient::anonymous().unwrap());
-        let machines = Self { folder, hosts: ["127.0.0.1"; 3], ports: std::array::from_fn(|_| free_port()), client };
+        let machines =
+            Self { program, folder, hosts: ["127.0.0.1"; 3], ports: std::array::from_fn(|_| free_port()), client };
         machines.run("key", &["key", "gen", "cluster.keys"], &[]).succeed();
         machines
     }
 
-    pub(super) fn path(&self, name: &str) -> PathBuf {
+    /// Returns the path of a file in the machines' folder.
+    pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    pub(super) fn address(&self, id: u16) -> String {
+    /// Returns `host:port` of a machine.
+    pub fn address(&self, id: u16) -> String {
         let (host, port) = self.hosts.iter().zip(self.ports).nth(usize::from(id) - 1).unwrap();
         format!("{host}:{port}")
     }
 
-    pub(super) fn url(&self, id: u16) -> String {
+    /// Returns the base URL of a machine.
+    pub fn url(&self, id: u16) -> String {
         format!("http://{}", self.address(id))
     }
 
     /// Starts the node of a machine. `settings` replace the usual ones.
-    pub(super) fn start(&self, id: u16, settings: &[&str]) -> Symphony {
+    pub fn start(&self, id: u16, settings: &[&str]) -> Symphony {
         let arguments: Vec<_> = settings.iter().flat_map(|setting| ["--set", setting]).chain(["node"]).collect();
         self.run(&format!("node-{id}"), &arguments, &self.variables(id))
     }
 
     /// Starts a command with the configuration of a machine.
-    pub(super) fn command(&self, id: u16, arguments: &str) -> Symphony {
+    pub fn command(&self, id: u16, arguments: &str) -> Symphony {
         self.run("command", &arguments.split(' ').collect::<Vec<_>>(), &self.variables(id))
     }
 
     /// Runs a command that must succeed, and returns what it prints.
-    pub(super) fn ask(&self, id: u16, arguments: &str) -> String {
+    pub fn ask(&self, id: u16, arguments: &str) -> String {
         let mut command = self.command(id, arguments);
         command.succeed();
         command.output()
     }
 
-    pub(super) fn reinstall(&self, id: u16) {
+    /// Deletes the state file of a machine.
+    pub fn reinstall(&self, id: u16) {
         fs::remove_file(self.path(&format!("{id}.state"))).unwrap();
     }
 
     /// Waits until a machine's node has its vote and knows a leader, and returns its list.
-    pub(super) async fn ready(&self, id: u16) -> Members {
+    pub async fn ready(&self, id: u16) -> Members {
         until("a ready node", async || {
             self.client.readiness(&self.url(id)).await.ok()?;
             self.client.members(&self.url(id)).await.ok().filter(|members| members.leader.is_some())
@@ -72,7 +80,7 @@ impl Machines {
     }
 
     /// Starts all three, and waits until each knows a leader.
-    pub(super) async fn running(&self) -> [Symphony; 3] {
+    pub async fn running(&self) -> [Symphony; 3] {
         let nodes = [1, 2, 3].map(|id| self.start(id, &[]));
         for id in 1..=3 {
             self.ready(id).await;
@@ -98,6 +106,6 @@ impl Machines {
     }
 
     fn run(&self, name: &str, arguments: &[&str], variables: &[(&str, String)]) -> Symphony {
-        Symphony::start(PROGRAM, self.folder.path(), name, arguments, variables)
+        Symphony::start(self.program, self.folder.path(), name, arguments, variables)
     }
 }
