@@ -22,7 +22,8 @@ x-role: &role
   # The image is built locally and never pulled, unless .env sets SYMPHONY_PULL.
   pull_policy: ${SYMPHONY_PULL:-never}
   configs: [{ source: symphony, target: /etc/symphony/symphony.toml }]
-  mem_limit: ${SYMPHONY_MEMORY:-192m}
+  # With the largest inputs, a web node or a scraper takes about 180 MiB.
+  mem_limit: ${SYMPHONY_MEMORY:-320m}
   # The image has this check too, but Podman drops it when it builds one.
   healthcheck:
     test: [CMD, sh, -c, 'exec symphony health "$$SYMPHONY_HEALTH"']

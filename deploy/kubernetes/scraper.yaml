@@ -31,7 +31,7 @@ spec:
           ports: [{ name: operations, containerPort: 8092 }]
           livenessProbe: { httpGet: { path: /healthz, port: operations, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: operations, scheme: HTTPS }, periodSeconds: 3, timeoutSeconds: 3 }
-          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 192Mi } }
+          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 320Mi } }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

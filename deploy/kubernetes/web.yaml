@@ -55,7 +55,7 @@ spec:
             # A new pod has a new address. The other voters miss it until the cluster's DNS cache expires (30 s) and they
             # look again. Updates and drains must not stop the next voter before that. The pod works meanwhile.
             initialDelaySeconds: 40
-          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 192Mi } }
+          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 320Mi } }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -20,7 +20,7 @@ x-deploy: &deploy
   # Stop first, so that two containers never share a state file, a journal or a folder.
   update_config: { parallelism: 1, order: stop-first, monitor: 15s, failure_action: pause }
   restart_policy: { condition: any, delay: 2s }
-  resources: { limits: { memory: 256M } }
+  resources: { limits: { memory: 320M } }
 
 x-web: &web
   <<: *role
