@@ -1,10 +1,10 @@
 //! Connects to PostgreSQL with our own TLS settings.
 //!
 //! sqlx trusts Mozilla's authorities beside those of `sslrootcert`, and takes neither a verifier nor an open socket. So
-//! the TLS connection is made here, and sqlx reaches it through a Unix socket. That socket has no file, serves one
-//! connection, and accepts it only from this process.
+//! the TLS connection is made here, and sqlx reaches it through a Unix socket. That socket serves one connection,
+//! and accepts it only from this process.
 
-use std::{io, process, sync::Arc};
+use std::{io, path::Path, process, sync::Arc};
 
 use rustls::{ClientConfig, pki_types::ServerName};
 use sqlx::{
@@ -25,10 +25,9 @@ const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 /// Connects to `address`, where the host of `options` is expected, and logs in.
 pub(super) async fn connect(options: PgConnectOptions, address: &str, tls: ClientConfig) -> sqlx::Result<PgConnection> {
     let server = handshake(&options, address, tls).await?;
-    // A leading NUL selects Linux's abstract namespace.
-    let folder = format!("\0symphony-{:016x}", getrandom::u64().map_err(io::Error::from)?);
-    let listener = UnixListener::bind(format!("{folder}/.s.PGSQL.{}", options.get_port()))?;
-    let options = options.socket(folder).ssl_mode(PgSslMode::Disable);
+    let folder = socket_folder()?;
+    let listener = UnixListener::bind(folder.as_ref().join(format!(".s.PGSQL.{}", options.get_port())))?;
+    let options = options.socket(&folder).ssl_mode(PgSslMode::Disable);
     let accept = async {
         loop {
             let (driver, _) = listener.accept().await?;
@@ -39,6 +38,18 @@ pub(super) async fn connect(options: PgConnectOptions, address: &str, tls: Clien
         }
     };
     Ok(tokio::try_join!(options.connect(), accept)?.0)
+}
+
+/// Returns a name in Linux's abstract namespace, which a leading NUL selects. That needs no writable folder.
+#[cfg(not(target_os = "macos"))]
+fn socket_folder() -> io::Result<impl AsRef<Path>> {
+    Ok(format!("\0symphony-{:016x}", getrandom::u64()?))
+}
+
+/// Returns a folder that is deleted when it is dropped.
+#[cfg(target_os = "macos")]
+fn socket_folder() -> io::Result<impl AsRef<Path>> {
+    tempfile::tempdir()
 }
 
 async fn handshake(options: &PgConnectOptions, address: &str, tls: ClientConfig) -> io::Result<TlsStream<TcpStream>> {
