@@ -3,6 +3,7 @@
 #![allow(dead_code, unreachable_pub, reason = "each test program uses a part of this module")]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test may panic")]
 
+#[path = "../../../tests/sim/src/encryption/cipher.rs"]
 pub mod cipher;
 pub mod fuzz;
 pub mod peer;

@@ -1,7 +1,7 @@
 //! Encrypts and decrypts datagrams as [`symphony_raft::secure`] specifies, without the core's code. The simulator knows
 //! the key and every incarnation, so it can check what each datagram should be.
 
-// A link to the file of the core's tests. `cargo package` follows links, but no `#[path]` that leaves the package.
+// The core's tests include this file too.
 pub mod cipher;
 
 pub use cipher::nonce;
