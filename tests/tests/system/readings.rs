@@ -38,6 +38,10 @@ async fn without_leader() {
     list.lock().prices.remove("A00");
     put_lamp(&lamp, "/new", 100);
     tokio::join!(list.whole_run(), lamp.whole_run(), fleet.caught_up("list", &list));
+    // A run leaves no notes while the queue is slow, and only they tell the database of the move.
+    let with_move = "SELECT COUNT(*) FROM site_notes WHERE notes LIKE '%\"alias\"%'";
+    until("the notes of the move", async || (fleet.sql(with_move).await == [1]).then_some(())).await;
+    fleet.caught_up("lamp", &lamp).await;
     fleet.stop("scraper-1");
     let mut cursor = None;
     fleet.changes_after(&mut cursor).await;
