@@ -35,9 +35,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
       - run: cargo run --locked -- dev --once
-      - run: cargo test --locked --workspace --no-run
-      # The tests of that package mostly start the servers of Debian.
-      - run: ulimit -n 4096 && cargo test --locked --workspace --exclude symphony-tests --no-fail-fast
+      - run: ulimit -n 4096 && cargo test --locked --workspace --no-fail-fast
 
   ci:
     runs-on: ubuntu-latest

@@ -18,8 +18,8 @@ use tempfile::TempDir;
 /// The programs that need no declaration. The smallest Debian and macOS both have them.
 pub const BASIC: &[&str] = &[
     "awk", "basename", "bash", "cat", "chmod", "cp", "cut", "date", "dirname", "env", "false", "grep", "head", "id",
-    "ln", "ls", "mkdir", "mv", "readlink", "rm", "sed", "seq", "sh", "sleep", "sort", "tail", "touch", "tr", "true",
-    "wc",
+    "ln", "ls", "mkdir", "mv", "readlink", "rm", "sed", "seq", "sh", "sleep", "sort", "tail", "tee", "touch", "tr",
+    "true", "wc",
 ];
 
 /// Where Debian keeps programs that are not on everyone's path.

@@ -110,6 +110,7 @@ async fn a_later_value_is_neither_read_nor_overwritten() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(target_os = "macos", ignore = "needs `symphony exec`")]
 async fn a_program_gets_no_value_that_the_node_cannot_read() {
     let node = Node::new().await;
     for (value, printed) in [(RELEASED_VALUE.to_vec(), true), ([RELEASED_VALUE, b"V\x02"].concat(), false)] {

@@ -30,6 +30,7 @@ fn every_metric_in_the_source_has_a_row_in_the_manual() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(target_os = "macos", ignore = "needs `symphony exec`")]
 async fn the_program_serves_the_help_lines_of_every_crate() {
     let (folder, visitor) = (tempfile::tempdir().unwrap(), Visitor::new());
     let dev = Symphony::start(PROGRAM, folder.path(), "dev", ["dev", "--set", "shop.products=5"], &[]);

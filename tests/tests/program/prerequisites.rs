@@ -28,6 +28,9 @@ fn no_test_starts_a_program_without_declaring_it() {
     for file in files.iter().filter(|file| !file.ends_with(file!())) {
         let exception = EXCEPTIONS.iter().find(|(path, _)| file.ends_with(path));
         let source = fs::read_to_string(file).unwrap();
+        let is_bare_trial = source.contains("Trial::test(") && !file.ends_with("tests/src/servers.rs");
+        assert!(!is_bare_trial, "{}: declare the programs of a test with `servers::trial`", file.display());
+
         for program in started_programs(&source) {
             let is_basic = BASIC.contains(&program.trim_start_matches("/bin/"));
             let is_excepted = exception.is_some_and(|(_, names)| names.split(' ').any(|name| name == program));

@@ -11,7 +11,7 @@ use symphony_tests::{
     contract::block_on,
     database::{item, message},
     feeds::upload,
-    servers::free_port,
+    servers::{free_port, trial},
     symphony::{Symphony, Visitor, problem, until},
 };
 use tempfile::TempDir;
@@ -19,12 +19,7 @@ use tempfile::TempDir;
 use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let trial = |name: &str, test: fn()| {
-        Trial::test(format!("definitions::{name}"), move || {
-            test();
-            Ok(())
-        })
-    };
+    let trial = |name: &str, test: fn()| trial(&format!("definitions::{name}"), &[], test);
     vec![
         trial("rules_of_one_file_and_of_the_api_work_under_the_next_leader", rules_survive_a_failover),
         trial("a_site_is_added_renamed_and_removed_through_a_manager", a_site_is_steered),
@@ -215,7 +210,10 @@ fn secrets_are_kept_but_never_shown() {
         shown += &run(&format!("rule add r --set new=true --set webhook={hook}")).unwrap();
         shown += &run("rule add mail --set gone=true --set to=ann@example.org").unwrap();
         shown += &run("site edit shop.example --set start=https://other.example/").unwrap_err();
-        let editor = [("VISUAL", "sed -i s/^new/price_fell=5\\\\nnew/".to_owned())];
+        let editor = [(
+            "VISUAL",
+            r#"edit() { text=$(cat "$1"); printf 'price_fell=5\n%s\n' "$text" > "$1"; }; edit"#.to_owned(),
+        )];
         shown += &world.command(&url, "rule edit r", &editor).unwrap();
         assert!(run("rule show r").unwrap().contains("price_fell"));
         world.store("shop.example", 1, 100).await;

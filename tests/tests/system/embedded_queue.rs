@@ -1,15 +1,17 @@
 //! Runs the broker contract against the embedded broker.
 
 use libtest_mimic::Trial;
-use symphony_tests::contract::{block_on, broker::PROMISES};
+use symphony_tests::{
+    contract::{block_on, broker::PROMISES},
+    servers::trial,
+};
 
 pub(crate) fn trials() -> Vec<Trial> {
     let trials = PROMISES.iter().map(|(name, promise)| {
-        Trial::test(format!("embedded: {name}"), move || {
-            let folder = tempfile::tempdir()?;
+        trial(&format!("embedded: {name}"), &[], move || {
+            let folder = tempfile::tempdir().unwrap();
             let url = format!("sqlite:{}", folder.path().join("queue.db").display());
             block_on(promise(url, "items".into()));
-            Ok(())
         })
     });
     trials.collect()

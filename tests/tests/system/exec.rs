@@ -7,7 +7,7 @@ mod edges;
 mod hook;
 mod watch;
 
-use std::{env, fs, process::Command};
+use std::{fs, process::Command};
 
 use libtest_mimic::Trial;
 use symphony_tests::{

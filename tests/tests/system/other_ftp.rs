@@ -21,7 +21,7 @@ use symphony_tests::{
     cluster::{Cluster, TOKEN},
     servers::{
         files::{FileServer, FtpDaemon},
-        free_port, trial,
+        free_port, impossible, trial,
         vsftpd::Vsftpd,
     },
     symphony::{Symphony, Visitor, until},
@@ -37,12 +37,19 @@ pub(crate) fn trials() -> Vec<Trial> {
         vsftpd("only_the_scrapers_reports_are_deleted_by_default", only_reports_are_deleted),
         vsftpd("foreign_files_are_deleted_by_their_setting_once_their_content_is_stored", foreign_files_are_deleted),
         vsftpd("settings_choose_subfolders_names_and_a_minimum_age", settings_choose_files),
-        trial(&each("own"), &[], || every_entry(FileServer::own(PROGRAM), true)),
-        trial(&each("vsftpd"), &[Vsftpd::PROGRAM], || every_entry(FileServer::vsftpd(), false)),
-        FtpDaemon::trial(&each("proftpd"), || every_entry(FileServer::Daemon(FtpDaemon::proftpd("")), true)),
-        FtpDaemon::trial(&each("pure_ftpd"), || every_entry(FileServer::Daemon(FtpDaemon::pure_ftpd(&[])), false)),
         FtpDaemon::trial("other_ftp::a_misspelt_folder_a_truncated_listing_and_a_closed_file_are_problems", problems),
     ];
+    let folder = tempfile::tempdir().unwrap();
+    if fs::write(folder.path().join(OsStr::from_bytes(b"\xff")), "").is_ok() {
+        trials.extend([
+            trial(&each("own"), &[], || every_entry(FileServer::own(PROGRAM), true)),
+            trial(&each("vsftpd"), &[Vsftpd::PROGRAM], || every_entry(FileServer::vsftpd(), false)),
+            FtpDaemon::trial(&each("proftpd"), || every_entry(FileServer::Daemon(FtpDaemon::proftpd("")), true)),
+            FtpDaemon::trial(&each("pure_ftpd"), || every_entry(FileServer::Daemon(FtpDaemon::pure_ftpd(&[])), false)),
+        ]);
+    } else {
+        trials.push(impossible(&each("all"), "a file system that allows names outside UTF-8"));
+    }
     trials.extend(client::trials());
     trials
 }

@@ -11,7 +11,10 @@ mod tutorial;
 use std::{collections::BTreeSet, fs};
 
 use libtest_mimic::Trial;
-use symphony_tests::{board, servers::trial};
+use symphony_tests::{
+    board,
+    servers::{trial, trial_at},
+};
 
 use markdown::{Page, Section, repository};
 
@@ -128,7 +131,8 @@ pub(crate) fn trials() -> Vec<Trial> {
             Tutorial | Scripts(_) | Reads(_) => continue,
         };
         let name = format!("pages: the commands of {page}, {title:?}");
-        trials.push(trial(&name, programs, move || run(&sections(page, title))));
+        let address = if *page == "docs/cluster.md" { "127.0.75.1" } else { "127.0.0.1" };
+        trials.push(trial_at(address, &name, programs, move || run(&sections(page, title))));
     }
     trials
 }

@@ -57,10 +57,7 @@ pub(super) fn trials() -> Vec<Trial> {
     on_shared("rabbitmq: a consumer outlives the deletion of its queue", |url| block_on(consumer_outlives_queue(url)));
     on_shared("rabbitmq: a queue declared otherwise is reported", |url| block_on(declared_otherwise(url)));
     on_shared("rabbitmq: many publications at once are each confirmed", |url| block_on(many_at_once(url)));
-    trials.push(Trial::test("rabbitmq: a peer that says nothing is given up", || {
-        block_on(silent_peer());
-        Ok(())
-    }));
+    trials.push(trial("rabbitmq: a peer that says nothing is given up", &[], || block_on(silent_peer())));
     trials
 }
 
