@@ -5,15 +5,16 @@ WORKDIR /build
 COPY . .
 # For `symphony --version`: docker build --build-arg SYMPHONY_COMMIT=$(git rev-parse HEAD)
 ARG SYMPHONY_COMMIT
-# The most compilers at once. This many fit into 4 GB of memory.
-ARG JOBS=3
+# A compiler takes up to 1.7 GB, so the memory limits how many run at once.
 # The cache keeps the compiled dependencies. It may also hold our crates from another checkout, and cargo compares only
 # the times of files: hence `touch`.
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/build/target,sharing=locked \
     find core model adapters node-linux -name '*.rs' -exec touch {} + \
-    && cargo build --locked --release --package symphony --jobs "$JOBS" \
-    && install --strip target/release/symphony /symphony
+    && jobs=$(awk '/^MemTotal/ { print ($2 < 1700000 ? 1 : int($2 / 1700000)) }' /proc/meminfo) \
+    && if [ "$jobs" -gt "$(nproc)" ]; then jobs=$(nproc); fi \
+    && cargo build --locked --profile image --package symphony --jobs "$jobs" \
+    && cp target/image/symphony /symphony
 
 FROM debian:trixie-slim
 # Number, not name: Kubernetes checks it against runAsNonRoot.
