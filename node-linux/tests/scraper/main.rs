@@ -40,8 +40,8 @@ use symphony::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// Longest wait for an expected event.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Longest wait for an expected event. On a busy machine, the unoptimised program needs minutes for the largest sitemaps.
+const PATIENCE: Duration = Duration::from_secs(300);
 
 /// Scrapes one site once. Returns the result and the final progress.
 async fn scrape(

@@ -163,7 +163,8 @@ async fn beside_dev_the_commands_need_no_options() {
     let folder = tempfile::tempdir().unwrap();
     let arguments = "dev --set shop.products=5 --set node.election_timeout_min=2s --set node.election_timeout_max=4s";
     let mut dev = Symphony::start(PROGRAM, folder.path(), "dev", arguments.split(' '), &[]);
-    until("the addresses", async || dev.table()).await;
+    // Until `dev` has started, a command would ask whichever program has the default port.
+    until("the start", async || Visitor::new().try_get(&dev.table()?["control"]).await).await;
     let succeed = async |command| until(command, async || success(run(folder.path(), command))).await;
     let done = parse(&succeed("switchover --json").await);
     assert!(done["from"] != done["to"] && done["gap_ms"].as_u64() > Some(0), "{done}");

@@ -210,10 +210,7 @@ fn secrets_are_kept_but_never_shown() {
         shown += &run(&format!("rule add r --set new=true --set webhook={hook}")).unwrap();
         shown += &run("rule add mail --set gone=true --set to=ann@example.org").unwrap();
         shown += &run("site edit shop.example --set start=https://other.example/").unwrap_err();
-        let editor = [(
-            "VISUAL",
-            r#"edit() { text=$(cat "$1"); printf 'price_fell=5\n%s\n' "$text" > "$1"; }; edit"#.to_owned(),
-        )];
+        let editor = [("VISUAL", "echo price_fell=5 >>".to_owned())];
         shown += &world.command(&url, "rule edit r", &editor).unwrap();
         assert!(run("rule show r").unwrap().contains("price_fell"));
         world.store("shop.example", 1, 100).await;

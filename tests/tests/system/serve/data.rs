@@ -96,7 +96,8 @@ async fn it_opens_the_data_of_dev() {
     for (folder, address, name, state) in cases {
         let ports = crate::DEFAULT_PORTS.lock();
         let mut dev = Symphony::start(PROGRAM, folder, "dev", ["dev", "--set", &products].iter().chain(address), &[]);
-        assert!(wait_until(PATIENCE, || dev.table().is_some()));
+        // Until `dev` has written this file, a command would ask whichever program has the default port.
+        assert!(wait_until(PATIENCE, || folder.join("symphony-data/api.token").exists()));
         drop(ports);
         let site = || serde_json::from_str::<Value>(&run(folder, &["site", "show", name, "--json"]).ok()?).ok();
         let has_run = || site().is_some_and(|site| site["last_run"].is_object());
