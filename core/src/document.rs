@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     config::Member,
     error::ChangeError,
+    event::MemberChange,
     types::{MemberKind, NodeId, Term},
 };
 
@@ -109,6 +110,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
     /// Returns whether this document has more members or a longer value than `other`.
     pub(crate) fn outgrows(&self, other: &Self) -> bool {
         self.members().count() > other.members().count() || self.value.len() > other.value.len()
+    }
+
+    /// Returns the number of members after a change.
+    pub(crate) fn count_members_after(&self, change: Option<MemberChange>) -> usize {
+        let (changed, stays) = match change {
+            None => (None, false),
+            Some(MemberChange::Set(member)) => (Some(member.id), true),
+            Some(MemberChange::Remove(id)) => (Some(id), false),
+        };
+        self.members().filter(|member| Some(member.id) != changed).count() + usize::from(stays)
     }
 
     /// Adds, changes or removes a member. After an error, the document must not be used.

@@ -264,8 +264,8 @@ pub enum ChangeError {
     UnknownMember(NodeId),
     /// The value is longer than `VALUE_MAX`.
     ValueTooLong,
-    /// A leader that is no voter after the change cannot add a member or lengthen the value: if the voters had no room
-    /// for that, nobody could lead. Make that part of the change before, or at the next leader.
+    /// The leader would be no voter after a change that adds a member or lengthens the value, and no majority has
+    /// declared room for that. Without room, nobody could lead. Make that part of the change before, or at the next leader.
     GrowsWhileLeaving,
     /// The leader would be no voter after the change, and the majority would need this member. The member answers, but
     /// does not confirm the present document. It has no room for it, or cannot save it.
@@ -308,8 +308,8 @@ impl fmt::Display for ChangeError {
             Self::UnknownMember(id) => write!(f, "node {} is not a member", id.0),
             Self::ValueTooLong => f.write_str("the value is too long"),
             Self::GrowsWhileLeaving => f.write_str(
-                "a leader that is leaving cannot add a member or lengthen the value, because its successor may have no \
-                 room for that",
+                "a leader that is leaving cannot add this member or lengthen the value so far, because too few members are \
+                 known to have room for that",
             ),
             Self::MayLackRoom(id) => write!(
                 f,

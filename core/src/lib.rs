@@ -121,6 +121,7 @@ extern crate alloc;
 extern crate std;
 
 mod alarm;
+mod capacity;
 mod compat;
 mod config;
 mod document;

@@ -180,7 +180,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// [`ChangeError`]: members and value are as before.
     pub fn change(&mut self, now: Instant, change: &Change<'_>) -> Result<DocumentVersion, ChangeError> {
         let now = self.advance(now);
-        let result = self.election.change(now, change);
+        let members = self.document().count_members_after(change.member);
+        let value = change.value.unwrap_or(self.document().value());
+        let with_room = self.channels.peers_with_room(members, value.len());
+
+        let result = self.election.change_within_room(now, change, with_room);
         self.channels.update(now, local(&self.election));
         result
     }

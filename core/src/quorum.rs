@@ -35,7 +35,12 @@ impl VoterSet {
         self.0.count_ones()
     }
 
-    #[cfg(feature = "messages")]
+    #[cfg(feature = "record")]
+    pub(crate) const fn from_bits(bits: u64) -> Self {
+        Self(bits)
+    }
+
+    #[cfg(any(feature = "messages", feature = "record"))]
     pub(crate) const fn bits(self) -> u64 {
         self.0
     }

@@ -6,7 +6,8 @@
 //! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and a
 //! checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
 //! number of its format in one byte: see [`format_of`]. Format 1 has no such mark, and is replayed by the rules of release
-//! 0.1. Format 2 is replayed by those of release 0.2, and format 3 by those of release 0.2.1.
+//! 0.1. Format 2 is replayed by those of release 0.2, and format 3 by those of release 0.2.1. Format 4 lacks only
+//! [`Input::PeersWithRoom`].
 
 mod replay;
 
@@ -22,6 +23,7 @@ use crate::{
     error::{ChangeError, CommandError},
     event::{Change, Command, Event, MemberChange},
     message::{Body, Message},
+    quorum::VoterSet,
     state::PersistentState,
     stats::Stats,
     time::{Duration, Instant},
@@ -30,7 +32,7 @@ use crate::{
 pub use replay::{Replay, ReplayError, Step};
 
 /// The format of the recordings that this version writes. It also replays earlier ones.
-pub const FORMAT: u8 = 4;
+pub const FORMAT: u8 = 5;
 
 /// The first bytes of a recording of a format above 1.
 const MARK: &[u8] = b"symphony recording ";
@@ -81,6 +83,9 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     Origin(u32),
     /// A handshake has shown whether this peer has exclusive leases.
     LeaseKind(NodeId, bool),
+    /// These peers have declared room for the [`Input::Change`] that follows: a bit for each of
+    /// [`PersistentState::peers`], from the lowest.
+    PeersWithRoom(u64),
 }
 
 /// The latest message from a peer: see [`crate::Node::contact`].
@@ -219,8 +224,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
         result
     }
 
-    pub(crate) fn change(&mut self, now: Instant, change: &Change<'_>) -> Result<DocumentVersion, ChangeError> {
-        let result = self.election.change(now, change);
+    pub(crate) fn change_within_room(
+        &mut self,
+        now: Instant,
+        change: &Change<'_>,
+        with_room: VoterSet,
+    ) -> Result<DocumentVersion, ChangeError> {
+        self.note(|| Input::PeersWithRoom(with_room.bits()));
+        let result = self.election.change_within_room(now, change, with_room);
         // A value that is too long is refused, and changes nothing.
         if let Ok(value) = change.value.map(heapless::Vec::from_slice).transpose() {
             self.note(|| Input::Change(change.member, value.map(Box::new)));

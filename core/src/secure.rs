@@ -79,6 +79,13 @@
 //! a peer has got the statement when it has answered. A peer that had no place for the node has not kept the statement,
 //! so a request without the node's session gets a request in turn, too. Release 0.1 ignores the statement.
 //!
+//! # Capacity
+//!
+//! A leader that gives up its vote must know that its successors have room for what it writes. So when a node hears a
+//! leader that has written a document, it sends that leader a request with its capacity: see
+//! [`Handshake::voted_term`]. The statement counts only for the sender's known incarnation. Releases up to 0.2.2 neither
+//! make nor read it.
+//!
 //! # Members
 //!
 //! Every handshake carries the sender's *origin*: a digest of the members that its cluster began with. Two groups that

@@ -66,14 +66,26 @@ fn it_steps_down_if_all_others_are_paused() {
 }
 
 #[test]
-fn it_writes_no_larger_document_while_its_program_stops() {
+fn its_last_note_may_be_longer() {
+    for demote in DEMOTIONS {
+        let (mut cluster, leader) = cluster_with_followers([Command::Resume; 2]);
+        cluster.change(leader, value(b"row=900"));
+        cluster.change(leader, demote(leader));
+        cluster.change(leader, value(b"row=1000"));
+        cluster.command(leader, Command::ReleaseLease);
+
+        let (successor, _) = cluster.next_lease(leader);
+        assert_eq!(cluster.node(successor).document().value(), b"row=1000");
+    }
+}
+
+#[test]
+fn it_learns_the_room_of_a_member_that_has_restarted() {
     let (mut cluster, leader) = cluster_with_followers([Command::Resume; 2]);
     cluster.change(leader, value(b"note"));
-    cluster.change(leader, remove(leader));
-    for change in [value(b"longer"), set(Member::observer(4))] {
-        assert_eq!(cluster.propose(leader, change), Err(ChangeError::GrowsWhileLeaving));
-    }
-    cluster.change(leader, value(b"last"));
+    cluster.start(leader % 3 + 1);
+    cluster.run(SECOND);
+    assert_eq!(cluster.propose(leader, Change { value: Some(b"longer"), ..remove(leader) }).err(), None);
 }
 
 #[test]

@@ -44,11 +44,13 @@ fn a_replay_reports_the_same_events_wherever_the_recording_begins() {
 
 #[test]
 fn a_replay_knows_which_peers_have_room() {
-    let (mut cluster, leader) = Cluster::elected(3);
-    cluster.change(leader, Change::default());
-    cluster.node(leader).begin_recording();
-    cluster.change(leader, remove(leader));
-    assert_eq!(replay(cluster.node(leader).recording()).err(), None);
+    for value in [None, Some(b"longer".as_slice())] {
+        let (mut cluster, leader) = Cluster::elected(3);
+        cluster.change(leader, Change::default());
+        cluster.node(leader).begin_recording();
+        cluster.change(leader, Change { value, ..remove(leader) });
+        assert_eq!(replay(cluster.node(leader).recording()).err(), None);
+    }
 }
 
 /// The recorded leader removes itself and lengthens the value in one change, which later releases refuse.
@@ -97,8 +99,8 @@ fn a_later_recording_is_told_from_a_damaged_one() {
     let mut cluster = Cluster::voters(3);
     cluster.node(1).begin_recording();
     let recording = cluster.node(1).recording();
-    let later = [b"symphony recording \x05", recording].concat();
-    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 5]);
+    let later = [b"symphony recording \x06", recording].concat();
+    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 6]);
     assert_eq!(replay(&later), Err(ReplayError::Unreadable));
 }
 

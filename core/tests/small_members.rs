@@ -107,11 +107,19 @@ fn a_node_without_a_spare_place_learns_of_a_new_member_and_elects_it() {
 }
 
 #[test]
-fn a_leader_does_not_leave_with_a_longer_value() {
+fn a_leader_leaves_with_a_longer_value_that_just_fits() {
+    let mut mixed = Mixed::<1>::new(2);
+    assert!(mixed.change(set(Member::voter(1))));
+    assert!(mixed.change(Change { value: Some(b"fits"), ..remove(2) }));
+    assert_eq!((mixed.small.role(), mixed.small.document().value()), (Role::Leader, b"fits".as_slice()));
+}
+
+#[test]
+fn a_leader_does_not_leave_with_a_value_that_is_too_long() {
     let mut mixed = Mixed::<1>::new(2);
     assert!(mixed.change(set(Member::voter(1))));
     for leaving in [remove(2), set(Member::witness(2)), set(Member::observer(2))] {
-        let change = Change { value: Some(b"too long"), ..leaving };
+        let change = Change { value: Some(b"fits?"), ..leaving };
         assert_eq!(mixed.cluster.propose(2, change), Err(ChangeError::GrowsWhileLeaving));
     }
 }

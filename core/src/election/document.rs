@@ -23,7 +23,7 @@ use crate::{
     document::{Document, DocumentVersion},
     error::ChangeError,
     event::{Change, MemberChange},
-    quorum::majority,
+    quorum::{VoterSet, majority},
     stats::Reason,
     time::{Duration, Instant},
     types::{MemberKind, NodeId},
@@ -35,7 +35,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     ///
     /// # Errors
     /// [`ChangeError`]: members and value are as before.
+    #[cfg(feature = "messages")]
     pub fn change(&mut self, now: Instant, change: &Change<'_>) -> Result<DocumentVersion, ChangeError> {
+        self.change_within_room(now, change, VoterSet::EMPTY)
+    }
+
+    /// Proposes a change. The peers in `with_room` have declared that they can hold its result.
+    pub(crate) fn change_within_room(
+        &mut self,
+        now: Instant,
+        change: &Change<'_>,
+        with_room: VoterSet,
+    ) -> Result<DocumentVersion, ChangeError> {
         self.advance(now);
         let member = change.member.map(|change| match change {
             MemberChange::Remove(id) => Member::outside(id),
@@ -43,7 +54,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             // The node may not be running yet, so it starts without a vote: see `complete_changes`.
             MemberChange::Set(member) => Member { kind: member.kind.joining(), ..member },
         });
-        self.propose(member, change.value)?;
+        self.propose(member, change.value, with_room)?;
         Ok(self.document().version)
     }
 
@@ -53,7 +64,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// majority, and the two cannot elect different leaders in one term. Lists that are two changes apart have no such
     /// guarantee. That is why the present document must be committed first: from then on, no older one can win an
     /// election.
-    fn propose(&mut self, member: Option<Member>, value: Option<&[u8]>) -> Result<(), ChangeError> {
+    fn propose(
+        &mut self,
+        member: Option<Member>,
+        value: Option<&[u8]>,
+        with_room: VoterSet,
+    ) -> Result<(), ChangeError> {
         match self.role {
             RoleState::Leader { successor: Some(to), .. } => return Err(ChangeError::HandingOver { to }),
             RoleState::Leader { .. } => {}
@@ -74,7 +90,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if member.is_some() && !self.hears_majority_of(&next) {
             return Err(ChangeError::NoQuorum);
         }
-        self.check_room(&next)?;
+        self.check_room(&next, with_room)?;
         if !keeps_votes && !self.may_change_votes() {
             return Err(ChangeError::InProgress { waiting_for: None });
         }
@@ -231,7 +247,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             let keeps_up = self.has_kept_up(peer, self.settings.timing.heartbeat_interval * 2)
                 || peer.has_document && self.has_rules_of_release_0_1();
             if kind != member.kind && keeps_up && peer.promised_until > self.now {
-                let _ = self.propose(Some(Member { kind, ..member }), None);
+                let _ = self.propose(Some(Member { kind, ..member }), None, VoterSet::EMPTY);
             }
         }
         if self.document().own.kind != MemberKind::Voter && self.is_committed() {

@@ -4,29 +4,42 @@
 //! That cannot happen while the author of each document is one of its voters. A *leaving* leader, which is no voter in
 //! the document that it writes, must know that its successors have room.
 //!
-//! No message tells how much room a node has. But a peer that has saved a document has room for any that is no larger.
-//! That holds for the nodes of every release.
+//! A peer that has saved a document has room for any that is no larger. That holds for the nodes of every release. For
+//! a larger document, the peer must have declared its capacity: see [`crate::secure`].
 
 use super::Election;
-use crate::{document::Document, error::ChangeError, quorum::majority, types::MemberKind};
+use crate::{
+    document::Document,
+    error::ChangeError,
+    quorum::{VoterSet, majority},
+    types::MemberKind,
+};
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// Refuses the document of a leaving leader, unless a majority has room for it. Every majority includes a voter,
-    /// because witnesses never outnumber voters.
-    pub(super) fn check_room(&self, next: &Document<PEERS_MAX, VALUE_MAX>) -> Result<(), ChangeError> {
+    /// because witnesses never outnumber voters. The peers in `declared` have said that they can hold `next`.
+    pub(super) fn check_room(
+        &self,
+        next: &Document<PEERS_MAX, VALUE_MAX>,
+        declared: VoterSet,
+    ) -> Result<(), ChangeError> {
         if next.own.kind == MemberKind::Voter || self.replays_format_up_to(3) {
             return Ok(());
         }
-        if next.outgrows(self.document()) {
-            return Err(ChangeError::GrowsWhileLeaving);
-        }
 
+        let grows = next.outgrows(self.document());
         let mut with_room = u32::from(next.own.kind.has_vote());
         let mut doubtful = None;
-        for peer in self.peers.iter().filter(|peer| next.member(peer.member.id).kind.has_vote()) {
-            if peer.has_room {
+        for (index, peer) in self.peers.iter().enumerate() {
+            if !next.member(peer.member.id).kind.has_vote() {
+                continue;
+            }
+            let has_room = if grows { declared.contains(index) } else { peer.has_room };
+            // A peer declares its capacity when it confirms the leader's first document.
+            let may_show_room = !grows || !peer.has_document;
+            if has_room {
                 with_room += 1;
-            } else if self.answers(peer) {
+            } else if may_show_room && self.answers(peer) {
                 doubtful = Some(peer.member.id);
             }
         }
@@ -35,8 +48,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
 
         Err(match doubtful {
-            Some(id) if self.is_confirmation_overdue() => ChangeError::MayLackRoom(id),
-            Some(id) => ChangeError::InProgress { waiting_for: Some(id) },
+            Some(id) if !self.is_confirmation_overdue() => ChangeError::InProgress { waiting_for: Some(id) },
+            _ if grows => ChangeError::GrowsWhileLeaving,
+            Some(id) => ChangeError::MayLackRoom(id),
             None => ChangeError::NoQuorum,
         })
     }

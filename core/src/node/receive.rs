@@ -31,10 +31,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let received = self.channels.decrypt(now, local(&self.election), datagram)?;
         let (from, source) = (received.from, received.source);
         match received.content {
-            Content::Message(message) => self.election.receive(from, message),
+            Content::Message(message) => {
+                self.election.receive(from, message);
+                self.declare_capacity(now, from);
+            }
             Content::Document(bytes) => {
                 let peer = self.state().peers.get(from).ok_or(DatagramError::Sender)?;
                 self.receive_document(now, peer.id, bytes)?;
+                self.declare_capacity(now, from);
             }
             Content::Handshake(request) if source.is_request => {
                 self.channels.handle_request(now, local(&self.election), from, source, &request);
@@ -46,6 +50,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             }
         }
         Ok(())
+    }
+
+    /// Declares this node's capacity to a peer that leads and has written a document, as it does before any change.
+    fn declare_capacity(&mut self, now: Instant, peer: usize) {
+        let leads = self.state().peers.get(peer).is_some_and(|peer| Some(peer.id) == self.leader());
+        if leads && self.document().version.term == self.term() {
+            self.channels.declare_capacity(now, self.election.settings(), peer);
+        }
     }
 
     /// Listens to an unknown node of this cluster while there is no leader: this node may have missed the change that

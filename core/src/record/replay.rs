@@ -6,6 +6,7 @@ use crate::{
     encoding::fnv1a,
     event::{Change, Event},
     message::Message,
+    quorum::VoterSet,
     stats::Reason,
     time::Instant,
     types::{NodeId, Role, Term},
@@ -18,6 +19,8 @@ use crate::{
 pub struct Replay<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     election: Election<PEERS_MAX, VALUE_MAX>,
     entries: &'a [u8],
+    /// The latest [`Input::PeersWithRoom`].
+    with_room: u64,
 }
 
 /// An input, what the node decided, and what it knew afterwards.
@@ -71,14 +74,14 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             2 => postcard::take_from_bytes(body).map(|(election, rest)| (Election::of_format_2(election), rest)),
             3 => postcard::take_from_bytes(body)
                 .map(|((election, supplement), rest)| (Election::of_format_3(election, supplement), rest)),
-            FORMAT => postcard::take_from_bytes(body)
+            4 | FORMAT => postcard::take_from_bytes(body)
                 .map(|((election, supplement), rest)| (Election::with_supplement(election, supplement), rest)),
             _ => return Err(ReplayError::Unreadable),
         };
         let (election, rest) = decoded.map_err(|_| ReplayError::Unreadable)?;
         let expected = fnv1a(recording.iter().take(recording.len() - rest.len()));
         match postcard::take_from_bytes::<u32>(rest) {
-            Ok((checksum, entries)) if checksum == expected => Ok(Self { election, entries }),
+            Ok((checksum, entries)) if checksum == expected => Ok(Self { election, entries, with_room: 0 }),
             _ => Err(ReplayError::Unreadable),
         }
     }
@@ -103,8 +106,9 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             Input::Command(command) => drop(election.handle_command(at, *command)),
             Input::Change(member, value) => {
                 let change = Change { member: *member, value: value.as_ref().map(|value| value.as_slice()) };
-                let _ = election.change(at, &change);
+                let _ = election.change_within_room(at, &change, VoterSet::from_bits(self.with_room));
             }
+            Input::PeersWithRoom(peers) => self.with_room = *peers,
             Input::CountBoot => election.count_boot(),
             Input::Admit(id) => election.admit(*id),
             Input::Origin(origin) => election.set_origin(*origin),

@@ -3,6 +3,7 @@
 use super::{claim::Claim, replay::Window};
 use crate::{
     alarm::{Alarm, AlarmState},
+    capacity::Capacity,
     error::DatagramError,
     time::{Duration, Instant},
     types::{Incarnation, NodeId, Session, Term},
@@ -52,6 +53,10 @@ pub(super) struct Channel {
     pub(super) voted_term: Term,
     /// The latest incarnation of the peer that has said that it has exclusive leases; zero if none has.
     pub(super) exclusive_session: Session,
+    /// The capacity that the known incarnation of the peer has declared.
+    pub(super) capacity: Capacity,
+    /// Whether requests to the peer declare this node's capacity. It ends with either node's incarnation.
+    pub(super) declares_capacity: bool,
     pub(super) impostor: AlarmState,
     pub(super) rolled_back: AlarmState,
     pub(super) members_differ: AlarmState,
@@ -75,6 +80,8 @@ impl Channel {
             rejected_limit: RateLimit::new(now),
             voted_term: Term(0),
             exclusive_session: Session(0),
+            capacity: Capacity::UNKNOWN,
+            declares_capacity: false,
             impostor: AlarmState::Clear,
             rolled_back: AlarmState::Clear,
             members_differ: AlarmState::Clear,
@@ -85,6 +92,7 @@ impl Channel {
     /// Starts over for a new incarnation of this node.
     pub(super) fn restart(&mut self, now: Instant, heartbeat_interval: Duration) {
         self.sent = 0;
+        self.declares_capacity = false;
         self.first_request = 0;
         self.request_at = now;
         self.request_interval = heartbeat_interval;
@@ -105,6 +113,16 @@ impl Channel {
         }
         self.request_at = self.request_at.min(now + heartbeat_interval);
         self.request_interval = heartbeat_interval;
+    }
+
+    /// Sends a request with this node's capacity now, unless that has happened. It is repeated until the peer answers.
+    pub(super) fn declare_capacity(&mut self, now: Instant, heartbeat_interval: Duration) {
+        if !self.declares_capacity {
+            self.declares_capacity = true;
+            self.first_request = 0;
+            self.request_at = now;
+            self.request_interval = heartbeat_interval;
+        }
     }
 
     /// The peer has replied, so its incarnation is known.

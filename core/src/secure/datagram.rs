@@ -129,7 +129,8 @@ pub struct Handshake {
     /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
     ///
     /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
-    /// Receivers ignore the other bits.
+    /// The highest 6 bits may have its `PEERS_MAX`, and the next 10 its `VALUE_MAX`, up to 1,023. Receivers ignore the
+    /// other bits.
     #[serde(with = "postcard::fixint::le")]
     pub voted_term: u64,
 }

@@ -8,8 +8,10 @@ use super::{
 };
 use crate::{
     alarm::Retirement,
+    capacity::Capacity,
     compat,
     config::Settings,
+    quorum::VoterSet,
     state::PersistentState,
     time::Instant,
     types::{Incarnation, MemberKind, NodeId, Term},
@@ -24,6 +26,9 @@ const EXCLUSIVE_LEASES: u64 = 1;
 
 /// The bit of a request that says that its sender leads.
 pub(super) const LEADS: u64 = 2;
+
+/// The position of the sender's [`Capacity`] among those bits.
+const CAPACITY_SHIFT: u32 = 48;
 
 /// What follows from a handshake reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +56,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if request.voted_term & EXCLUSIVE_LEASES != 0 && check_claim(&peer.incarnation, &source.sender).is_accepted() {
             channel.exclusive_session = source.sender.session;
         }
+        let capacity = Capacity((request.voted_term >> CAPACITY_SHIFT) as u16);
+        if source.sender == peer.incarnation && capacity != Capacity::UNKNOWN {
+            channel.capacity = capacity;
+        }
         let must_announce = self.has_exclusive_leases && (channel.looks_for_peer() || !source.knows_receiver);
         if source.sender != peer.incarnation || must_announce {
             channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
@@ -60,6 +69,24 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     /// Returns whether this incarnation of a peer has said that it has exclusive leases.
     pub(crate) fn is_exclusive(&self, peer: usize, incarnation: &Incarnation) -> bool {
         self.channels.get(peer).is_some_and(|channel| channel.exclusive_session == incarnation.session)
+    }
+
+    /// Declares this node's capacity to a peer, once for each pair of incarnations.
+    pub(crate) fn declare_capacity(&mut self, now: Instant, settings: &Settings, to: usize) {
+        if let Some(channel) = self.channels.get_mut(to) {
+            channel.declare_capacity(now, settings.timing.heartbeat_interval);
+        }
+    }
+
+    /// Returns the peers that have declared room for so many members, and for a value of this length.
+    pub(crate) fn peers_with_room(&self, members: usize, value_length: usize) -> VoterSet {
+        let mut peers = VoterSet::EMPTY;
+        for (index, channel) in self.channels.iter().enumerate() {
+            if channel.capacity.holds(members, value_length) {
+                peers.insert(index);
+            }
+        }
+        peers
     }
 
     /// Processes the reply to a handshake request of this node.
@@ -116,6 +143,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             return HandshakeResult::Accepted { is_new: false };
         }
         channel.received = replay::Window::starting_with(source.counter);
+        // The peer may run other firmware now.
+        channel.capacity = Capacity::UNKNOWN;
+        channel.declares_capacity = false;
         HandshakeResult::Accepted { is_new: true }
     }
 
@@ -140,7 +170,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                 NextHandshake::Request => {
                     channel.record_request(counter);
                     let lease_kind = if self.has_exclusive_leases { EXCLUSIVE_LEASES } else { 0 };
-                    let voted_term = if leads { lease_kind | LEADS } else { lease_kind };
+                    let mut voted_term = if leads { lease_kind | LEADS } else { lease_kind };
+                    if channel.declares_capacity {
+                        voted_term |= u64::from(Capacity::new(PEERS_MAX, VALUE_MAX).0) << CAPACITY_SHIFT;
+                    }
                     let handshake = Handshake { members_digest, voted_term, ..Handshake::default() };
                     (Kind::HandshakeRequest, peer.incarnation, 0, handshake)
                 }

@@ -223,7 +223,7 @@ pub enum sy_error {
     SY_ERROR_CHANGE_UNKNOWN_MEMBER = -67,
     /// The value is longer than SY_VALUE_MAX.
     SY_ERROR_CHANGE_VALUE_TOO_LONG = -68,
-    /// A leader that is no voter after the change cannot add a member or lengthen the value.
+    /// The leader would be no voter after the change, and no majority has declared room for the larger document.
     SY_ERROR_CHANGE_GROWS_WHILE_LEAVING = -69,
     /// The leader must stay a voter, because a member that the majority would need may have no room for the document.
     SY_ERROR_CHANGE_MAY_LACK_ROOM = -70,

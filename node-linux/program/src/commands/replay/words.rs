@@ -23,7 +23,7 @@ pub(super) fn notable(steps: &[Step]) -> BTreeSet<usize> {
             // A leader also writes its state to test its disk.
             Input::Saved(_) => std::mem::take(&mut is_saving),
             Input::PollEvent => !matches!(step.event, Some(Event::LeaderChanged { .. })),
-            Input::Timers | Input::Handshake => false,
+            Input::Timers | Input::Handshake | Input::PeersWithRoom(_) => false,
             _ => true,
         };
         if is_notable || step.reason.is_some() {
@@ -61,6 +61,7 @@ pub(super) fn describe(step: &Step) -> Option<String> {
         Input::Change(Some(MemberChange::Set(member)), _) => format!("is told to add or change node {}", member.id.0),
         Input::Change(Some(MemberChange::Remove(id)), _) => format!("is told to remove node {}", id.0),
         Input::Change(None, _) => "is told to set the value".to_owned(),
+        Input::PeersWithRoom(_) => return None,
         Input::CountBoot => "counts another start".to_owned(),
         Input::Retire => "learns that its state is not the latest".to_owned(),
         Input::ClockWentBack => "reads its clock".to_owned(),
