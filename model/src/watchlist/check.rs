@@ -4,7 +4,7 @@
 
 use super::{
     history::{History, PriceStep},
-    identity::Identity,
+    identity::{Identity, is_jump},
     offer::{self, ProductOffer},
     product::{Failing, Product},
     site::TrackedSite,
@@ -12,6 +12,7 @@ use super::{
 use crate::{
     alert::{Event, Limit, Rule, new_low},
     change::{Change, ChangeKind, ChangedValues},
+    gtin,
     item::{Item, Money, Source},
     run::{
         RunResult,
@@ -82,6 +83,7 @@ impl Product {
         let has_same_settings = settings == self.baseline.settings;
         let is_correction = settings.is_some_and(|settings| self.is_corrected_by(settings));
         self.recognise(check);
+        self.follow_renumbered_variant(check);
         match self.offer_among(check.items) {
             None => self.fail(ProblemCause::VariantGone.into(), check),
             Some(offer) if check.result.unread.iter().any(|item| item.id == offer.item_id) => {
@@ -124,6 +126,23 @@ impl Product {
         if has_lost_variant || is_successor || (before.is_some() && !is_verified) {
             self.summary.variant.clone_from(&result.named_variant);
             self.baseline.is_variant_settled = self.summary.variant.is_some();
+        }
+    }
+
+    /// Follows the chosen variant to its new item. The id of a variant changes with its SKU.
+    fn follow_renumbered_variant(&mut self, check: &Check<'_>) {
+        if self.offer_among(check.items).is_some() {
+            return;
+        }
+        let is_renumbered = |item: &&Item| {
+            let has_come = |change: &Change| change.item_id == item.id && change.kind != ChangeKind::Changed;
+            let gtins = self.summary.gtin.as_ref().zip(gtin::from_item(item));
+            let price_change = item.price().and_then(|(_, price)| price.change_from(self.summary.price()?));
+            let looks_same = item.title == self.summary.title && !is_jump(price_change);
+            check.changes.iter().any(has_come) && gtins.map_or(looks_same, |(old, new)| *old == new)
+        };
+        if let [item] = *Vec::from_iter(check.items.iter().filter(is_renumbered)) {
+            self.summary.variant = Some(item.id.clone());
         }
     }
 

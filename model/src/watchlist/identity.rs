@@ -20,7 +20,8 @@ const TITLES_MAX: usize = 10;
 /// Share of its words, in percent, that a reworded title keeps. "Acme oak table" is not "Acme oak chair".
 const KEPT_WORDS_PERCENT: usize = 75;
 
-/// A title with more or fewer words is another product's if the price moves by more than this, in hundredths of a percent.
+/// A new SKU, or a title with more or fewer words, is another product's if the price moves by more than this, in
+/// hundredths of a percent.
 const PRICE_JUMP: i64 = 3000;
 
 const SALE_WORDS: [&str; 14] = [
@@ -78,7 +79,8 @@ impl Identity {
         Self { titles: [title.to_owned()].into(), pages: [url.to_owned()].into(), ..Self::default() }
     }
 
-    /// Returns whether both are one product. Their numbers decide, and without those their titles.
+    /// Returns whether both are one product. Their GTINs decide first, then an unchanged page, then their other numbers,
+    /// and at last their titles.
     pub fn matches(&self, other: &Self) -> bool {
         if !self.gtins.is_disjoint(&other.gtins) {
             return true;
@@ -87,6 +89,13 @@ impl Identity {
             // Shops correct a GTIN, but they also give the SKU of a model to its successor.
             return !self.skus.is_disjoint(&other.skus) && self.shares_title(other);
         }
+
+        let price_change = self.price.as_ref().zip(other.price.as_ref()).and_then(|(old, new)| new.change_from(old));
+        // Shops renumber their articles.
+        if self.has_same_page_and_title(other) && !is_jump(price_change) {
+            return true;
+        }
+
         if !self.skus.is_empty() && !other.skus.is_empty() {
             return !self.skus.is_disjoint(&other.skus);
         }
@@ -96,12 +105,18 @@ impl Identity {
         }
 
         let has_moved = self.pages.is_disjoint(&other.pages);
-        let price_change = self.price.as_ref().zip(other.price.as_ref()).and_then(|(old, new)| new.change_from(old));
         self.titles.iter().any(|old| other.titles.iter().any(|new| is_reworded(old, new, has_moved, price_change)))
     }
 
     pub(super) fn shares_title(&self, other: &Self) -> bool {
         !self.titles.is_disjoint(&other.titles)
+    }
+
+    fn has_same_page_and_title(&self, other: &Self) -> bool {
+        // The URL of a variant may have its number, as in `?sku=7025`.
+        let path = |url: &String| url.split(['?', '#']).next().map(str::to_owned);
+        self.pages.iter().any(|old| other.pages.iter().any(|new| path(old) == path(new)))
+            && self.titles.iter().any(|old| other.titles.iter().any(|new| lasting_words(old) == lasting_words(new)))
     }
 
     /// Takes the identity of the latest check, and keeps the numbers of variants that may return.
@@ -111,6 +126,11 @@ impl Identity {
         self.gtins.extend(earlier.gtins.into_iter().take(NUMBERS_MAX));
         self.skus.extend(earlier.skus.into_iter().take(NUMBERS_MAX));
     }
+}
+
+/// Returns whether a change of the price, in hundredths of a percent, hints at another product.
+pub(super) fn is_jump(price_change: Option<i64>) -> bool {
+    price_change.is_some_and(|change| change.abs() > PRICE_JUMP)
 }
 
 fn declared_sku(item: &Item) -> Option<String> {
@@ -129,11 +149,8 @@ pub(super) fn is_reworded(old: &str, new: &str, has_moved: bool, price_change: O
 
     let is_similar = old.intersection(&new).count() * 100 >= old.len().min(new.len()) * KEPT_WORDS_PERCENT;
     let has_replaced_word = !old.is_subset(&new) && !new.is_subset(&old);
-    let fits_price = if has_moved || gained_number || has_replaced_word {
-        price_change == Some(0)
-    } else {
-        price_change.is_none_or(|change| change.abs() <= PRICE_JUMP)
-    };
+    let fits_price =
+        if has_moved || gained_number || has_replaced_word { price_change == Some(0) } else { !is_jump(price_change) };
     old == new || (is_similar && fits_price && !(lost_number && gained_number))
 }
 

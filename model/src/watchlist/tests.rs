@@ -250,16 +250,24 @@ fn numbers_tell_a_product_and_else_its_title() {
         let mut parts = text.split('|');
         let url = parts.next().unwrap();
         let title = parts.next().unwrap();
-        let last = parts.next();
-        let fields = match last.map(str::parse::<Money>) {
-            Some(Ok(price)) => json!({"price": price}),
-            _ => json!({"sku": last}),
-        };
+        let mut fields = json!({});
+        for part in parts {
+            match part.parse::<Money>() {
+                Ok(price) => fields["price"] = json!(price),
+                Err(_) if part.len() == 13 => fields["gtin"] = json!(part),
+                Err(_) => fields["sku"] = json!(part),
+            }
+        }
         Identity::from_items([&item("a", url, title, &fields)])
     };
     for (old, new, is_same) in [
         ("/a|Camera|C1", "/b|Kamera, schwarz|C1", true),
-        ("/a|Camera|C1", "/a|Camera|C2", false),
+        ("/a|Camera|C1", "/a|Camera|C2", true),
+        ("/a?sku=C1|Camera|C1|€100", "/a?sku=C2|Sale: camera|C2|€70", true),
+        ("/a|Camera|C1|€100", "/a|Camera|C2|€69", false),
+        ("/a|Camera|C1", "/b|Camera|C2", false),
+        ("/a|Camera|C1", "/a|Camera case|C2", false),
+        ("/a|Camera|C1|4006381333931", "/a|Camera|C2|4012345678901", false),
         ("/a|Camera|C1", "/b|camera", true),
         ("/a|Kettle 1.7L", "/a|SALE: Acme kettle, 1,7 l", true),
         ("/a|Kettle|€40", "/b|Steel kettle|€40", true),
