@@ -14,10 +14,20 @@ from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 
 from beside_keepalived import KEEPALIVED, keepalived
 from lan import HOSTS, IPV4, IPV6, PATIENCE_S, Client, Holders, Lan, configure, isolate, node, shell, until
-from twins import FRONT_IPV4, FRONT_IPV6, GATEWAY_IPV4, GATEWAY_IPV6, RECONFIGURATIONS, add_front_network, batch
+from twins import (
+    FRONT_IPV4,
+    FRONT_IPV6,
+    GATEWAY_IPV4,
+    GATEWAY_IPV6,
+    RECONFIGURATIONS,
+    WITHOUT_OLD_ROUTES,
+    add_front_network,
+    batch,
+)
 
 PROGRAM = str(Path(sys.argv[1]).resolve())
 WITNESS = 3
+ONLY_ON_LOOPBACK = "--set=node.floating_only_on_loopback=true"
 RIGHTS = ["setpriv", "--bounding-set=-all,+net_admin,+net_raw"]
 NO_RIGHTS = ["setpriv", "--bounding-set=-all"]
 
@@ -62,7 +72,7 @@ class Cluster(Lan):
         return subprocess.run(command, check=True, capture_output=True, text=True).stderr
 
     def await_renewals(self, count):
-        changes = self.holders.changes + count * len(self.holders.now)
+        changes = self.holders.changes + count * max(1, sum(map(len, self.holders.copies.values())))
         until("renewals", lambda: self.holders.changes >= changes)
 
     def served_by(self, other_than=None):
@@ -96,6 +106,7 @@ def faults(cluster):
         old = cluster.served_by()
         fault(old)
         cluster.served_by(other_than=old)
+        assert IPV4 not in batch(old, ["route show table local"])
         repair(old)
     # It finds the address of the process before it.
     old = cluster.served_by()
@@ -139,14 +150,28 @@ def announcements(cluster):
 
 
 def series(cluster, seed="1", rounds="1"):
+    """With the address on its interface, the host keeps old routes. So each step replaces them."""
+    reconfigure(cluster, cluster.use_front_network(), RECONFIGURATIONS, seed, rounds)
+
+
+def series_on_loopback(cluster, seed="1", rounds="1"):
+    servers = cluster.use_front_network()
+    cluster.arguments.append(ONLY_ON_LOOPBACK)
+    reconfigure(cluster, servers, RECONFIGURATIONS + WITHOUT_OLD_ROUTES, seed, rounds)
+
+
+def reconfigure(cluster, servers, reconfigurations, seed, rounds):
     """In each round, the holder gets every reconfiguration and a switchover, in an order that the seed decides."""
 
     def switchover(server):
         cluster.switch_over(3 - server.host)
 
-    servers = cluster.use_front_network()
+    def has_first_local_route():
+        link = "lo" if ONLY_ON_LOOPBACK in cluster.arguments else servers[host].link
+        return f" dev {link} " in batch(host, [f"route get fibmatch {FRONT_IPV4}"])
+
     cluster.launch(*HOSTS)
-    steps = [*RECONFIGURATIONS, switchover] * int(rounds)
+    steps = [*reconfigurations, switchover] * int(rounds)
     random.Random(int(seed)).shuffle(steps)
     host = cluster.served_by()
     for step in steps:
@@ -159,17 +184,18 @@ def series(cluster, seed="1", rounds="1"):
             raise AssertionError([server.differences() for server in servers.values()]) from error
         host = cluster.served_by()
         assert FRONT_IPV6 in batch(host, [f"address show dev {servers[host].link}"])
+        until("the route that a firewall sees", has_first_local_route)
     until("no alarm", lambda: not cluster.alarms())
 
 
 def busy_host(cluster):
-    """`arp_ignore` brings the IPv4 address to the interface, and thousands of other addresses change."""
+    """`arp_ignore` takes the IPv4 address from `lo`, and thousands of other addresses change."""
     servers = cluster.use_front_network()
     cluster.launch(*HOSTS)
     server = servers[cluster.served_by()]
     term = cluster.status()["term"]
     server.sysctl("ipv4/conf/all/arp_ignore", True)
-    until("the move", lambda: FRONT_IPV4 in batch(server.host, [f"address show dev {server.link}"]))
+    until("the move", lambda: FRONT_IPV4 not in batch(server.host, ["address show dev lo"]))
 
     others = [f"10.96.{number // 250}.{number % 250}/32 dev services" for number in range(2000)]
     batch(server.host, ["link add services type bridge", *(f"address add {other}" for other in others)])

@@ -156,10 +156,8 @@ class Twins:
 
 RECONFIGURATIONS = [
     Twins.set_again,
-    Twins.set_again_without_routes,
     Twins.renumber,
     Twins.renumber_with_overlap,
-    Twins.visit_another_subnet,
     Twins.flush,
     Twins.deprecate,
     Twins.down_and_up,
@@ -170,3 +168,5 @@ RECONFIGURATIONS = [
     Twins.toggle_promotion,
     Twins.toggle_forwarding,
 ]
+# These rely on Linux to delete an interface's routes with its last IPv4 address.
+WITHOUT_OLD_ROUTES = [Twins.set_again_without_routes, Twins.visit_another_subnet]

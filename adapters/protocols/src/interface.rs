@@ -2,6 +2,7 @@
 
 mod announce;
 mod link;
+mod local_route;
 mod netlink;
 mod probe;
 
@@ -14,7 +15,9 @@ use ipnet::IpNet;
 use netlink_packet_core::{DefaultNla, Emitable as _, NLM_F_CREATE, NLM_F_DUMP, NLM_F_EXCL, NLM_F_REPLACE};
 use netlink_packet_route::{
     AddressFamily, RouteNetlinkMessage as Request,
-    address::{AddressAttribute, AddressFlags, AddressHeader, AddressMessage, AddressScope, CacheInfo},
+    address::{
+        AddressAttribute, AddressFlags, AddressHeader, AddressHeaderFlags, AddressMessage, AddressScope, CacheInfo,
+    },
     link::{AfSpecInet, AfSpecUnspec, InetDevConf, LinkAttribute, LinkMessage},
 };
 
@@ -50,6 +53,8 @@ pub struct Assigned {
     pub seconds: u32,
     /// Whether its scope is global.
     pub is_global: bool,
+    /// Whether an earlier IPv4 address of the interface has the same subnet. Only that one has a route, and is a source.
+    pub is_secondary: bool,
 }
 
 /// The addresses of this machine.
@@ -203,6 +208,7 @@ fn parse_address(payload: &[u8]) -> Option<Assigned> {
         address: Address { link: header.index, net: IpNet::new(own, header.prefix_len).ok()? },
         seconds: valid.map_or(u32::MAX, u32::from_ne_bytes),
         is_global: header.scope == AddressScope::Universe,
+        is_secondary: own.is_ipv4() && header.flags.contains(AddressHeaderFlags::Secondary),
     })
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn start(
 ) -> io::Result<(Leases, thread::JoinHandle<()>)> {
     let (offered, leases) = watch::channel(Weak::new());
     let keeper = Keeper {
-        addresses: Addresses::new(&monitor.settings().floating),
+        addresses: Addresses::new(monitor.settings()),
         status: driver.status(),
         commander: driver.commander(),
         peers: Peers::start(driver.commander(), book.clone(), client),

@@ -71,7 +71,7 @@ impl RunningNode {
         // Refuse before the node joins its cluster.
         #[cfg(target_os = "macos")]
         if has_addresses {
-            floating::check(&config.node.floating)?;
+            floating::check(&config.node)?;
         }
         prepared.has_exclusive_leases |= has_addresses;
         let bearer = config.api.bearer().ok();

@@ -7,10 +7,11 @@ use crate::PROGRAM;
 
 const PROGRAMS: [&str; 3] = ["python3", "ip", "setpriv"];
 
-const TESTS: [(&str, &str); 12] = [
+const TESTS: [(&str, &str); 13] = [
     ("faults", "an address is never on two hosts, through kills, freezes, cuts and switchovers"),
     ("announcements", "the leader announces its addresses several times, and again after a change"),
     ("series", "a host that is reconfigured has the routes of its twin, and the address stays reachable"),
+    ("series_on_loopback", "with the address only on lo, a host also loses its old routes as its twin does"),
     ("busy_host", "changes among thousands of other addresses cause no failover"),
     ("dead_network", "a holder hands over if only another node reaches the neighbours"),
     ("duplicates", "an address that a member has is not added, and one that a stranger has raises an alarm"),

@@ -2,7 +2,7 @@
 
 use std::{io, net::IpAddr, time::Duration};
 
-use symphony_config::FloatingAddress;
+use symphony_config as config;
 use symphony_protocols::{
     address_lifetime::{REMOVAL_DELAY_MAX, REMOVAL_LEAD_MAX, lifetime_within},
     interface::{Announcer, Interfaces},
@@ -11,7 +11,7 @@ use symphony_protocols::{
 
 use super::{
     AddressError,
-    place::Place,
+    place::{Place, Wanted},
     slot::{Obstacle, Slot},
 };
 
@@ -22,8 +22,8 @@ const REQUEST_TIME_MAX: Duration = Duration::from_millis(100);
 const READINGS_MAX: usize = 3;
 
 /// Checks the rights of this process, and that each address has an interface. Changes nothing.
-pub fn check(wanted: &[FloatingAddress]) -> Result<(), AddressError> {
-    let mut addresses = Addresses::new(wanted);
+pub fn check(settings: &config::Node) -> Result<(), AddressError> {
+    let mut addresses = Addresses::new(settings);
     addresses.require_rights()?;
     addresses.read()?;
     let interfaces = connect(&mut addresses.interfaces)?;
@@ -31,8 +31,8 @@ pub fn check(wanted: &[FloatingAddress]) -> Result<(), AddressError> {
 }
 
 /// Returns the addresses that another tool has put on this machine. That needs no rights.
-pub fn find_strays(wanted: &[FloatingAddress]) -> Result<Vec<IpAddr>, AddressError> {
-    let mut addresses = Addresses::new(wanted);
+pub fn find_strays(settings: &config::Node) -> Result<Vec<IpAddr>, AddressError> {
+    let mut addresses = Addresses::new(settings);
     addresses.read()?;
     Ok(addresses.strays())
 }
@@ -50,8 +50,9 @@ pub(super) struct Addresses {
 }
 
 impl Addresses {
-    pub(super) fn new(wanted: &[FloatingAddress]) -> Self {
-        let slots = wanted.iter().cloned().map(Slot::new).collect();
+    pub(super) fn new(settings: &config::Node) -> Self {
+        let wanted = |address| Wanted { address, is_only_on_loopback: settings.floating_only_on_loopback };
+        let slots = settings.floating.iter().cloned().map(wanted).map(Slot::new).collect();
         Self { slots, interfaces: None, announcer: None, lease: None, expiry: None }
     }
 
@@ -127,16 +128,17 @@ impl Addresses {
         let mut is_new = false;
         for slot in &mut self.slots {
             let ip = slot.ip();
-            let Some(place) = slot.prepare(interfaces, withheld.contains(&ip)).map_err(refused(ip))? else { continue };
-            // This process can be frozen at any moment, so it looks at the lease just before and after the request.
-            if lifetime_within(left()) < seconds {
-                return Ok(is_new);
-            }
+            for copy in slot.prepare(interfaces, withheld.contains(&ip)).map_err(refused(ip))? {
+                // This process can be frozen at any moment, so it looks at the lease just before and after the request.
+                if lifetime_within(left()) < seconds {
+                    return Ok(is_new);
+                }
 
-            is_new |= slot.set(interfaces, &place, seconds).map_err(refused(ip))?;
-            self.expiry = Some(Lease::new(BootTime::now(), lifetime + REMOVAL_DELAY_MAX));
-            if lifetime_within(left() + REQUEST_TIME_MAX) < seconds {
-                return self.remove().map(|()| false);
+                is_new |= slot.set(interfaces, copy, seconds).map_err(refused(ip))?;
+                self.expiry = Some(Lease::new(BootTime::now(), lifetime + REMOVAL_DELAY_MAX));
+                if lifetime_within(left() + REQUEST_TIME_MAX) < seconds {
+                    return self.remove().map(|()| false);
+                }
             }
         }
         self.lease = Some(Lease::new(began, lifetime.saturating_sub(REMOVAL_LEAD_MAX)));
@@ -146,9 +148,9 @@ impl Addresses {
     /// Announces each address that this node has once.
     pub(super) fn announce(&self) {
         let Some(announcer) = &self.announcer else { return };
-        for Place { address, link, .. } in self.held() {
-            if let Err(error) = announcer.announce(&link, address.net.addr()) {
-                tracing::warn!(address = %address.net, %error, "cannot announce the floating address");
+        for Place { net, link, .. } in self.held() {
+            if let Err(error) = announcer.announce(&link, net.addr()) {
+                tracing::warn!(address = %net, %error, "cannot announce the floating address");
             }
         }
     }

@@ -1,27 +1,38 @@
 //! Decides where a floating address belongs, and in which form it leaves the machine's own network as it is.
 //!
-//! - Within a subnet of the machine, it is a single address: /32 or /128. With the subnet's prefix, it could become the
-//!   primary address, and would keep the subnet's route alive.
-//! - An IPv4 address is on `lo` if possible. Linux deletes an interface's routes with its last IPv4 address. One more
-//!   address there would keep an old default route, and a DHCP client could not add the new one.
+//! - An IPv4 address with the machine's own prefix is a secondary address of the interface, as with keepalived.
+//! - Any other address within a subnet of the machine is a single one: /32 or /128. With its prefix, IPv4 would add
+//!   routes, and IPv6 would keep the subnet's route for ever after the machine has left that subnet.
+//! - An IPv4 address is also on `lo` if possible. There it outlasts a reconfiguration of the interface.
 
 use std::{io, net::IpAddr};
 
 use ipnet::IpNet;
 use symphony_config::FloatingAddress;
-use symphony_protocols::interface::{Address, Interfaces, Link};
+use symphony_protocols::interface::{Address, Assigned, Interfaces, Link};
 
 use super::AddressError;
 
 /// Where a floating address belongs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Place {
-    /// The address, as the kernel gets it.
-    pub(super) address: Address,
+    /// The address, with the prefix that it has on its interface.
+    pub(super) net: IpNet,
+    /// Its copy on `lo`.
+    pub(super) on_loopback: Option<Address>,
+    /// Its copy on the interface.
+    pub(super) on_link: Option<Address>,
     /// The interface through which clients reach it.
     pub(super) link: Link,
     /// The machine's own address in its subnet.
     pub(super) own: Option<IpNet>,
+}
+
+/// The settings of one floating address.
+pub(super) struct Wanted {
+    pub(super) address: FloatingAddress,
+    /// See `node.floating_only_on_loopback`.
+    pub(super) is_only_on_loopback: bool,
 }
 
 /// Looks up interfaces. None means that there is no such interface.
@@ -33,14 +44,15 @@ pub(super) trait Links {
 impl Place {
     /// Finds the place of an address. `around` has the machine's own addresses whose subnets contain it.
     pub(super) fn find(
-        wanted: &FloatingAddress,
-        around: &[Address],
+        Wanted { address: wanted, is_only_on_loopback }: &Wanted,
+        around: &[Assigned],
         last: Option<&Self>,
         links: &mut impl Links,
     ) -> Result<Self, AddressError> {
         let ip = wanted.net.addr();
         let named = named_link(wanted, last, links)?;
-        let own_on = |link: &Link| around.iter().find(|own| own.link == link.index).map(|own| own.net);
+        let own_on =
+            |link: &Link| around.iter().map(|own| own.address).find(|own| own.link == link.index).map(|own| own.net);
         // Every interface has the link-local subnet, so that one cannot move.
         let is_link_local = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
         let had_subnet = last.is_some_and(|last| last.own.is_some());
@@ -55,22 +67,24 @@ impl Place {
         let is_on_loopback = ip.is_ipv4()
             && wanted.interface.is_none()
             && link.is_weak_host
+            && link.index != Link::LOOPBACK
             && links.by_index(Link::LOOPBACK)?.is_some_and(|loopback| loopback.is_up);
-        let address = Address {
-            link: if is_on_loopback { Link::LOOPBACK } else { link.index },
-            net: if own.is_some() { ip.into() } else { wanted.net },
+        // Linux refuses a secondary address with another scope than the primary one.
+        let is_primary = |own: &Assigned| {
+            own.is_global && own.address.link == link.index && own.address.net.trunc() == wanted.net.trunc()
         };
-        Ok(Self { address, link, own })
+        let is_secondary = ip.is_ipv4() && !is_only_on_loopback && around.iter().any(is_primary);
+        let net = if own.is_none() || is_secondary { wanted.net } else { ip.into() };
+
+        let is_on_link = !is_on_loopback || !is_only_on_loopback;
+        let on_loopback = is_on_loopback.then_some(Address { link: Link::LOOPBACK, net: ip.into() });
+        let on_link = is_on_link.then_some(Address { link: link.index, net });
+        Ok(Self { net, on_loopback, on_link, link, own })
     }
 
-    /// Returns whether the address is on `lo` in place of its interface.
-    pub(super) fn is_on_loopback(&self) -> bool {
-        self.address.link != self.link.index
-    }
-
-    /// Returns whether the address has a subnet of its own, and so brings the route to it.
-    pub(super) fn has_route(&self) -> bool {
-        self.address.net.prefix_len() < self.address.net.max_prefix_len()
+    /// Returns the copies in the order in which they are added. Multicast leaves by the interface of the later one.
+    pub(super) fn copies(&self) -> impl Iterator<Item = Address> + use<> {
+        self.on_loopback.into_iter().chain(self.on_link)
     }
 }
 
@@ -109,14 +123,15 @@ fn named_link(wanted: &FloatingAddress, last: Option<&Place>, links: &mut impl L
 /// last one.
 fn link_of_subnet(
     wanted: &FloatingAddress,
-    around: &[Address],
+    around: &[Assigned],
     last: Option<&Place>,
     links: &mut impl Links,
 ) -> Result<Link, AddressError> {
     let is_last = |index| last.is_some_and(|last| last.link.index == index);
     // A wider subnet on another interface is another network, such as the 10.0.0.0/8 of a tunnel.
     let length_min = last.and_then(|last| last.own).map_or(0, |own| own.prefix_len().min(wanted.net.prefix_len()));
-    let around = around.iter().filter(|own| is_last(own.link) || own.net.prefix_len() >= length_min);
+    let around =
+        around.iter().map(|own| own.address).filter(|own| is_last(own.link) || own.net.prefix_len() >= length_min);
     let length = around.clone().map(|own| own.net.prefix_len()).max();
     let mut candidates = Vec::<Link>::new();
     for own in around.filter(|own| Some(own.net.prefix_len()) == length) {
@@ -156,9 +171,19 @@ mod tests {
         }
     }
 
-    /// Returns the last place, after a machine has had these sets of addresses. It has `lo` and eth2 to eth6. Of
+    type History<'a> = &'a [&'a [(u32, &'a str)]];
+
+    fn place(wanted: &str, history: History<'_>) -> Result<(u32, String), AddressError> {
+        Ok(copies(wanted, false, history)?.pop().unwrap())
+    }
+
+    /// Returns the last copies, after a machine has had these sets of addresses. It has `lo` and eth2 to eth6. Of
     /// these, eth4 ignores ARP for other interfaces, eth5 is down, and eth6 is a port of eth3.
-    fn place(wanted: &str, history: &[&[(u32, &str)]]) -> Result<(u32, String), AddressError> {
+    fn copies(
+        wanted: &str,
+        is_only_on_loopback: bool,
+        history: History<'_>,
+    ) -> Result<Vec<(u32, String)>, AddressError> {
         let link = |index| Link {
             index,
             name: format!("eth{index}"),
@@ -168,18 +193,34 @@ mod tests {
             ..Link::default()
         };
         let mut links: Vec<_> = (1..=6).map(link).collect();
-        let wanted = FloatingAddress::try_from(wanted.to_owned()).unwrap();
+        let wanted = Wanted { address: wanted.to_owned().try_into().unwrap(), is_only_on_loopback };
+        let assigned = |address| Assigned { address, seconds: u32::MAX, is_global: true, is_secondary: false };
         let mut last = None;
         for own in history {
-            let around: Vec<_> = own.iter().map(|&(link, net)| Address { link, net: net.parse().unwrap() }).collect();
+            let around: Vec<_> =
+                own.iter().map(|&(link, net)| Address { link, net: net.parse().unwrap() }).map(assigned).collect();
             last = Some(Place::find(&wanted, &around, last.as_ref(), &mut links)?);
         }
-        let Address { link, net } = last.unwrap().address;
-        Ok((link, net.to_string()))
+        Ok(last.unwrap().copies().map(|copy| (copy.link, copy.net.to_string())).collect())
     }
 
     #[test]
-    fn an_address_shares_no_prefix_with_the_machine() {
+    fn an_address_is_on_its_interface_with_a_prefix_that_adds_no_route() {
+        let loopback = (Link::LOOPBACK, "10.0.0.9/32");
+        for (wanted, own, expected) in [
+            ("10.0.0.9/24", (2, "10.0.0.1/24"), &[loopback, (2, "10.0.0.9/24")][..]),
+            ("10.0.0.9/24", (2, "10.0.0.1/16"), &[loopback, (2, "10.0.0.9/32")]),
+            ("10.0.0.9/24", (4, "10.0.0.1/24"), &[(4, "10.0.0.9/24")]),
+            ("10.0.0.9/24 dev eth2", (2, "10.0.0.1/24"), &[(2, "10.0.0.9/24")]),
+            ("fd00::9/64", (2, "fd00::1/64"), &[(2, "fd00::9/128")]),
+        ] {
+            let found = copies(wanted, false, &[&[own]]).unwrap();
+            assert_eq!(found.iter().map(|(link, net)| (*link, net.as_str())).collect::<Vec<_>>(), expected);
+        }
+    }
+
+    #[test]
+    fn only_on_loopback_an_address_shares_no_prefix_with_the_machine() {
         for (wanted, own, link, net) in [
             ("10.0.0.9/24", &[(2, "10.0.0.1/24")][..], Link::LOOPBACK, "10.0.0.9/32"),
             ("10.0.0.9/24", &[(4, "10.0.0.1/24")], 4, "10.0.0.9/32"),
@@ -187,7 +228,7 @@ mod tests {
             ("10.0.0.9/24 dev eth2", &[], 2, "10.0.0.9/24"),
             ("fd00::9/64", &[(2, "fd00::1/64")], 2, "fd00::9/128"),
         ] {
-            assert_eq!(place(wanted, &[own]).unwrap(), (link, net.to_owned()), "{wanted}");
+            assert_eq!(copies(wanted, true, &[own]).unwrap(), [(link, net.to_owned())], "{wanted}");
         }
     }
 

@@ -123,8 +123,8 @@ fn run(mut neighbours: Vec<NeighbourWatch>, targets: &watch::Receiver<Targets>, 
 impl NeighbourWatch {
     /// Counts the last round, and asks again: in the neighbour's subnet, or else at the first address of its family.
     fn advance(&mut self, places: &[Place]) {
-        let mut places = places.iter().filter(|place| place.address.net.addr().is_ipv4() == self.ip.is_ipv4());
-        let in_subnet = places.clone().find(|place| place.own.unwrap_or(place.address.net).contains(&self.ip));
+        let mut places = places.iter().filter(|place| place.net.addr().is_ipv4() == self.ip.is_ipv4());
+        let in_subnet = places.clone().find(|place| place.own.unwrap_or(place.net).contains(&self.ip));
         let Some(place) = in_subnet.or_else(|| places.next()) else {
             self.answered = 0;
             return;
@@ -149,7 +149,7 @@ impl NeighbourWatch {
 
 impl RivalWatch {
     fn open(place: Place, term: u64) -> Option<Self> {
-        let probe = open(&place.link, place.address.net.addr(), None)?;
+        let probe = open(&place.link, place.net.addr(), None)?;
         ask(&probe);
         Some(Self { place, term, probe, round: 0, rival: None, quiet: 0 })
     }
@@ -165,7 +165,7 @@ impl RivalWatch {
 
         self.quiet = self.quiet.saturating_add(1);
         if let Some(hardware) = answers.pop() {
-            self.rival = Some(Rival { ip: self.place.address.net.addr(), hardware });
+            self.rival = Some(Rival { ip: self.place.net.addr(), hardware });
             self.quiet = 0;
         } else if self.quiet >= RIVAL_ROUNDS {
             self.rival = None;

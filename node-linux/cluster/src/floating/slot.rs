@@ -6,15 +6,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_config::FloatingAddress;
 use symphony_protocols::{
     address_lifetime::LIFETIME_MAX,
-    interface::{Address, Assigned, Grant, Interfaces},
+    interface::{Address, Assigned, Grant, Interfaces, Link},
 };
 
 use super::{
     AddressError,
-    place::{Place, if_present},
+    place::{Place, Wanted, if_present},
 };
 
 /// How long a holder waits for its subnet, as when a DHCP client removes an address and sets the next one.
@@ -25,20 +24,28 @@ const LINK_PATIENCE: Duration = Duration::from_millis(500);
 const STRAY_PATIENCE: Duration = Duration::from_millis(1500);
 
 pub(super) struct Slot {
-    wanted: FloatingAddress,
+    wanted: Wanted,
     /// The machine's own addresses whose subnets contain this one.
-    around: Vec<Address>,
+    around: Vec<Assigned>,
     /// The longest lifetime of a copy that this process has not added, in seconds.
     copy_seconds: Option<u32>,
     /// The latest place that worked.
     last: Option<Place>,
     /// Since when there is no such place.
     lost_at: Option<Instant>,
-    /// What this process has added, and has not removed.
-    added: Option<Address>,
-    /// Whether that is still there.
+    /// The copies that this process has added, and has not removed.
+    added: Vec<Added>,
+}
+
+/// A copy of the address that this process has added.
+#[derive(Clone, Copy)]
+struct Added {
+    address: Address,
+    /// Whether it is still there.
     is_present: bool,
-    /// Whether it precedes the machine's own IPv4 addresses, which makes it the source on routes without a subnet.
+    /// Whether it is the first IPv4 address of a subnet, as after the machine's own one was removed.
+    is_primary: bool,
+    /// Whether it precedes the machine's own IPv4 addresses, which makes it the source of outgoing connections.
     is_ahead: bool,
 }
 
@@ -50,21 +57,12 @@ pub(super) struct Obstacle {
 }
 
 impl Slot {
-    pub(super) fn new(wanted: FloatingAddress) -> Self {
-        Self {
-            wanted,
-            around: Vec::new(),
-            copy_seconds: None,
-            last: None,
-            lost_at: None,
-            added: None,
-            is_present: false,
-            is_ahead: false,
-        }
+    pub(super) fn new(wanted: Wanted) -> Self {
+        Self { wanted, around: Vec::new(), copy_seconds: None, last: None, lost_at: None, added: Vec::new() }
     }
 
     pub(super) fn ip(&self) -> IpAddr {
-        self.wanted.net.addr()
+        self.wanted.address.net.addr()
     }
 
     pub(super) fn place(&self) -> Option<&Place> {
@@ -73,11 +71,11 @@ impl Slot {
 
     /// Returns the place, if this process has the address there.
     pub(super) fn held(&self) -> Option<&Place> {
-        self.place().filter(|place| self.is_present && self.added == Some(place.address))
+        self.place().filter(|place| place.copies().all(|copy| self.is_present(copy)))
     }
 
     pub(super) fn is_added(&self) -> bool {
-        self.added.is_some()
+        !self.added.is_empty()
     }
 
     /// Returns whether another tool has put the address on this machine. A node's own copy has a shorter lifetime.
@@ -88,35 +86,41 @@ impl Slot {
     /// Returns whether a list lacks the address or its subnet, although they were there before.
     pub(super) fn misses_in(&self, list: &[Assigned]) -> bool {
         let ip = self.ip();
-        let was_there = self.is_present || self.copy_seconds.is_some();
         let own = self.place().and_then(|place| place.own);
-        was_there && list.iter().all(|it| it.address.net.addr() != ip)
+        self.added.iter().any(|copy| copy.is_present && list.iter().all(|it| it.address != copy.address))
+            || self.copy_seconds.is_some() && list.iter().all(|it| it.address.net.addr() != ip)
             || own.is_some_and(|own| list.iter().all(|it| it.address.net != own))
     }
 
     /// Takes note of the machine's addresses. Those in `floating` are not its own.
     pub(super) fn observe(&mut self, list: &[Assigned], floating: &[IpAddr]) {
         let ip = self.ip();
-        let known = std::mem::take(&mut self.around);
+        let known: Vec<_> = self.around.iter().map(|own| own.address).collect();
         // An address that never had a long lifetime floats too: it belongs to another cluster on this machine.
         let is_own = |it: &Assigned| {
             !floating.contains(&it.address.net.addr()) && (it.seconds > LIFETIME_MAX || known.contains(&it.address))
         };
         let related: Vec<_> = list.iter().filter(|it| it.address.net.contains(&ip)).collect();
-        self.around = related.iter().filter(|it| is_own(it)).map(|it| it.address).collect();
+        self.around = related.iter().filter(|it| is_own(it)).map(|it| **it).collect();
 
         // An address with a longer lifetime than a node sets belongs to another tool now.
-        self.added.take_if(|added| related.iter().any(|it| it.address == *added && it.seconds > LIFETIME_MAX));
-        let is_added = |it: &Assigned| Some(it.address) == self.added;
-        let copies = related.iter().filter(|it| it.address.net.addr() == ip && !is_added(it));
-        self.copy_seconds = copies.map(|it| it.seconds).max();
-        self.is_present = related.iter().any(|it| is_added(it));
+        self.added.retain(|copy| !related.iter().any(|it| it.address == copy.address && it.seconds > LIFETIME_MAX));
+        let foreign = related.iter().filter(|it| it.address.net.addr() == ip && !self.has_added(it.address));
+        self.copy_seconds = foreign.map(|it| it.seconds).max();
 
-        self.is_ahead = self.added.is_some_and(|added| {
-            let on_link = list.iter().filter(|it| it.address.link == added.link && it.is_global);
+        for copy in &mut self.added {
+            let Address { link, net } = copy.address;
+            let is_copy = |it: &Assigned| it.address == Address { link, net };
+            let listed = related.iter().find(|it| is_copy(it));
+            copy.is_present = listed.is_some();
+            copy.is_primary = ip.is_ipv4() && has_subnet(copy.address) && listed.is_some_and(|it| !it.is_secondary);
+
+            let on_link = list.iter().filter(|it| it.address.link == link && it.is_global);
             let mut sources = on_link.filter(|it| it.address.net.addr().is_ipv4());
-            sources.find(|it| is_added(it) || is_own(it)).is_some_and(is_added) && sources.any(is_own)
-        });
+            let shares_subnet = sources.clone().any(|it| is_own(it) && it.address.net.trunc() == net.trunc());
+            let is_first = sources.find(|it| is_copy(it) || is_own(it)).is_some_and(is_copy);
+            copy.is_ahead = (copy.is_primary && shares_subnet) || (is_first && sources.any(is_own));
+        }
     }
 
     pub(super) fn find_place(&self, interfaces: &mut Interfaces) -> Result<Place, AddressError> {
@@ -143,50 +147,91 @@ impl Slot {
         Err(Obstacle { error, is_lasting: lost_at.elapsed() >= patience })
     }
 
-    /// Removes the address from where it no longer belongs. Returns the place at which to set it, if there is one.
-    pub(super) fn prepare(&mut self, interfaces: &mut Interfaces, is_withheld: bool) -> io::Result<Option<Place>> {
+    /// Removes the address from where it no longer belongs. Returns the copies to set, in their order.
+    pub(super) fn prepare(&mut self, interfaces: &mut Interfaces, is_withheld: bool) -> io::Result<Vec<Address>> {
+        let Some(place) = self.last.clone().filter(|_| !is_withheld && self.copy_seconds.is_none()) else {
+            return self.remove(interfaces).map(|()| Vec::new());
+        };
         // On `lo`, the address can wait for its subnet without harm.
-        let place = self.last.clone().filter(|place| self.lost_at.is_none() || place.is_on_loopback());
-        let place = place.filter(|_| !is_withheld && self.copy_seconds.is_none());
-        if self.is_ahead || self.added != place.as_ref().map(|place| place.address) {
-            self.remove(interfaces)?;
-        }
+        let copies: Vec<_> =
+            place.copies().filter(|copy| self.lost_at.is_none() || place.on_loopback == Some(*copy)).collect();
+        let keeps_order = place.on_loopback.is_none_or(|first| self.is_present(first));
+        self.remove_if(interfaces, |copy| copy.is_ahead || !keeps_order || !copies.contains(&copy.address))?;
 
-        if let Some(place) = place.as_ref().filter(|_| !self.is_added()) {
-            if self.ip().is_ipv4() && place.has_route() {
+        if !self.is_added() && !copies.is_empty() {
+            if self.ip().is_ipv4() && place.own.is_none() && place.on_link.is_some_and(has_subnet) {
                 if_present(interfaces.promote_secondaries(place.link.index))?;
             }
             self.set_label(interfaces, true);
         }
-        Ok(place)
+        Ok(copies)
     }
 
-    /// Adds or renews the address. Returns whether it was not there.
-    pub(super) fn set(&mut self, interfaces: &mut Interfaces, place: &Place, seconds: u32) -> io::Result<bool> {
-        let is_renewal = self.is_added();
-        let grant = Grant { seconds, is_renewal, has_route: place.has_route(), has_host_scope: place.is_on_loopback() };
-        if if_present(interfaces.set(place.address, grant))?.is_none() {
+    /// Adds or renews a copy. Returns whether it was not there.
+    pub(super) fn set(&mut self, interfaces: &mut Interfaces, address: Address, seconds: u32) -> io::Result<bool> {
+        let Some(place) = &self.last else { return Ok(false) };
+        let grant = Grant {
+            seconds,
+            is_renewal: self.has_added(address),
+            // A secondary address needs the route once it is promoted, or the machine cannot reach its gateway.
+            has_route: has_subnet(address),
+            has_host_scope: place.on_loopback == Some(address),
+        };
+        if if_present(interfaces.set(address, grant))?.is_none() {
             return Ok(false);
         }
 
-        self.added = Some(place.address);
-        let is_new = !std::mem::replace(&mut self.is_present, true);
+        let is_new = !self.is_present(address);
         if is_new {
-            let interface = &place.link.name;
-            tracing::info!(address = %self.wanted.net, interface, "the floating address is on this machine");
+            if !self.added.iter().any(|copy| copy.is_present) {
+                let interface = &place.link.name;
+                tracing::info!(address = %self.wanted.address.net, interface, "the floating address is on this machine");
+            }
+            self.added.retain(|copy| copy.address != address);
+            self.added.push(Added { address, is_present: true, is_primary: false, is_ahead: false });
+        }
+
+        // It fails if the addresses have just been flushed. The next renewal tries again.
+        if let IpAddr::V4(ip) = self.ip()
+            && place.on_loopback.is_some_and(|other| other != address)
+            && let Err(error) = interfaces.demote_loopback_route(ip)
+        {
+            tracing::debug!(address = %ip, %error, "cannot order the local routes of the floating address");
         }
         Ok(is_new)
     }
 
-    /// Removes the address, if this process has added it. It does not trust the list, which may have gaps.
+    /// Removes the copies that this process has added. It does not trust the list, which may have gaps.
     pub(super) fn remove(&mut self, interfaces: &mut Interfaces) -> io::Result<()> {
-        let Some(added) = self.added else { return Ok(()) };
-        interfaces.remove(added)?;
-        self.added = None;
-        self.is_present = false;
-        self.set_label(interfaces, false);
-        tracing::info!(address = %self.wanted.net, "the floating address is given up");
+        self.remove_if(interfaces, |_| true)
+    }
+
+    fn remove_if(&mut self, interfaces: &mut Interfaces, must_go: impl Fn(&Added) -> bool) -> io::Result<()> {
+        while let Some(Added { address, is_primary, .. }) = self.added.iter().copied().rfind(&must_go) {
+            if is_primary {
+                if_present(interfaces.promote_secondaries(address.link))?;
+            }
+            interfaces.remove(address)?;
+            // The route outlives a copy that went just while the routes were ordered.
+            if let (Link::LOOPBACK, IpAddr::V4(ip)) = (address.link, self.ip()) {
+                interfaces.remove_loopback_route(ip)?;
+            }
+
+            self.added.retain(|copy| copy.address != address);
+            if !self.is_added() {
+                self.set_label(interfaces, false);
+                tracing::info!(address = %self.wanted.address.net, "the floating address is given up");
+            }
+        }
         Ok(())
+    }
+
+    fn has_added(&self, address: Address) -> bool {
+        self.added.iter().any(|copy| copy.address == address)
+    }
+
+    fn is_present(&self, address: Address) -> bool {
+        self.added.iter().any(|copy| copy.address == address && copy.is_present)
     }
 
     fn set_label(&self, interfaces: &mut Interfaces, has_label: bool) {
@@ -199,26 +244,51 @@ impl Slot {
     }
 }
 
+fn has_subnet(Address { net, .. }: Address) -> bool {
+    net.prefix_len() < net.max_prefix_len()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_floating_address_of_another_cluster_is_not_the_machines_own() {
-        let assigned = |net: &str, seconds| Assigned {
+    fn assigned(net: &str, seconds: u32) -> Assigned {
+        Assigned {
             address: Address { link: 2, net: net.parse().unwrap() },
             seconds,
             is_global: true,
-        };
+            is_secondary: false,
+        }
+    }
+
+    fn slot_with(Assigned { address, .. }: Assigned) -> Slot {
+        let wanted = Wanted { address: address.net.to_string().try_into().unwrap(), is_only_on_loopback: false };
+        let added = vec![Added { address, is_present: true, is_primary: false, is_ahead: false }];
+        Slot { added, ..Slot::new(wanted) }
+    }
+
+    #[test]
+    fn a_promoted_address_is_ahead_even_behind_another_subnet() {
         let ours = assigned("10.0.0.9/24", 1);
-        let mut slot = Slot::new(FloatingAddress::try_from("10.0.0.9/24 dev eth0".to_owned()).unwrap());
-        slot.added = Some(ours.address);
+        let own = assigned("10.0.0.1/24", u32::MAX);
+        let other = assigned("10.1.0.1/24", u32::MAX);
+        let mut slot = slot_with(ours);
+        for (primary, secondary, is_ahead) in [(own, ours, false), (ours, own, true)] {
+            slot.observe(&[other, primary, Assigned { is_secondary: true, ..secondary }], &[slot.ip()]);
+            assert_eq!(slot.added[0].is_ahead, is_ahead);
+        }
+    }
+
+    #[test]
+    fn the_floating_address_of_another_cluster_is_not_the_machines_own() {
+        let ours = assigned("10.0.0.9/24", 1);
+        let mut slot = slot_with(ours);
 
         // The last one is a DHCP lease that runs out.
         for (seconds, is_own) in [(LIFETIME_MAX, false), (3600, true), (1, true)] {
             slot.observe(&[ours, assigned("10.0.0.8/24", seconds)], &[slot.ip()]);
             assert_eq!(slot.around.len(), usize::from(is_own), "{seconds}");
-            assert_eq!(slot.is_ahead, is_own, "{seconds}");
+            assert_eq!(slot.added[0].is_ahead, is_own, "{seconds}");
         }
     }
 }

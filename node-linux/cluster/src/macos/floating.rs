@@ -3,7 +3,7 @@
 use std::{io, net::IpAddr, thread};
 
 use symphony_client::WebClient;
-use symphony_config::FloatingAddress;
+use symphony_config as config;
 use symphony_protocols::{driver::Driver, http::Health};
 
 use crate::{NodeError, claim::Leases, election::directory::AddressBook, job::JobMonitor};
@@ -11,12 +11,12 @@ use crate::{NodeError, claim::Leases, election::directory::AddressBook, job::Job
 const REFUSAL: NodeError = NodeError::NeedsLinux("a floating address");
 
 /// Refuses all addresses.
-pub fn check(_: &[FloatingAddress]) -> Result<(), NodeError> {
+pub fn check(_: &config::Node) -> Result<(), NodeError> {
     Err(REFUSAL)
 }
 
 /// Refuses to look for the addresses of other tools.
-pub fn find_strays(_: &[FloatingAddress]) -> Result<Vec<IpAddr>, NodeError> {
+pub fn find_strays(_: &config::Node) -> Result<Vec<IpAddr>, NodeError> {
     Err(REFUSAL)
 }
 

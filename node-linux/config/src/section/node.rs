@@ -68,6 +68,8 @@ pub struct Node {
     pub floating: Vec<FloatingAddress>,
     /// Machines that the leader must reach on the network of those addresses, if any voter does.
     pub floating_neighbours: Vec<IpAddr>,
+    /// Keeps IPv4 addresses off their interface, where clients can reach them on `lo`.
+    pub floating_only_on_loopback: bool,
 }
 
 impl Node {
@@ -121,6 +123,7 @@ impl Default for Node {
             check_grace: Duration::from_secs(30),
             floating: Vec::new(),
             floating_neighbours: Vec::new(),
+            floating_only_on_loopback: false,
         }
     }
 }

@@ -63,14 +63,14 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
         && inspect.role.is_none_or(Role::elects)
     {
         // This is no error: the node must start, in order to report the address to the leader.
-        for ip in floating::find_strays(&node.floating).unwrap_or_default() {
+        for ip in floating::find_strays(node).unwrap_or_default() {
             output::warn(format_args!(
                 "node.floating: {ip} is on this machine already, from another tool such as keepalived; the leader does \
                  not add it until it is removed here"
             ));
         }
         if node.listed_self().is_none_or(|member| member.kind == MemberKind::Voter)
-            && let Err(error) = floating::check(&node.floating)
+            && let Err(error) = floating::check(node)
         {
             output::complain(format_args!("error: node.floating: {error}"));
             return ExitCode::from(output::EXIT_CONFIG);
