@@ -77,6 +77,8 @@ COMMANDS = [
     "trace unknown",
     "web --set node.keys=missing.keys",
 ]
+# Release 0.2.2 has added these. Any further column must come only on request.
+ADDED_COLUMNS = {"the export changes.csv": ["reading"], "the export changes.xlsx": ["reading"]}
 
 
 @dataclass
@@ -85,7 +87,7 @@ class Output:
 
     # These stay as they are.
     values: dict = field(default_factory=dict)
-    # These may grow at their end.
+    # These may gain only `ADDED_COLUMNS`.
     columns: dict = field(default_factory=dict)
     # These may become more.
     facts: set = field(default_factory=set)
@@ -109,7 +111,7 @@ class Output:
             if later.values.get(name) != value:
                 yield f"{name}: {value} became {later.values.get(name)}"
         for name, columns in self.columns.items():
-            if later.columns.get(name, [])[: len(columns)] != columns:
+            if later.columns.get(name) not in (columns, columns + ADDED_COLUMNS.get(name, [])):
                 yield f"columns of {name}: {columns} became {later.columns.get(name)}"
         yield from (f"gone: {fact}" for fact in sorted(self.facts - later.facts))
 

@@ -14,6 +14,7 @@ import tomllib
 from pathlib import Path
 
 import interface
+from behaviour import programs_see_the_same
 from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
 from lists import lists_keep_their_ids_and_fields
 from load import Load
@@ -172,7 +173,7 @@ def main(old, new, *flags):
     mixed = {(): a_rolling_upgrade_loses_nothing, ("--stop-all",): a_mixed_cluster_raises_an_alarm}[flags]
     with_job = [] if flags else [a_job_never_overlaps_during_an_upgrade]
     has_serve = re.search(r"^ +serve ", run(old, ".", "--help"), re.MULTILINE)
-    with_serve = [the_folder_and_the_backup_of_serve_open] if has_serve else []
+    with_serve = [the_folder_and_the_backup_of_serve_open, programs_see_the_same] if has_serve else []
     has_alerts = re.search(r"^ +alerts? ", run(old, ".", "--help"), re.MULTILINE)
     with_alerts = [an_upgrade_is_no_price_change] if has_alerts else []
     # Price lists came with the command `export`.

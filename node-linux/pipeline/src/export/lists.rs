@@ -1,4 +1,6 @@
 //! The lists that can be exported, and their columns.
+//!
+//! Importers rely on the number of columns. So a further column needs a parameter that asks for it.
 
 use std::{collections::BTreeMap, io, iter};
 
