@@ -305,7 +305,7 @@ def from_keepalived(cluster):
 
 
 def program(cluster):
-    note = f"echo $SYMPHONY_ID $1 $(ip address | grep -c -F -e {IPV4}/ -e {IPV6}/) >> notes"
+    note = f"echo $SYMPHONY_ID $1 $(ip address show dev eth0 | grep -c -F -e {IPV4}/ -e {IPV6}/) >> notes"
     # It needs longer to stop than any lifetime of the addresses.
     script = f"note() {{ {note}; }}; trap 'sleep 6; note end; exit' TERM; note start; sleep 1d & wait"
     cluster.role, cluster.arguments = "exec", ["--no-cgroup", "--", "sh", "-c", script]

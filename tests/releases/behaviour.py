@@ -34,6 +34,8 @@ EVENTS = {"price_fell": 10, "price_below": "90 EUR", "back_in_stock": True}
 GENERAL_EVENTS = {**EVENTS, "out_of_stock": True, "new": True, "gone": True}
 # These came with the watchlist.
 WATCHLIST_EVENTS = {"target": "90 EUR", "any_fall": True, "price_rose": 0}
+# In release 0.2.2, a race decides whether a rule with a percentage also reports its target. So no rule has both.
+OWN_EVENTS = {"percentage": {"price_fell": 10, "per_product": True}, "each-variant": EVENTS}
 COMMANDS = ["status", "site ls", "site show deleted", "site show unknown", "feed show list-cut", "alerts test"]
 # Times, counters and words for people. Only their presence is compared.
 VOLATILE = re.compile(r"(.*_)?at(_ms)?|.*since_ms|every_ms|text|remedy|page|term|message_id|trace_id")
@@ -83,14 +85,14 @@ class Installation(User):
 
     def set_up(self, has_watchlist: bool) -> None:
         webhook = {"webhook": f"{self.shop}/{self.folder.name}"}
-        rule = {**EVENTS, **webhook}
         self.api("/v1/rules/general", "PUT", {**GENERAL_EVENTS, **webhook})
         if has_watchlist:
             self.api("/v1/rules/targets", "PUT", {**WATCHLIST_EVENTS, **webhook})
-            rule = {**WATCHLIST_EVENTS, "price_fell": 10, "back_in_stock": True, "per_product": True, **webhook}
         for name in PRODUCTS:
             url = f"{self.shop}/{name}{QUERIES.get(name, '')}"
             site = {"name": name, "start": [url], "products_only": True, "every": "1d"}
+            own = OWN_EVENTS.get(name, {**WATCHLIST_EVENTS, "back_in_stock": True, "per_product": True})
+            rule = {**(own if has_watchlist else EVENTS), **webhook}
             self.api("/v1/imports", "POST", {"sites": [{"site": site, "rule": rule}]})
         for name in LISTS:
             self.api(f"/v1/feeds/{name}", "PUT", {"upload": True})
@@ -125,8 +127,9 @@ class Installation(User):
         """Notes each alert as a request of its own. The clock decides which ones share a request."""
 
         def are_sent() -> bool:
-            waiting = self.rows("alerts") or [row for row in self.rows("mails") if row["state"] != "sent"]
-            return not any(f"{self.shop}/{self.folder.name}" in str(row) for row in waiting) and not self.rows("alerts")
+            if self.rows("alerts"):
+                return False
+            return all(row["state"] == "sent" for row in self.rows("mails") if row["webhook"])
 
         wait_for("the webhooks", are_sent)
         alerts = [{**body, "alerts": alert} for body in self.requests.values() for alert in body["alerts"]]
@@ -138,7 +141,8 @@ class Installation(User):
         for change in sorted(map(json.loads, self.text("/v1/export/changes.jsonl").splitlines()), key=change_order):
             self.seen[change["site"]]["changes"].append(change)
         for name in "items", "changes", "sites", "files", "comparison":
-            table = csv.DictReader(io.StringIO(self.text(f"/v1/export/{name}.csv").removeprefix("\ufeff")))
+            query = "?source=successor&source=list-by-gtin" if name == "comparison" else ""
+            table = csv.DictReader(io.StringIO(self.text(f"/v1/export/{name}.csv{query}").removeprefix("\ufeff")))
             self.seen[f"{name}.csv"]["columns"] = list(table.fieldnames or [])
             if name == "changes":
                 for row in sorted(({**row, "id": int(row["id"])} for row in table), key=change_order):

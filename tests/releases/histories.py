@@ -54,10 +54,12 @@ PRODUCTS: dict[str, list[str | int]] = {
     "successor": [page(100, gtin13=GTIN), page(20, gtin13=OTHER_GTIN, name="Brush")],
     "variants": [sizes(100, 120), sizes(100, 105), sizes(100, 105, "OutOfStock"), sizes(85, 105)],
     "one-variant": [sizes(100, 120), sizes(80, 120), sizes(80, 85)],
+    "each-variant": [sizes(100, 120), sizes(80, 120), sizes(80, 85)],
+    "percentage": [sizes(100, 120), sizes(80, 120), sizes(80, 115), sizes(80, 85)],
     "variant-with-new-sku": [sizes(100, 120), sizes(100, 120, series="N"), sizes(100, 85, series="N")],
 }
 # The queries of those URLs that name a variant.
-QUERIES = {"one-variant": "?size=large", "variant-with-new-sku": "?size=large"}
+QUERIES = dict.fromkeys(["one-variant", "percentage", "variant-with-new-sku"], "?size=large")
 
 LISTS: dict[str, list[str]] = {
     "list-prices": [goods(100), goods(85), goods(85, 60)],
