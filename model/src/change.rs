@@ -221,13 +221,18 @@ fn is_same(old: &Value, new: &Value) -> bool {
     match (old, new) {
         _ if old == new => true,
         (Value::Number(old), Value::Number(new)) if old.is_f64() || new.is_f64() => {
-            // Reading a number from JSON may change its last bit.
+            // Releases up to 0.2.2 have stored numbers with other last bits.
             old.as_f64().zip(new.as_f64()).is_some_and(|(old, new)| (old - new).abs() <= old.abs() * 4.0 * f64::EPSILON)
         }
         (Value::Array(old), Value::Array(new)) => {
             old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_same(old, new))
         }
-        _ => Money::of(old).zip(Money::of(new)).is_some_and(|(old, new)| old.is_same(&new)),
+        (Value::Object(before), Value::Object(after)) => {
+            let stays = |(name, old): (&String, &Value)| after.get(name).is_some_and(|new| is_same(old, new));
+            (before.len() == after.len() && before.iter().all(stays))
+                || Money::of(old).zip(Money::of(new)).is_some_and(|(old, new)| old.is_same(&new))
+        }
+        _ => false,
     }
 }
 

@@ -2,6 +2,8 @@
 
 mod doubt;
 mod fingerprint;
+#[doc(hidden)]
+pub mod json;
 
 use std::collections::BTreeMap;
 
@@ -16,7 +18,7 @@ pub use self::{
 /// An item of a site, with its configured fields.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Item {
-    /// Id in lower-case hexadecimal. The same item of the same site has the same id in every run.
+    /// Identifies the item among those of all sites, and in every run. The scraper's ids are lower-case hexadecimal.
     #[schemars(length(min = 1, max = 512))]
     pub id: String,
     /// Configured name of the site.
@@ -27,8 +29,9 @@ pub struct Item {
     /// Title for people.
     pub title: String,
     /// Configured fields. Text and absolute URLs are JSON strings, numbers are JSON numbers, and money is
-    /// `{"amount":"12.30","currency":"EUR"}`. A list of such values is a JSON array. The reserved field `_sources`
-    /// tells where the values come from, such as `{"price":"json-ld"}`, and `_doubts` which of them may be wrong.
+    /// `{"amount":"12.30","currency":"EUR"}`, whose amount may also be a number. A list of such values is a JSON array.
+    /// The reserved field `_sources` tells where the values come from, such as `{"price":"json-ld"}`, and `_doubts`
+    /// which of them may be wrong.
     pub fields: BTreeMap<String, Value>,
     /// When the item was found, in milliseconds since the Unix epoch.
     pub scraped_at_ms: i64,
@@ -61,7 +64,7 @@ impl Item {
     /// Why the body is not an item, in words for the dead-letter queue. They begin with `later-format:` if the item
     /// has a later version.
     pub fn from_message(content_type: &str, body: &[u8]) -> Result<Self, String> {
-        serde_json::from_slice(Self::json_of(content_type, body)?).map_err(|error| format!("not an item: {error}"))
+        json::parse(Self::json_of(content_type, body)?).map_err(|error| format!("not an item: {error}"))
     }
 
     /// Returns the JSON in the body of a message, if its media type is that of an item.
@@ -119,11 +122,13 @@ impl Item {
         Source::deserialize(self.fields.get(Self::SOURCES)?.get(name)?).ok()
     }
 
-    /// Returns name and value of the field `price`, or else of the first field that is money.
+    /// Returns name and value of the field `price`, or else of the first field that is money. Among those other
+    /// fields, an amount in text comes before one that is a number.
     #[must_use]
     pub fn price(&self) -> Option<(&str, Money)> {
         let price = self.fields.get("price").map(|price| ("price", price));
-        price.into_iter().chain(self.values()).find_map(|(name, field)| Some((name, Money::of(field)?)))
+        let in_text = self.values().filter(|(_, field)| field.get("amount").is_some_and(Value::is_string));
+        price.into_iter().chain(in_text).chain(self.values()).find_map(|(name, field)| Some((name, Money::of(field)?)))
     }
 
     /// Returns the body of a message with this item.
@@ -176,10 +181,16 @@ pub struct Money {
 }
 
 impl Money {
-    /// Returns the value of a field if it is money.
+    /// Returns the value of a field if it is money. Its amount is a text or a number.
     #[must_use]
     pub fn of(field: &Value) -> Option<Self> {
-        field.is_object().then(|| Self::deserialize(field).ok())?
+        let members = field.as_object().filter(|members| members.len() == 2)?;
+        let amount = match members.get("amount")? {
+            Value::String(text) => text.clone(),
+            Value::Number(number) => crate::price::amount_of_number(number),
+            _ => return None,
+        };
+        Some(Self { amount, currency: members.get("currency")?.as_str()?.to_owned() })
     }
 }
 

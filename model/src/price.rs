@@ -140,6 +140,19 @@ pub fn typed_amount(text: &str) -> Result<String, String> {
     Money { amount: amount.clone(), currency: String::new() }.micros().map(|_| amount).ok_or_else(wrong)
 }
 
+/// Returns a number of JSON as an amount: without an exponent, and with whole cents. So 15.5 is `15.50`.
+///
+/// A floating-point number is rounded to 15 digits, because a computed 19.989999999999995 must not be below 19.99.
+pub(crate) fn amount_of_number(number: &serde_json::Number) -> String {
+    let float = number.as_f64().filter(|_| number.is_f64());
+    let rounded = float.and_then(|float| format!("{float:.14e}").parse::<f64>().ok());
+    let text = rounded.map_or_else(|| number.to_string(), |rounded| rounded.to_string());
+    match text.split_once('.') {
+        Some((whole, fraction)) => format!("{whole}.{fraction:0<2}"),
+        None => text,
+    }
+}
+
 fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }

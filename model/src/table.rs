@@ -100,7 +100,10 @@ impl FieldColumns {
         for (name, is_money) in &self.fields {
             let value = item.fields.get(name).unwrap_or(&Value::Null);
             match is_money.then(|| Money::of(value)) {
-                Some(Some(price)) => cells.extend(Cell::money(Some(&price))),
+                Some(Some(price)) => match value.get("amount").filter(|amount| amount.is_number()) {
+                    Some(number) => cells.extend([Cell::from_value(number), Cell::Text(price.currency)]),
+                    None => cells.extend(Cell::money(Some(&price))),
+                },
                 Some(None) => cells.extend([Cell::from_value(value), Cell::Empty]),
                 None => cells.push(Cell::from_value(value)),
             }

@@ -27,6 +27,8 @@ pub struct Update<'a> {
     pub changes: Vec<Change>,
     /// The alerts about them.
     pub alerts: Vec<Raised>,
+    /// The messages that have had the id of another site's item.
+    pub moves: Vec<ItemMove>,
     rules: &'a Rules,
     /// The watches of the items, as rules.
     watches: HashMap<String, Vec<Rule>>,
@@ -42,6 +44,17 @@ pub struct Arrival {
     pub kind: MessageKind,
     /// How it was read.
     pub reading: ItemReading,
+}
+
+/// A message with the id of another site's item. Only the later of the two states is kept.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ItemMove {
+    /// The site of the stored item.
+    pub from_site: String,
+    /// The site of the message.
+    pub to_site: String,
+    /// The id of both.
+    pub item_id: String,
 }
 
 /// An alert that a change has raised.
@@ -100,6 +113,7 @@ impl<'a> Update<'a> {
             offers: Offers::default(),
             changes: Vec::new(),
             alerts: Vec::new(),
+            moves: Vec::new(),
             rules,
             watches: by_item,
             last_id,
@@ -110,7 +124,10 @@ impl<'a> Update<'a> {
     /// Applies the messages about one item in the order in which they were scraped.
     pub fn apply_messages(&mut self, mut messages: Vec<Arrival>) {
         order::sort(&mut messages, |message| message.item.scraped_at_ms, self.now_ms);
-        messages.into_iter().for_each(|message| self.receive(message));
+        for message in messages {
+            self.note_move(&message.item);
+            self.receive(message);
+        }
     }
 
     /// Returns whether a row of a price list says something new. If `fields` are given, the row first gets the other
@@ -218,6 +235,18 @@ impl<'a> Update<'a> {
     /// Returns the number of the changes of these kinds so far.
     pub fn count(&self, kinds: &[ChangeKind]) -> u64 {
         self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
+    }
+
+    /// Notes a message with the id of another site's item, unless the user has removed that site.
+    fn note_move(&mut self, Item { id, site, .. }: &Item) {
+        if let Some(stored) = self.states.get(id).filter(|it| it.item.site != *site && it.notes.retired_at_ms.is_none())
+        {
+            self.moves.push(ItemMove {
+                from_site: stored.item.site.clone(),
+                to_site: site.clone(),
+                item_id: id.clone(),
+            });
+        }
     }
 
     /// Gives a change its id, and raises an alert for each rule that reports it.

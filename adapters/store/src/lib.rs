@@ -84,10 +84,12 @@ mod alerts {
 
 /// Writes items, and remembers their messages.
 mod items {
-    mod inbox;
+    pub(crate) mod inbox;
     mod lost_messages;
     pub(crate) mod matching;
     pub(crate) mod messages;
+    mod misread;
+    pub(crate) mod moves;
     pub(crate) mod present;
     mod retirement;
     mod row;
@@ -177,6 +179,7 @@ pub use self::{
     definitions::latest::{DefinitionHead, Revised},
     fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,
+    items::{inbox::check_message, moves::ItemMoves},
     lists::{
         links::FailingLink,
         queue::{FetchedFile, NextList},

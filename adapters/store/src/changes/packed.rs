@@ -105,7 +105,9 @@ fn pack(
     let price = price.as_ref();
     let same_stock = stock.filter(|_| stock == old_stock);
     let old = old_price.as_ref().filter(|old| price.is_some_and(|price| price.currency == old.currency));
-    let is = |value: &Option<Value>, money: Option<&Money>| value.as_ref().map(Money::of) == money.cloned().map(Some);
+    // The view writes an amount as text.
+    let in_text = |value: &Value| Money::of(value).filter(|_| value.get("amount").is_some_and(Value::is_string));
+    let is = |value: &Option<Value>, money: Option<&Money>| value.as_ref().map(in_text) == money.cloned().map(Some);
     let is_price = |field: &FieldChange| price.is_some() && is(&field.new, price) && is(&field.old, old);
     let price_field = fields.iter().find(|(_, field)| is_price(field)).map(|(name, _)| name.as_str());
     let others: BTreeMap<_, _> = fields.iter().filter(|(name, _)| Some(name.as_str()) != price_field).collect();

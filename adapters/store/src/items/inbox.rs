@@ -11,6 +11,7 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::items::misread;
 use crate::query::value::{self, batch_row};
 use crate::write::Write;
 
@@ -39,7 +40,10 @@ batch_row! {
 }
 
 /// A valid message.
-pub(crate) struct Message<'a>(NewMessage<'a>);
+pub(crate) struct Message<'a> {
+    row: NewMessage<'a>,
+    item: &'a Item,
+}
 
 /// A message as it was first received.
 #[derive(Deserialize)]
@@ -52,16 +56,28 @@ struct FirstRow {
 impl<'a> Message<'a> {
     pub(crate) fn new(incoming: &'a Incoming) -> Result<Self, DatabaseError> {
         let &Incoming { ref message_id, ref item, queued_at_ms, delivered_at_ms } = incoming;
-        value::check_key("message id", message_id)?;
-        value::check_key("id of the item", &item.id)?;
-        value::check_key("site of the item", &item.site)?;
+        check_message(incoming)?;
         let message_id = value::text(message_id);
         let body_hash = body_hash(item)?;
         let price = item.price().map(|(_, price)| price);
         let item_id = item.id.as_str();
         let scraped_at_ms = item.scraped_at_ms;
-        Ok(Self(NewMessage { message_id, body_hash, item_id, scraped_at_ms, queued_at_ms, delivered_at_ms, price }))
+        let row = NewMessage { message_id, body_hash, item_id, scraped_at_ms, queued_at_ms, delivered_at_ms, price };
+        Ok(Self { row, item })
     }
+
+    /// Returns whether this or an earlier release gives the message this hash.
+    fn has_hash(&self, hash: &str) -> bool {
+        self.row.body_hash == hash
+            || misread::versions(self.item).any(|item| body_hash(&item).is_ok_and(|it| it == hash))
+    }
+}
+
+/// Refuses a message that can never be stored, and so would fail its whole batch.
+pub fn check_message(Incoming { message_id, item, .. }: &Incoming) -> Result<(), DatabaseError> {
+    value::check_key("message id", message_id)?;
+    value::check_key("id of the item", &item.id)?;
+    value::check_key("site of the item", &item.site)
 }
 
 /// Inserts the messages that are not there yet. Returns the outcome of each, and how it applies to its item, if it does.
@@ -71,7 +87,7 @@ pub(crate) async fn receive(
 ) -> Result<Vec<(Outcome, Option<MessageKind>)>, DatabaseError> {
     // Every batch inserts in the order of the keys, so that two batches cannot deadlock.
     let mut rows = BTreeMap::new();
-    for Message(row) in messages {
+    for Message { row, .. } in messages {
         rows.entry(row.message_id.as_str()).or_insert(row);
     }
     let json = value::rows(&rows.values().collect::<Vec<_>>())?;
@@ -82,9 +98,10 @@ pub(crate) async fn receive(
     let mut first: HashMap<_, _> =
         rows.iter().map(|(id, row)| (*id, (&row.body_hash, Some(row.scraped_at_ms)))).collect();
     first.extend(stored.iter().map(|row| (row.message_id.as_str(), (&row.body_hash, row.scraped_at_ms))));
-    let judge = |Message(row): &Message<'_>| {
+    let judge = |message: &Message<'_>| {
+        let row = &message.row;
         let is_new = new.remove(&row.message_id);
-        match first.get(row.message_id.as_str()).filter(|(hash, _)| **hash == row.body_hash) {
+        match first.get(row.message_id.as_str()).filter(|(hash, _)| message.has_hash(hash)) {
             None => (Outcome::Conflict, None),
             Some(_) if is_new => (Outcome::Stored, Some(MessageKind::New)),
             // With the same time, it is the very message that was delivered before.

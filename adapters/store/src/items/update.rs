@@ -10,6 +10,7 @@ use crate::alerts::raised;
 use crate::alerts::watches;
 use crate::changes::history;
 use crate::items::matching;
+use crate::items::moves;
 use crate::items::row;
 use crate::query::value;
 use crate::store::Store;
@@ -60,7 +61,7 @@ pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -
 
 /// Writes the items, their changes and their alerts.
 pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
-    let Update { states, changes, mut alerts, .. } = update;
+    let Update { states, changes, mut alerts, moves, .. } = update;
     let (sender, batches) = oneshot::channel();
     // While the database works, another thread prepares the items, and frees their memory.
     let preparing = task::blocking(move || drop(sender.send(row::Batches::new(&states))));
@@ -68,6 +69,7 @@ pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), Da
         history::insert(write, &changes).await?;
         let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
+        moves::add(write, moves).await?;
         raised::drop_repeats(write, &mut alerts, &changes).await?;
         raised::insert(write, &alerts).await
     };

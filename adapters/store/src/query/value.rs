@@ -1,9 +1,12 @@
 //! Conversion of values to what both databases can store.
 
-use std::time::Duration;
+use std::{io, ops::Range, time::Duration};
 
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{
+    Value,
+    ser::{CompactFormatter, Formatter},
+};
 use sqlx::{Any, Arguments as _, Encode, Type, any::AnyArguments};
 use symphony_model::item::Item;
 use symphony_protocols::sql::DatabaseError;
@@ -16,6 +19,9 @@ const PATH_LEN_MAX: usize = 2048;
 
 /// Replaces U+0000, which PostgreSQL's text cannot hold.
 const NUL_REPLACEMENT: &str = "\u{fffd}";
+
+/// Floating-point numbers that JSON writes with an exponent, and that would be read as integers without it.
+const LIKE_INTEGERS: Range<f64> = 1e16..2e19;
 
 /// The values of the parameters of a statement.
 #[derive(Default)]
@@ -117,13 +123,13 @@ fn check_len(what: &str, text: &str, len_max: usize) -> Result<(), DatabaseError
 
 /// Returns the rows of a batch as one JSON array, the only parameter of its statement.
 pub(crate) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
-    let json = json(&rows)?;
+    let json = jsonb(&rows)?;
     if !json.contains(r"\u0000") {
         return Ok(json);
     }
     let mut value = serde_json::from_str(&json).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
     replace_nul(&mut value);
-    Ok(value.to_string())
+    jsonb(&value)
 }
 
 /// Returns keys as [`rows`], each with its key in `value ->> 0`.
@@ -138,6 +144,7 @@ pub(crate) fn storable(item: &Item) -> Result<Item, DatabaseError> {
     if !texts.any(|text| text.contains('\0')) && !fields.values().any(has_nul) {
         return Ok(item.clone());
     }
+    tracing::warn!(?site, item = ?id, "an item has the character U+0000, which is stored as U+FFFD");
     let [item] = serde_json::from_str(&rows(&[item])?).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
     Ok(item)
 }
@@ -151,6 +158,24 @@ pub(crate) fn json(value: &impl Serialize) -> Result<String, DatabaseError> {
 pub(crate) fn after(at_ms: i64, duration: Duration) -> i64 {
     const YEAR_MS: i64 = 365 * 24 * 3600 * 1000;
     at_ms.saturating_add(i64::try_from(duration.as_millis()).map_or(YEAR_MS, |ms| ms.min(YEAR_MS)))
+}
+
+/// Returns JSON whose numbers keep their types in PostgreSQL's `jsonb`, which drops an exponent, but keeps a fraction.
+fn jsonb(value: &impl Serialize) -> Result<String, DatabaseError> {
+    struct WithFraction;
+    impl Formatter for WithFraction {
+        fn write_f64<W: io::Write + ?Sized>(&mut self, writer: &mut W, number: f64) -> io::Result<()> {
+            if LIKE_INTEGERS.contains(&number.abs()) {
+                write!(writer, "{number}.0")
+            } else {
+                CompactFormatter.write_f64(writer, number)
+            }
+        }
+    }
+
+    let mut serializer = serde_json::Serializer::with_formatter(Vec::new(), WithFraction);
+    value.serialize(&mut serializer).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
+    String::from_utf8(serializer.into_inner()).map_err(|error| DatabaseError::Invalid(error.to_string()))
 }
 
 fn has_nul(value: &Value) -> bool {

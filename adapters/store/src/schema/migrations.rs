@@ -69,6 +69,7 @@ const FILES: &[Files] = &[
     files!("0030_replica_identity"),
     files!("0031_clock"),
     files!("0032_watchlist"),
+    files!("0033_item_moves"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

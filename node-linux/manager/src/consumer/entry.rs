@@ -1,7 +1,11 @@
 //! An item or a message about a run on its way from the queue to the leader, with the delivery that brought it.
 
 use serde::Deserialize;
-use symphony_model::{change::reading::ItemReading, item::Item, run::RunMessage};
+use symphony_model::{
+    change::reading::ItemReading,
+    item::{Item, json::check_integers},
+    run::RunMessage,
+};
 use symphony_protocols::{
     broker::{Delivery, Message},
     unix_time::now_ms,
@@ -44,7 +48,7 @@ impl Content {
     /// The reason for the dead letter.
     pub(super) fn parse(message: &Message) -> Result<Self, String> {
         if message.id.is_empty() {
-            return Err("the message has no id".into());
+            return Err("the message has no id: set its property `message_id`".into());
         }
         if message.id.len() > Message::PROPERTY_LEN_MAX {
             return Err(format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX));
@@ -60,6 +64,7 @@ impl Content {
         }
         let json = Item::json_of(&message.content_type, &message.body)?;
         if let Ok(mut item) = serde_json::from_slice::<Parsed<Item>>(json) {
+            check_integers(&item.value, json, None)?;
             let reading = if item.unknown.remove("reading") { reading(json) } else { ItemReading::default() };
             return Ok(Self::Item(item.accept("message in the queue"), reading));
         }
