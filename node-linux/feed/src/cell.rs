@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, ops::ControlFlow, sync::Arc};
 
+use serde_json::Value;
 use symphony_extract::locale::Sign;
 
 use crate::refusal::Refusal;
@@ -45,6 +46,8 @@ pub(crate) struct Cell {
     pub(crate) columns_merged: u8,
     /// Whether its column is hidden.
     pub(crate) is_hidden: bool,
+    /// Its value in JSON, unless that is the text. A column without a role keeps it.
+    pub(crate) exact: Option<Box<Value>>,
 }
 
 /// A row that is not empty.
@@ -58,6 +61,8 @@ pub(crate) struct Row {
     pub(crate) width: usize,
     /// Whether a workbook hides it, by hand or by a filter.
     pub(crate) is_hidden: bool,
+    /// Whether it is an object of JSON, and so neither a title, a heading nor a note.
+    pub(crate) is_record: bool,
     /// Why its cells cannot be trusted, with the remedy.
     pub(crate) fault: Option<&'static str>,
     /// The size of the texts that were set, in bytes.
@@ -109,6 +114,11 @@ impl Cell {
             line = line.chars().map(narrow).collect();
         }
         Self { text: line, ..Self::default() }
+    }
+
+    /// Returns the size of its text, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        self.exact.as_deref().and_then(Value::as_str).map_or(self.text.len(), str::len)
     }
 
     /// Returns the text, rounded to the places that the format shows, but to no fewer than `places_min`.
@@ -166,11 +176,16 @@ impl Row {
             self.size = 0;
         }
 
-        cell.text.truncate(cell.text.floor_char_boundary(CUT_SIZE.saturating_sub(self.size).max(100)));
+        let room = CUT_SIZE.saturating_sub(self.size).max(100);
+        cell.text.truncate(cell.text.floor_char_boundary(room));
+        if let Some(Value::String(exact)) = cell.exact.as_deref_mut() {
+            exact.truncate(exact.floor_char_boundary(room));
+            exact.shrink_to_fit();
+        }
         if cell.text.capacity() > cell.text.len() + 100 {
             cell.text = cell.text.as_str().to_owned();
         }
-        self.size += cell.text.len();
+        self.size += cell.size();
         self.cells.resize_with(self.cells.len().max(column + 1), Cell::default);
         if let Some(place) = self.cells.get_mut(column) {
             *place = cell;
@@ -181,7 +196,7 @@ impl Row {
     /// Empties the cell of a column.
     pub(crate) fn remove(&mut self, column: usize) {
         let removed = self.cells.get_mut(column).map(std::mem::take).unwrap_or_default();
-        self.size = self.size.saturating_sub(removed.text.len());
+        self.size = self.size.saturating_sub(removed.size());
         while self.cells.pop_if(|cell| cell.text.is_empty()).is_some() {}
     }
 

@@ -1,7 +1,7 @@
 //! Turns the bytes of a file into rows of cells. `table` is the entry point.
 //!
 //! - `archive`, `detect`, `encoding`, `charset`: unpack a file, and find its format and its encoding.
-//! - `csv`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
+//! - `csv`, `json`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
 //! - `memory_budget`: the limits that all readers obey.
 //! - `texts`: the entry point for tests of the readers alone.
 
@@ -10,6 +10,7 @@ mod charset;
 mod csv;
 pub(crate) mod detect;
 mod encoding;
+mod json;
 mod memory_budget;
 pub(crate) mod table;
 pub(crate) mod texts;

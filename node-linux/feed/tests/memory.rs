@@ -77,6 +77,9 @@ fn a_small_file_takes_little_memory() {
         ("levels", endless("<a>", "<b>"), "100 levels"),
         ("paths", format!("<l>{paths}</l>").into(), "5,000"),
         ("attribute", endless("<html><table><td title='", "x"), "1 MiB"),
+        ("element of JSON", endless(r#"[{"a": ""#, "x"), "1 MiB"),
+        ("line of JSON", endless(r#"{"a": "#, "["), "1 MiB"),
+        ("members", format!("[{{\"{}\": 1}}]", names.join("\": 1, \"")).into(), "256"),
         ("quotes", endless("sku;price\na;\"", "x"), "1 MiB"),
     ];
     for (name, content, cause) in files {

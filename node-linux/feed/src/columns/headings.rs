@@ -26,6 +26,9 @@ use crate::{
 /// Most columns without a role that are tried as parts of a key.
 const ATTRIBUTES_MAX: usize = 4;
 
+/// The advice wherever the price is missing or doubtful.
+pub(crate) const WITHOUT_PRICE: &str = r#"if the table has no prices, set `columns.price = ""`"#;
+
 /// The headings of a list.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Headings {
@@ -45,6 +48,8 @@ pub(crate) struct Headings {
     pub(crate) variants: Vec<usize>,
     /// The column that all variants of a product share.
     pub(crate) group: Option<usize>,
+    /// Whether the settings make it a table without prices, and not a list that changes only the stock of priced items.
+    pub(crate) is_without_price: bool,
     /// The only currency that the rows above name.
     pub(crate) title_sign: Option<Sign>,
 }
@@ -75,12 +80,13 @@ pub(crate) fn find(
     evidence: Evidence<'_>,
 ) -> (Score, Result<Headings, Refusal>) {
     let width = rows.iter().map(|row| row.cells.len().max(row.width)).max().unwrap_or_default();
-    let lettered = settings.columns.get(&ColumnRole::Price).and_then(|heading| {
+    let lettered = settings.columns.get(&ColumnRole::Price).filter(|it| !it.is_empty()).and_then(|heading| {
         let is_heading = rows.iter().any(|row| !has_amount(row) && column_with(row, heading).is_some());
         column_at(heading, width).filter(|_| !is_heading)
     });
     let (score, parts) = match (&settings.heading_rows, lettered) {
         _ if rows.is_empty() => return (Score::default(), Err(Refusal::empty())),
+        _ if rows.iter().any(|row| row.is_record) => (None, rows.iter().take(1).cloned().collect()),
         (Some(numbers), _) => {
             let parts: Vec<_> = rows.iter().filter(|row| numbers.contains(&row.number)).cloned().collect();
             if parts.len() < numbers.len() {
@@ -144,14 +150,18 @@ impl Headings {
         let variants = roles::find_all(&headings.row, VARIANT).chain(headings.key.iter().skip(1).copied());
         headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
         headings.candidates = candidates;
+
+        let is_price_off = settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
+        headings.is_without_price = is_price_off && !headings.changes_stock(settings);
         Ok(headings)
     }
 
     /// Refuses the headings unless they have all columns that are needed.
     fn check(&self, settings: &FeedSettings) -> Result<(), Refusal> {
-        let has = |role| !self.candidates.for_role(role).is_empty();
-        if !(has(ColumnRole::Price) || settings.changes_only && has(ColumnRole::Availability)) {
-            return Err(self.missing_column("is known as that of the price", "columns.price"));
+        let needs_price = !self.is_without_price && !self.changes_stock(settings);
+        if needs_price && self.candidates.for_role(ColumnRole::Price).is_empty() {
+            let refusal = self.missing_column("is known as that of the price", "columns.price");
+            return Err(Refusal(format!("{refusal}; {WITHOUT_PRICE}")));
         }
         if self.key.is_empty() && self.candidates.labels().next().is_none() && self.group.is_none() {
             return Err(
@@ -159,6 +169,10 @@ impl Headings {
             );
         }
         Ok(())
+    }
+
+    fn changes_stock(&self, settings: &FeedSettings) -> bool {
+        settings.changes_only && !self.candidates.for_role(ColumnRole::Availability).is_empty()
     }
 
     /// Returns the inferred columns that have got their role.

@@ -11,7 +11,7 @@ use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
 use self::profile::Profile;
 use super::{
-    headings::Headings,
+    headings::{Headings, WITHOUT_PRICE},
     key::Roles,
     lines,
     roles::{self, PriceCandidate, role_of},
@@ -43,7 +43,8 @@ pub(crate) struct InferredColumn {
 pub(super) fn add_roles(headings: &mut Headings, rows: &[Row], settings: &FeedSettings, memory: &FeedMemory) {
     let is_item = |row: &&Row| {
         let is_sum = row.filled().next().is_some_and(|(_, cell)| is_total(&cell.text));
-        row.number > headings.row.number && row.filled().count() > 1 && has_amount(row) && !is_sum
+        let has_values = row.filled().count() > 1 && (headings.is_without_price || has_amount(row));
+        row.number > headings.row.number && has_values && !is_sum
     };
     let items: Vec<_> = rows.iter().filter(is_item).collect();
     let mut free = free_columns(headings, &items);
@@ -87,6 +88,7 @@ pub(super) fn report(headings: &Headings, roles: &Roles, remarks: &mut Remarks) 
         let text = describe(headings, role, column, reason);
         if role == ColumnRole::Price && hint::price_heading(heading).is_none() {
             remarks.warn(text);
+            remarks.note(WITHOUT_PRICE.to_owned());
         } else {
             remarks.note(text);
         }

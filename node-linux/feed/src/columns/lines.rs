@@ -185,7 +185,7 @@ fn with_cells(row: &Row, mut cells: Vec<Cell>) -> Row {
 /// Fills the labels of a variant from the last `product`, or makes the row that product.
 fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     let Headings { candidates, variants, group, key, .. } = headings;
-    if variants.is_empty() && group.is_none() {
+    if row.is_record || (variants.is_empty() && group.is_none()) {
         return;
     }
 
@@ -208,8 +208,9 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     } else {
         return;
     };
+    let is_variant = headings.is_without_price || headings.has_price(row);
     for column in inherited {
-        if let Some(cell) = product.cell(column).filter(|_| row.cell(column).is_none() && headings.has_price(row)) {
+        if let Some(cell) = product.cell(column).filter(|_| row.cell(column).is_none() && is_variant) {
             // The product's row has this column, so it is within the limit.
             let _ = row.to_mut().set(column, Cell { is_merged: true, ..cell.clone() });
         }
@@ -223,7 +224,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let price = headings.candidates.for_role(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
     // Most rows end here.
     let has_cents = |cell: &Cell| cell.text.contains(['.', ',']) && !cell.text.contains(char::is_alphabetic);
-    if row.filled().count() < 2 || price.is_some_and(has_cents) {
+    if row.is_record || row.filled().count() < 2 || price.is_some_and(has_cents) {
         return None;
     } else if headings.parts.iter().any(is_part_of) {
         let has_label = headings.candidates.labels().any(|column| row.cell(column).is_some());
@@ -233,7 +234,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let labels = || headings.candidates.labels().filter_map(|column| Some((column, row.cell(column)?)));
     // Headings may be numbers, such as years.
     let has_own_headings = labels().filter(|(column, cell)| cell.text == headings.text(*column)).count() > 1;
-    if row.fault.is_some() || (has_amount(row) && !has_own_headings) {
+    if row.fault.is_some() || ((headings.is_without_price || has_amount(row)) && !has_own_headings) {
         return None;
     }
     if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {

@@ -6,7 +6,7 @@ use symphony_extract::locale::Sign;
 use symphony_model::feed::{ColumnRole, FeedSettings};
 
 use super::{
-    headings::Headings,
+    headings::{Headings, WITHOUT_PRICE},
     lines,
     roles::{self, KEYS, PriceCandidate, role_of},
     sample::Sample,
@@ -119,8 +119,10 @@ impl Chooser<'_> {
             let names = quoted([&best].into_iter().chain(&rivals).map(|it| headings.setting(it.column)));
             let place =
                 if headings.parts.is_empty() { "the list".to_owned() } else { format!("row {}", headings.row.number) };
+            let otherwise =
+                if headings.is_inferred(best.column) { format!("; {WITHOUT_PRICE}") } else { String::new() };
             return Err(Refusal(format!(
-                "{place} has several columns with prices: set `columns.price` to one of {names}"
+                "{place} has several columns with prices: set `columns.price` to one of {names}{otherwise}"
             )));
         }
         self.report_choice(&best, &rivals);

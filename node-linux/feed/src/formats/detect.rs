@@ -4,8 +4,10 @@ use super::xml::{self, Token};
 use crate::{cell::Stop, refusal::Refusal};
 
 /// The endings of tables and archives.
-const ENDINGS: [&str; 16] =
-    ["csv", "tsv", "tab", "txt", "dat", "xlsx", "xlsm", "xlsb", "xls", "ods", "fods", "xml", "yml", "rss", "zip", "gz"];
+const ENDINGS: [&str; 18] = [
+    "csv", "tsv", "tab", "txt", "dat", "xlsx", "xlsm", "xlsb", "xls", "ods", "fods", "xml", "yml", "rss", "jsonl",
+    "ndjson", "zip", "gz",
+];
 
 /// Formats that are not read: a place, the bytes there, and the name.
 const UNSUPPORTED: [(usize, &[u8], &str); 22] = [
@@ -60,7 +62,7 @@ pub fn is_list(path: &str, head: &[u8]) -> bool {
     let text = String::from_utf8_lossy(head).to_ascii_lowercase();
     match ending(path).as_str() {
         "html" | "htm" | "xhtml" | "json" => false,
-        "csv" | "tsv" | "xlsx" | "xlsm" | "xls" | "ods" | "zip" | "gz" => true,
+        "csv" | "tsv" | "xlsx" | "xlsm" | "xls" | "ods" | "jsonl" | "ndjson" | "zip" | "gz" => true,
         _ => match TextFormat::detect(&text) {
             TextFormat::Html | TextFormat::Json => false,
             TextFormat::Separated => has_list_name(path) || !text.contains("<html"),

@@ -9,6 +9,7 @@ use super::{
     csv,
     detect::{self, TextFormat},
     encoding::Text,
+    json::JsonRecords,
     workbook::{self, Workbook, html},
     xml_products::XmlProducts,
 };
@@ -30,6 +31,7 @@ pub(crate) enum Table {
     Text(Box<Text>),
     Html(Box<Text>),
     Xml(Box<XmlProducts>),
+    Json(Box<JsonRecords>),
     /// With its packing in words.
     Workbook(Box<Workbook>, String),
 }
@@ -57,7 +59,7 @@ impl Table {
                 Err(Refusal(format!("{refusal}; if it is text, set `encoding`, such as \"utf-16le\"")))
             }
             TextFormat::Separated => Ok(Self::Text(Box::new(text))),
-            TextFormat::Json => Err(detect::unsupported("JSON")),
+            TextFormat::Json => Ok(Self::Json(Box::new(JsonRecords::open(text)?))),
             TextFormat::Html => Ok(Self::Html(Box::new(text))),
             TextFormat::ExcelXml => Workbook::from_excel_xml(text).map(workbook),
             TextFormat::FlatOds => Workbook::from_flat_ods(text).map(workbook),
@@ -72,7 +74,7 @@ impl Table {
                 workbook.sheets(settings.sheet.as_deref())?.into_iter().map(View::Sheet).collect()
             }
             Self::Text(text) => csv::separators(&text.head()?).map(View::Separated).collect(),
-            Self::Html(_) | Self::Xml(_) => vec![View::Whole],
+            Self::Html(_) | Self::Xml(_) | Self::Json(_) => vec![View::Whole],
         })
     }
 
@@ -80,7 +82,7 @@ impl Table {
     pub(crate) fn hidden_views(&self) -> Vec<View> {
         match self {
             Self::Workbook(workbook, _) => workbook.hidden_sheets().map(View::Sheet).collect(),
-            Self::Text(_) | Self::Html(_) | Self::Xml(_) => Vec::new(),
+            Self::Text(_) | Self::Html(_) | Self::Xml(_) | Self::Json(_) => Vec::new(),
         }
     }
 
@@ -95,6 +97,7 @@ impl Table {
             Self::Text(text) => format!("text with {name}, {}", text.describe()),
             Self::Html(text) => format!("the tables of a web page, {}", text.describe()),
             Self::Xml(products) => products.describe(),
+            Self::Json(records) => records.describe(),
             Self::Workbook(workbook, packing) => match workbook.charset() {
                 Some(charset) => format!("workbook, {name}, {}{packing}", charset.name()),
                 None => format!("workbook, {name}{packing}"),
@@ -112,6 +115,7 @@ impl Table {
                 finish(html::visit(text.reader()?, budget, visit))
             }
             (Self::Xml(products), _) => products.visit(visit),
+            (Self::Json(records), _) => records.visit(visit),
             _ => Ok(()),
         }
     }

@@ -20,7 +20,7 @@ const STORED_MAX: usize = 1_000_000;
 const CHANGED_SIZE_MAX: usize = 8 << 20;
 
 /// Bytes of a cell in memory, without its text.
-const CELL_SIZE: usize = 80;
+const CELL_SIZE: usize = 88;
 
 /// Most prices of a list that are compared with the stored ones.
 const PRICES_COMPARED_MAX: usize = 1000;
@@ -115,7 +115,7 @@ impl Diff {
         }
 
         if self.changed.is_some() && !self.is_stored(id, fingerprint) {
-            self.changed_size += line.row.cells.iter().map(|cell| CELL_SIZE + cell.text.len()).sum::<usize>();
+            self.changed_size += line.row.cells.iter().map(|cell| CELL_SIZE + cell.size()).sum::<usize>();
             self.changed.take_if(|_| self.changed_size > CHANGED_SIZE_MAX);
             if let Some(changed) = &mut self.changed {
                 changed.push(ChangedLine {

@@ -85,14 +85,14 @@ impl Layout {
             return outcome;
         }
 
-        let price = self.price.as_ref().filter(|_| !self.has_blocks);
+        let price = self.price.as_ref().filter(|_| !self.has_blocks && !row.is_record);
         if let Some(text) = price.and_then(|price| self.sample.shapes.check(line, price.column)) {
             // A row that only lacks its end, such as the title of a group, still starts with its key.
             let has_moved = row.cells.iter().skip(1).any(|cell| amount_of(cell).is_some());
             return Outcome::bad_row(row, text, has_moved || self.key.columns().any(|column| column > 0));
         } else if let Some(what) = skip_reason {
             return Outcome::Skipped(what);
-        } else if row.cells.iter().map(|cell| cell.text.len()).sum::<usize>() > ROW_SIZE_MAX {
+        } else if row.cells.iter().map(Cell::size).sum::<usize>() > ROW_SIZE_MAX {
             return Outcome::bad_row(
                 row,
                 "it is larger than the limit of 64 KiB: shorten its texts".to_owned(),
@@ -109,7 +109,9 @@ impl Layout {
         Some(match (row.fault, line.section) {
             (Some(fault), _) => Outcome::bad_row(row, fault.to_owned(), true),
             (None, Section::Headings) => Outcome::Skipped("the headings again"),
-            (None, Section::OtherTable { headings, may_be_item }) if has_amount(row) => {
+            (None, Section::OtherTable { headings, may_be_item })
+                if self.headings.is_without_price || has_amount(row) =>
+            {
                 let remedy =
                     format!("give it the same ones, or read only that table with `heading_rows = [{headings}]`");
                 Outcome::bad_row(
@@ -128,7 +130,7 @@ impl Layout {
         })
     }
 
-    /// Returns the outcome of a row with too many cells; none for any other row.
+    /// Returns the outcome of a row with too many or too few cells; none for any other row.
     fn check_width<T>(&self, row: &Row) -> Option<Outcome<T>> {
         let headings = self.headings.row.width;
         let has_headings = !self.headings.parts.is_empty();
@@ -143,6 +145,13 @@ impl Layout {
             // Without its line break, a row holds the next one.
             let is_key_lost = self.key.columns().any(|column| column > 0) || row.width + 1 >= 2 * headings;
             return Some(Outcome::bad_row(row, text, is_key_lost));
+        }
+
+        // Without a price, nothing shows which cell is missing.
+        let is_short = (1..self.headings.row.cells.len()).contains(&row.width);
+        if self.headings.is_without_price && is_short && self.sample.shapes.is_short_row_rare() {
+            let text = format!("it has {} cells, but there are {headings} headings: add the missing ones", row.width);
+            return Some(Outcome::bad_row(row, text, true));
         }
         None
     }
@@ -360,7 +369,8 @@ impl Layout {
         self.read_stock(row, &mut add)?;
         for (column, name) in &self.others {
             if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
-                add(name, Field::Text(cell.text.as_str().into()));
+                let exact = cell.exact.as_deref().cloned().map(Field::Other);
+                add(name, exact.unwrap_or_else(|| Field::Text(cell.text.as_str().into())));
             }
         }
         doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));

@@ -77,7 +77,7 @@ pub(crate) fn run(options: &PreviewOptions, sources: &Sources) -> ExitCode {
         Err(error) => return output::refuse(&error),
     };
     if let Some(path) = options.source.as_deref().filter(|source| !is_url(source) && options.url.is_none())
-        && (options.list || price_list::is_price_list(path))
+        && (options.list || price_list::is_price_list(path) || price_list::is_json_list(path, options, &config))
     {
         return price_list::run(path, options, &config.feeds);
     }

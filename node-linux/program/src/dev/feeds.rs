@@ -34,5 +34,5 @@ pub(super) fn choose(config: &mut Config, options: &DevOptions) -> Result<String
         feeds.push(feed(name, format!("{name}*")));
     }
     feeds.push(feed("my-supplier", "*".to_owned()));
-    Ok("CSV, workbooks or XML".to_owned())
+    Ok("CSV, workbooks, XML or JSON".to_owned())
 }

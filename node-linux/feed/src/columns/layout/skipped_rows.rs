@@ -20,12 +20,18 @@ pub(crate) const NO_PRODUCT: &str = "no product with a price";
 /// What a row with a sum is called.
 pub(crate) const TOTAL: &str = "a total";
 
+const SINGLE_CELL: &str = "a single cell";
+
 /// The labels of sums that are also brands.
 const BRANDS: &str = "total suma sum";
 
 impl Layout {
     /// Returns what a row below the headings is, unless it is meant as an item or has a price that would be lost.
     pub(crate) fn skip_reason(&self, row: &Row) -> Option<&'static str> {
+        if row.is_record {
+            return None;
+        }
+
         let keys = || self.key.columns_in(row).filter_map(|column| row.cell(column));
         let has_key = keys().next().is_some();
         let has_price = self.price_cells(row).next().is_some();
@@ -44,11 +50,17 @@ impl Layout {
             keys().any(|cell| is_total(&cell.text)) || (lacks_key && row.filled().any(|(_, it)| starts_as_total(it)));
         if is_label || (says_total && !self.is_brand_called_total(row)) {
             Some(TOTAL)
+        } else if headings.is_without_price {
+            // A lone "S4" or "3.25" is meant as an item. A word such as "Tools" is the title of a section.
+            let is_item = own > 1
+                || headings.row.filled().count() == 1
+                || row.filled().any(|(_, it)| has_digit(it) && !it.text.contains(' '));
+            (!is_item).then_some(SINGLE_CELL)
         } else if own == 1
             && !self.price_cells(row).any(|(_, cell)| amount_of(cell).is_some())
             && (row.width < headings.row.width || !has_key || headings.row.filled().count() != 2)
         {
-            Some("a single cell")
+            Some(SINGLE_CELL)
         } else if self.is_note(row) {
             Some(NOTE)
         } else if has_key && keys().all(is_copy) && self.price_cells(row).all(|(_, cell)| is_copy(cell)) {

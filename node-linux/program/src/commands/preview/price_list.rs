@@ -9,7 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use symphony_config::PathPattern;
+use symphony_config::{Config, PathPattern};
 use symphony_feed::{CheckedList, Scope};
 use symphony_model::{
     feed::{FeedSettings, ListReport},
@@ -38,6 +38,19 @@ pub(super) fn is_price_list(path: &str) -> bool {
     let mut head = Vec::new();
     let is_read = File::open(path).and_then(|file| file.take(4096).read_to_end(&mut head)).is_ok();
     if is_read { symphony_feed::is_list(path, &head) } else { symphony_feed::has_list_name(path) }
+}
+
+/// Returns whether a file is JSON that is meant as a list: it belongs to a feed, or no site could read it.
+pub(super) fn is_json_list(path: &str, options: &PreviewOptions, config: &Config) -> bool {
+    let is_json = Path::new(path).extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json"));
+    match &options.site {
+        Some(name) => is_json && config.feeds.iter().any(|feed| feed.name == *name),
+        None => {
+            is_json
+                && config.scraper.sites.is_empty()
+                && read(path).is_ok_and(|it| it.trim_ascii_start().starts_with(b"["))
+        }
+    }
 }
 
 pub(super) fn run(path: &str, options: &PreviewOptions, feeds: &[FeedSettings]) -> ExitCode {

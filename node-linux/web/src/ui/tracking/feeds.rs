@@ -124,7 +124,7 @@ fn file_input(label: &str) -> Markup {
         div.field {
             label for="upload" { (label) }
             input #upload type="file" name="upload" aria-describedby="upload-hint";
-            p.hint #upload-hint { "CSV, a workbook or XML, also in a ZIP file, of up to 64 MiB." }
+            p.hint #upload-hint { "CSV, a workbook, XML or JSON, also in a ZIP file, of up to 64 MiB." }
         }
     }
 }

@@ -228,7 +228,9 @@ fn choice(role: ColumnRole, label: &str, data: &FormData, report: Option<&ListRe
             label for=(key) { (label) }
             select id=(key) name=(key) {
                 option value="" { "Automatic" @if let Some(column) = found { ": " (name(column)) } }
-                option value=(NO_COLUMN) selected[chosen == NO_COLUMN] { "None" }
+                option value=(NO_COLUMN) selected[chosen == NO_COLUMN] {
+                    "None" @if role == ColumnRole::Price { ": a table without prices" }
+                }
                 @if !matches!(chosen, "" | NO_COLUMN) && columns.iter().all(|column| name(column) != chosen) {
                     option selected { (chosen) }
                 }

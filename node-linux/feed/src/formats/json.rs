@@ -1,0 +1,83 @@
+//! Reads an array of objects, or JSON Lines. Each object is a row, and the names of all members are the headings.
+
+mod members;
+mod records;
+
+use std::collections::HashMap;
+
+use self::records::Framing;
+use super::encoding::Text;
+use crate::{
+    cell::{COLUMNS_MAX, Cell, Row, Step, Visitor, finish},
+    refusal::{Refusal, excerpt},
+};
+
+const NO_OBJECT: &str = "it is no valid object of JSON: correct it";
+
+/// A text of JSON, with its columns.
+pub(crate) struct JsonRecords {
+    text: Text,
+    framing: Framing,
+    /// The column of each heading, in the order of their first values.
+    columns: HashMap<String, usize>,
+}
+
+impl JsonRecords {
+    /// Reads the whole text for its headings, because any object may have a further member.
+    pub(crate) fn open(mut text: Text) -> Result<Self, Refusal> {
+        let framing = Framing::detect(&text.head()?)?;
+        let mut columns = HashMap::new();
+        finish(framing.visit(text.reader()?, &mut |record| {
+            for (heading, _) in members::cells(record).unwrap_or_default() {
+                let next = columns.len();
+                columns.entry(heading).or_insert(next);
+            }
+            if columns.len() > COLUMNS_MAX {
+                let limit =
+                    format!("the objects have more than the limit of {COLUMNS_MAX} different members: remove some");
+                return Err(Refusal(limit).into());
+            }
+            Ok(())
+        }))?;
+
+        if columns.is_empty() {
+            return Err(records::other_shape());
+        }
+        Ok(Self { text, framing, columns })
+    }
+
+    pub(crate) fn describe(&self) -> String {
+        let name = match self.framing {
+            Framing::Array => "JSON",
+            Framing::Lines => "JSON Lines",
+        };
+        format!("{name}, {}", self.text.describe())
+    }
+
+    /// Visits the headings as row 1, and then the objects.
+    pub(crate) fn visit(&mut self, visit: Visitor<'_>) -> Result<(), Refusal> {
+        finish(self.visit_rows(visit))
+    }
+
+    fn visit_rows(&mut self, visit: Visitor<'_>) -> Step {
+        let mut row = Row { number: 1, ..Row::default() };
+        for (heading, column) in &self.columns {
+            row.set(*column, Cell::from_text(heading))?;
+        }
+        row.pass_to(visit)?;
+
+        row.is_record = true;
+        self.framing.visit(self.text.reader()?, &mut |record| {
+            row.number = row.number.saturating_add(1);
+            let cells = members::cells(record);
+            row.fault = cells.is_none().then_some(NO_OBJECT);
+            if cells.is_none() {
+                row.set(0, Cell::from_text(&excerpt(record)))?;
+            }
+            for (heading, cell) in cells.into_iter().flatten() {
+                row.set(self.columns.get(&heading).copied().unwrap_or(COLUMNS_MAX), cell)?;
+            }
+            row.pass_to(visit)
+        })
+    }
+}

@@ -1,0 +1,44 @@
+//! Tables with `columns.price = ""`.
+
+use serde_json::json;
+
+use crate::reading::{Read, read, read_with};
+
+const SENSORS: &str = "id,name,temperature|S1,Cellar,-2.50|S2,Attic,0.00|S3,Hall,19.75";
+const STOCK: &str = "SKU;Name;Stock|A1;Cup;4|A2;Bowl;0";
+
+fn without_price(list: &str) -> Read {
+    read_with(list, json!({"columns": {"price": ""}}))
+}
+
+#[test]
+fn a_refusal_or_a_guess_offers_the_setting() {
+    let guessed = "id,name,xq|S1,Cellar,2.50|S2,Attic,7.10|S3,Hall,19.75";
+    let two = "id,name,xq,yq|S1,Cellar,2.50,1.25|S2,Attic,7.10,4.30|S3,Hall,19.75,8.15";
+    for list in [SENSORS, STOCK, guessed, two] {
+        let report = read(list).report;
+        assert!(report.refusal.iter().chain(&report.notes).any(|it| it.contains(r#"columns.price = """#)), "{list}");
+    }
+    assert_eq!(read(SENSORS).items, []);
+}
+
+#[test]
+fn each_row_is_an_item_without_a_price() {
+    let sensors = without_price(&format!("{SENSORS}|S4,,"));
+    assert_eq!(sensors.field("temperature"), json!(["-2.50", "0.00", "19.75", null]));
+    assert_eq!((sensors.prices(), sensors.report.warnings), ("- - - -".to_owned(), vec![]));
+    assert_eq!(without_price(STOCK).field("availability"), json!(["in_stock", "out_of_stock"]));
+}
+
+#[test]
+fn a_table_needs_no_number() {
+    let list = "room;keeper|Great hall of the west;day shift|Attic;night shift";
+    let rooms = read_with(list, json!({"columns": {"price": ""}, "key": ["room"]}));
+    assert_eq!(rooms.field("keeper"), json!(["day shift", "night shift"]));
+}
+
+#[test]
+fn a_row_without_its_key_or_a_cell_is_bad() {
+    let sensors = without_price(&format!("{SENSORS}|S5,4.50|,,3.25"));
+    assert_eq!((sensors.items.len(), sensors.bad_rows()), (3, vec![5, 6]));
+}
