@@ -18,7 +18,9 @@ const JSON: &str = "application/json";
 /// Returns the document of a server with these groups of operations, and with those that all servers have.
 pub fn document(title: &str, description: &str, mut groups: Vec<Tag>) -> Value {
     groups.push(Tag::new("Monitoring", monitoring()));
-    let tags: Vec<_> = groups.iter().map(|tag| json!({ "name": tag.name })).collect();
+    let mut named = std::collections::HashSet::new();
+    let tags: Vec<_> =
+        groups.iter().filter(|tag| named.insert(tag.name)).map(|tag| json!({ "name": tag.name })).collect();
     let mut paths = json!({});
     let mut schemas = Map::new();
     for Tag { name, operations } in groups {

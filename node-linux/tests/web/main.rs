@@ -7,6 +7,7 @@ mod formats;
 mod held_lists;
 mod large_files;
 mod offers;
+mod own_items;
 #[path = "../support/poll.rs"]
 mod poll;
 mod watches;

@@ -11,6 +11,7 @@ mod failure;
 pub(crate) mod files;
 pub(crate) mod held_lists;
 pub(crate) mod imports;
+pub(crate) mod item_moves;
 mod items;
 pub(crate) mod previews;
 mod runs;
@@ -76,20 +77,24 @@ fn groups() -> Vec<Group> {
         .merge(channels::routes())
         .map_operations(|operation| operation.fails(421, "This node does not lead."));
     let this_node =
-        status::routes().also_document(election::probes::operations()).also_document(election::api::operations());
+        Routes::new().also_document(election::probes::operations()).also_document(election::api::operations());
 
     vec![
-        Group::new("Items", items::routes().merge(symphony_pipeline::items::routes())),
-        Group::new("Changes", symphony_pipeline::changes::routes().merge(runs::routes())),
+        // Managers answer the reads of items and changes themselves.
+        Group::new("Items", symphony_pipeline::items::routes()),
+        Group::new("Items", items::routes().merge(item_moves::routes())).forwarded(),
+        Group::new("Changes", symphony_pipeline::changes::routes()),
+        Group::new("Changes", runs::routes()).forwarded(),
         Group::new("Watchlist", watchlist::routes()).forwarded(),
         Group::new("Comparison", comparison::routes()).forwarded(),
         Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
         Group::new("Imports, previews and settings", configuration).private().forwarded(),
         Group::new("Watches and held lists", watches::routes().merge(held_lists::routes())).private().forwarded(),
         Group::new("Scrapers", work::routes()),
-        Group::new("Files", files::routes()),
+        Group::new("Files", files::routes()).forwarded(),
         Group::new("Cluster", Routes::new().also_document(operate::operations())),
         Group::new("Members", Routes::new().also_document(election::members::operations())),
+        Group::new("This node", status::routes()).forwarded(),
         Group::new("This node", this_node),
     ]
 }

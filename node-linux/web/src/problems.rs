@@ -56,6 +56,7 @@ async fn read_stored(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError>
     entries.extend(sources::sites(&web.database, &defined).await?);
     entries.extend(sources::links(&web.database).await?);
     entries.extend(sources::lists(&web.database).await?);
+    entries.extend(sources::shared_ids(&web.database).await?);
     entries.extend(alerts::rules(&web.database, &defined).await?);
     entries.extend(storage::dead(web).await?);
     Ok(entries)

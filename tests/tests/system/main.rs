@@ -36,6 +36,7 @@ mod readiness;
 mod readings;
 mod restore;
 mod retention;
+mod round_trip;
 mod secrets;
 mod serve;
 mod sqlite;
@@ -101,6 +102,7 @@ fn main() -> ExitCode {
         readings::trials(),
         restore::trials(),
         retention::trials(),
+        round_trip::trials(),
         secrets::trials(),
         serve::trials(),
         sqlite::trials(),

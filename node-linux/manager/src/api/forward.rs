@@ -11,7 +11,7 @@ use axum::{
     routing::{any, get},
 };
 use symphony_config as config;
-use symphony_model::records::Leader;
+use symphony_model::{api::TERM_HEADER, records::Leader};
 use symphony_protocols::http::{
     Problem, Proxy, ProxyError,
     target::{TargetError, target},
@@ -55,9 +55,14 @@ async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) ->
     match forwarder.mode {
         config::RouteMode::Redirect => Ok(redirect(&target(&leader.url, request.uri()).map_err(not_understood)?)),
         config::RouteMode::Proxy => {
+            let wants_any_leader = request.uri().path() == "/v1/items" && !request.headers().contains_key(TERM_HEADER);
             let response = forward(&forwarder, leader, request).await;
             if matches!(&response, Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST) {
                 forwarder.known_leader.request_search();
+                // Clients such as curl retry a 503, but not a 421.
+                if wants_any_leader {
+                    return Err(no_leader());
+                }
             }
             response.map_err(|error| not_forwarded(&forwarder.known_leader, error))
         }

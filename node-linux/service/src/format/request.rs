@@ -50,7 +50,7 @@ pub fn refusal(status: StatusCode, what: &str, later: LaterFormat) -> Problem {
 }
 
 /// Removes the value from serde's words about a wrong type. It may be a secret, as in `{"password": 1234}`.
-fn without_value(error: &str) -> String {
+pub fn without_value(error: &str) -> String {
     let shortened = error.split_once("invalid type: ").and_then(|(place, rest)| {
         let (found, expected) = rest.rsplit_once(", expected ")?;
         let kind = found.split(['"', '`']).next()?.trim_end();

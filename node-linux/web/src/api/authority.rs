@@ -20,7 +20,17 @@ impl<T: FromRequest<WebState>> FromRequest<WebState> for Authorized<T> {
     type Rejection = Response;
 
     async fn from_request(request: Request, web: &WebState) -> Result<Self, Response> {
-        let fence = authorize(&web.leadership.current(), request.headers());
+        Self::read(authorize(&web.leadership.current(), request.headers()), request, web).await
+    }
+}
+
+impl<T: FromRequest<WebState>> Authorized<T> {
+    /// Reads the body if there is a `fence`. Otherwise returns the refusal.
+    pub(crate) async fn read(
+        fence: Result<Token, Problem>,
+        request: Request,
+        web: &WebState,
+    ) -> Result<Self, Response> {
         match fence.and_then(|fence| format::request::check(request.headers()).map(|()| fence)) {
             Ok(fence) => {
                 let body = T::from_request(request, web).await.map_err(IntoResponse::into_response)?;

@@ -1,4 +1,9 @@
 //! `POST /v1/items`: stores items.
+//!
+//! A manager names the term, and gets its batch stored whole or not at all. Any other client may leave the term out. Its
+//! good entries are then stored, and the error names the others.
+
+mod entries;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -7,13 +12,14 @@ use std::{
 
 use axum::{
     Json,
-    extract::{DefaultBodyLimit, State},
+    extract::{DefaultBodyLimit, Request, State},
     handler::Handler as _,
+    response::{IntoResponse as _, Response},
 };
 use symphony_model::{
-    api::{ItemResult, ItemsRequest, ItemsResponse},
+    api::{ItemResult, ItemsResponse, TERM_HEADER},
     change::reading::{self, ItemBatch},
-    records::{Incoming, Outcome},
+    records::{Incoming, Outcome, Token},
 };
 use symphony_protocols::http::Problem;
 use symphony_service::{
@@ -23,6 +29,7 @@ use symphony_service::{
 };
 use symphony_store::{DatabaseError, Store};
 
+use self::entries::{Entries, UnreadBatch};
 use super::{
     authority::{self, Authorized},
     failure,
@@ -33,33 +40,53 @@ use crate::{WebState, definitions::Defined};
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
 
 pub(crate) fn routes() -> Routes<WebState> {
-    Routes::new().route(
-        authority::needs_term(Operation::change::<ItemsResponse>(
-            HttpMethod::Post,
-            "/v1/items",
-            "Store a batch of items",
-        ))
-        .takes::<ItemBatch>(),
-        store.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
-    )
+    let operation = Operation::change::<ItemsResponse>(HttpMethod::Post, "/v1/items", "Store a batch of items")
+        .takes::<ItemBatch>()
+        .optional_header(TERM_HEADER, "Term of the leader. With it, one bad entry keeps all others from being stored.")
+        .fails(421, "This node does not lead, or not in that term. The response names the leader that it knows.");
+    Routes::new().route(operation, post.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
 }
 
-/// `POST /v1/items`: stores a batch in one transaction.
-async fn store(
-    State(web): State<WebState>,
-    Authorized(fence, JsonBody(request)): Authorized<JsonBody<ItemBatch>>,
-) -> Result<Json<ItemsResponse>, Problem> {
-    let entries = request.items.len();
-    if entries == 0 || entries > ItemsRequest::ENTRIES_MAX {
-        let max = ItemsRequest::ENTRIES_MAX;
-        return Err(Problem::unprocessable(format!("{entries} items in one request: 1 to {max} are taken")));
+async fn post(State(web): State<WebState>, request: Request) -> Result<Response, Response> {
+    let leadership = web.leadership.current();
+    let has_term = request.headers().contains_key(TERM_HEADER);
+    let fence =
+        if has_term { authority::authorize(&leadership, request.headers()) } else { authority::leading(&leadership) };
+    let Authorized(fence, JsonBody(batch)) = Authorized::read(fence, request, &web).await?;
+
+    let results = if has_term { store_all(&web, &fence, batch).await } else { store_good(&web, &fence, batch).await };
+    Ok(results.map(|results| Json(ItemsResponse { term: fence.term, results })).into_response())
+}
+
+async fn store_all(web: &WebState, fence: &Token, batch: UnreadBatch) -> Result<Vec<ItemResult>, Problem> {
+    store(web, fence, batch.read_all()?).await
+}
+
+async fn store_good(web: &WebState, fence: &Token, batch: UnreadBatch) -> Result<Vec<ItemResult>, Problem> {
+    let Entries { good, mut errors } = batch.read_each()?;
+    let results = store(web, fence, good).await?;
+
+    let conflicts = results.iter().filter(|result| result.outcome == Outcome::Conflict);
+    errors.extend(
+        conflicts.map(|it| format!("message_id: {:?} was used for other content; choose a new one", it.message_id)),
+    );
+    let Some(first) = errors.first() else { return Ok(results) };
+    let detail = format!("{first}. Only the entries in `errors` are not stored");
+    Err(Problem::unprocessable(detail).with("errors", errors).with("results", results))
+}
+
+/// Stores a batch in one transaction.
+async fn store(web: &WebState, fence: &Token, request: ItemBatch) -> Result<Vec<ItemResult>, Problem> {
+    if request.items.is_empty() {
+        return Ok(Vec::new());
     }
+
     web.has_scraped_items.store(true, Ordering::Relaxed);
-    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
+    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(web, fence, &error))?;
     let ids = stored_ids(&web.database, &defined, &request).await;
-    let ids = ids.map_err(|error| failure::write_failed(&web, &fence, &error))?;
-    let outcomes = web.database.store_read_items(&fence, &request.items, &request.readings, &ids, &defined.rules).await;
-    let outcomes = outcomes.map_err(|error| failure::write_failed(&web, &fence, &error))?;
+    let ids = ids.map_err(|error| failure::write_failed(web, fence, &error))?;
+    let outcomes = web.database.store_read_items(fence, &request.items, &request.readings, &ids, &defined.rules).await;
+    let outcomes = outcomes.map_err(|error| failure::write_failed(web, fence, &error))?;
     let results: Vec<_> = request
         .items
         .into_iter()
@@ -69,7 +96,7 @@ async fn store(
     for result in &results {
         metrics::counter!("symphony_items_received_total", "outcome" => label(result.outcome)).increment(1);
     }
-    Ok(Json(ItemsResponse { term: fence.term, results }))
+    Ok(results)
 }
 
 /// Returns the metric label of an outcome.

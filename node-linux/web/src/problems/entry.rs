@@ -19,6 +19,8 @@ pub(crate) enum ProblemKind {
     Link,
     /// A price list is held or refused.
     List,
+    /// Two sites use the same ids for their items.
+    SharedIds,
     /// A rule can never fire.
     Rule,
     /// Dead letters, mails or files.
@@ -49,4 +51,6 @@ pub(crate) enum ProblemDetail {
     Error(String),
     /// The buttons that decide about a price list.
     List { id: i64, state: ListState },
+    /// The buttons that decide about the moves of items between two sites.
+    Moves { from: String, to: String },
 }

@@ -1,8 +1,8 @@
-//! Products, sites and price lists that are not read.
+//! Products, sites and price lists that are not read, or whose items replace each other.
 
 use symphony_model::{feed::ListState, run::RunResult};
-use symphony_notify::{describe_list_state, encoded, list_page, product_page};
-use symphony_store::{DatabaseError, Store};
+use symphony_notify::{describe_list_state, encoded, list_page, many, product_page};
+use symphony_store::{DatabaseError, ItemMoves, Store};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
 use crate::{
@@ -66,6 +66,25 @@ pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, Databas
         }
     });
     Ok(entries.collect())
+}
+
+pub(super) async fn shared_ids(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {
+    let entry = |ItemMoves { from_site: from, to_site: to, item_id, total }| ProblemEntry {
+        kind: ProblemKind::SharedIds,
+        title: format!("{to} uses ids of {from}"),
+        cause: format!(
+            "{} of {to} had the id of an item of {from}, such as “{item_id}”. Only the later item with an id is kept.",
+            many(total, "message")
+        ),
+        remedy: format!(
+            "Give each site its own ids, such as “{to}-{item_id}”, and send the items of both again with new message ids. \
+             Then dismiss this. If you move items on purpose, mark that as intended."
+        ),
+        page: format!("/app/items/{}", encoded(&item_id)),
+        count: 1,
+        detail: Some(ProblemDetail::Moves { from, to }),
+    };
+    Ok(database.open_item_moves().await?.into_iter().map(entry).collect())
 }
 
 fn site_entry(site: &DefinedSite, last_run: Option<&RunResult>) -> ProblemEntry {

@@ -48,20 +48,21 @@ impl MenuEntry {
 }
 
 /// The entries between the start page and "More".
-const MAIN_ENTRIES: [MenuEntry; 4] = [
+const MAIN_ENTRIES: [MenuEntry; 6] = [
     MenuEntry::new(Section::Changes, "/app/changes", "Changes"),
     MenuEntry::new(Section::Compare, "/app/compare", "Compare"),
+    MenuEntry::new(Section::Cluster, "/app/cluster", "Cluster"),
+    MenuEntry::new(Section::Pipeline, "/app/pipeline", "Pipeline"),
     MenuEntry::new(Section::Problems, "/app/problems", "Problems"),
     MenuEntry::new(Section::Settings, "/app/settings", "Settings"),
 ];
 
-const MORE_ENTRIES: [MenuEntry; 8] = [
+const MORE_ENTRIES: [MenuEntry; 7] = [
     MenuEntry::new(Section::Items, "/app/items", "Items"),
     MenuEntry::new(Section::Sites, "/app/sites", "Sites"),
     MenuEntry::new(Section::Lists, "/app/lists", "Lists"),
     MenuEntry::new(Section::Rules, "/app/rules", "Rules"),
     MenuEntry::new(Section::Files, "/app/files", "Files"),
-    MenuEntry::new(Section::Cluster, "/app/cluster", "Cluster"),
     MenuEntry::new(Section::Pipeline, "/app/pipeline", "Pipeline"),
     MenuEntry::new(Section::Api, "/app/api", "API"),
 ];
@@ -113,11 +114,16 @@ impl Frame {
         }
     }
 
+    /// Returns whether one of the main entries is shown. `serve` has no cluster.
+    fn shows(&self, entry: &MenuEntry) -> bool {
+        self.leadership.is_some() || !matches!(entry.section, Section::Cluster | Section::Pipeline)
+    }
+
     /// Returns whether an entry belongs under "More".
     fn offers(&self, entry: &MenuEntry) -> bool {
         match entry.section {
             Section::Items => self.has_products,
-            Section::Cluster => self.leadership.is_some(),
+            Section::Pipeline => !self.shows(entry),
             _ => true,
         }
     }
@@ -157,7 +163,7 @@ fn menu(frame: &Frame) -> Markup {
     html! {
         nav aria-label="Main" {
             (link(frame, &frame.start()))
-            @for entry in &MAIN_ENTRIES { (link(frame, entry)) }
+            @for entry in MAIN_ENTRIES.iter().filter(|entry| frame.shows(entry)) { (link(frame, entry)) }
             details {
                 summary.current[is_under_more] { "More" }
                 div { @for entry in more { (link(frame, entry)) } }

@@ -29,6 +29,7 @@ fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Ma
         ProblemKind::Site => ("sites", "Shops"),
         ProblemKind::Link => ("links", "Links of price lists"),
         ProblemKind::List => ("lists", "Price lists"),
+        ProblemKind::SharedIds => ("ids", "Items that replace each other"),
         ProblemKind::Rule => ("rules", "Rules"),
         // A manager lists these one by one.
         ProblemKind::Dead => return None,
@@ -60,6 +61,15 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
                 p.alarm { (value::prose(&value::capitalized(&first.cause))) }
                 @if let Some((ProblemDetail::Error(error), _)) = detail { p.muted { (value::capitalized(error)) } }
                 p { (first.remedy) }
+            }
+            @if let Some((ProblemDetail::Moves { from, to }, session)) = detail {
+                form method="post" action="/app/problems/moves" {
+                    (session.csrf_field())
+                    input type="hidden" name="from" value=(from);
+                    input type="hidden" name="to" value=(to);
+                    button.small name="intended" value="true" aria-label={ "Intended: " (first.title) } { "Intended" }
+                    button.small aria-label={ "Dismiss " (first.title) } { "Dismiss" }
+                }
             }
             @if let Some((ProblemDetail::List { id, state }, session)) = detail {
                 @let (name, label) = if *state == ListState::Held { ("accept", "Accept") } else { ("retry", "Retry") };

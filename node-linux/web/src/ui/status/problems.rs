@@ -6,7 +6,7 @@
 use axum::{
     Form,
     extract::{Query, State},
-    http::{HeaderMap, StatusCode, header},
+    http::{HeaderMap, Method, StatusCode, header},
     response::{IntoResponse, Redirect},
 };
 use maud::{Markup, html};
@@ -21,11 +21,18 @@ use symphony_protocols::http::{ClientError, Problem};
 
 use super::problem_list;
 use crate::{
-    api::held_lists::{self, Decision},
+    api::{
+        held_lists::{self, Decision},
+        item_moves::MoveDecision,
+    },
     problems,
     ui::{
         account::login,
-        forms::{console::Console, form, operator},
+        forms::{
+            console::Console,
+            form,
+            operator::{self, Submitted},
+        },
         frame::{
             layout::{self, Section},
             response::Page,
@@ -305,4 +312,17 @@ pub(crate) async fn decide_list(
         _ => format!("{} Try again.", form::reason(&problem, &[])),
     };
     Err(failure(&console, &headers, status, &reason).await)
+}
+
+/// `POST /app/problems/moves`.
+pub(crate) async fn decide_moves(Submitted(operator, data): Submitted) -> Result<Redirect, Page> {
+    let decision = MoveDecision {
+        from: data.verbatim("from").to_owned(),
+        to: data.verbatim("to").to_owned(),
+        intended: data.has("intended"),
+    };
+    match operator.send(Method::POST, "/v1/item-moves", &decision).await {
+        Ok(()) => Ok(Redirect::to("/app/problems")),
+        Err(problem) => Err(operator.failure(&problem).await),
+    }
 }

@@ -1,0 +1,85 @@
+//! Items that a client posts by itself.
+
+use serde_json::{Value, json};
+
+use crate::{Node, browser, signed};
+
+fn entry(site: &str, id: &str, at_ms: i64, fields: &Value) -> Value {
+    let item = json!({"id": id, "site": site, "url": "", "title": id, "fields": fields, "scraped_at_ms": at_ms});
+    json!({"message_id": format!("{site}-{id}-{at_ms}"), "item": item})
+}
+
+async fn post(node: &Node, entries: &[Value]) -> (u16, Value) {
+    let request = signed(browser().post(format!("{}/v1/items", node.url))).json(&json!({"items": entries}));
+    let response = request.send().await.unwrap();
+    (response.status().as_u16(), response.json().await.unwrap())
+}
+
+async fn changes(node: &Node) -> Vec<Value> {
+    node.json("/v1/changes").await["rows"].as_array().unwrap().clone()
+}
+
+#[tokio::test]
+async fn a_bad_entry_is_named_and_its_neighbours_are_stored_once() {
+    let leader = Node::start_leader(1).await;
+    let mut entries = ["a", "b", "", "d"].map(|id| entry("rooms", id, 1, &json!({})));
+    entries[1]["item"]["title"] = json!(7);
+    let whole = leader.post("/v1/items").json(&json!({"items": entries})).send().await.unwrap();
+    assert_eq!((whole.status().as_u16(), changes(&leader).await.len()), (422, 0));
+
+    for outcome in ["stored", "duplicate"] {
+        let (status, problem) = post(&leader, &entries).await;
+        assert_eq!((status, &problem["results"][1]["outcome"]), (422, &json!(outcome)));
+        assert!(problem["errors"][0].as_str().unwrap().starts_with("items[1]: item.title: "), "{problem}");
+        assert!(problem["errors"][1].as_str().unwrap().starts_with("items[2]: "), "{problem}");
+    }
+    assert_eq!(post(&leader, &[entry("rooms", "a", 1, &json!({"other": 1}))]).await.0, 422);
+    assert_eq!(changes(&leader).await.len(), 2);
+}
+
+#[tokio::test]
+async fn a_number_that_an_earlier_release_has_misread_is_no_change_and_no_conflict() {
+    let leader = Node::start_leader(1).await;
+    let message = |at_ms, level: f64| [entry("probes", "p", at_ms, &json!({"tank": {"level": level}}))];
+    let sent = 94.527_069_555_392_23;
+    post(&leader, &message(1, 94.527_069_555_392_25)).await;
+    assert_eq!(post(&leader, &message(1, sent)).await.1["results"][0]["outcome"], "duplicate");
+
+    post(&leader, &message(2, sent)).await;
+    assert_eq!(changes(&leader).await.len(), 1);
+    assert_eq!(leader.json("/v1/items/p").await["fields"]["tank"]["level"], sent);
+}
+
+#[tokio::test]
+async fn an_amount_that_is_a_number_is_a_price_and_stays_a_number() {
+    let leader = Node::start_leader(1).await;
+    let price = |amount: f64| json!({"amount": amount, "currency": "EUR"});
+    post(&leader, &[(1, 20.5), (2, 15.5)].map(|(at, it)| entry("mine", "k", at, &json!({"price": price(it)})))).await;
+    let change = &changes(&leader).await[1];
+    assert_eq!([&change["old_price"]["amount"], &change["price"]["amount"]], ["20.50", "15.50"]);
+    assert_eq!(change["fields"]["price"], json!({"old": price(20.5), "new": price(15.5)}));
+}
+
+#[tokio::test]
+async fn the_id_of_another_site_is_a_problem_until_it_is_intended() {
+    let leader = Node::start_leader(1).await;
+    let is_problem = async || leader.json("/v1/status").await["problems"].to_string().contains("shared_ids");
+    // An earlier state of the room is dropped, and a later one replaces the order.
+    for (id, at_ms, is_told, intended) in [("1", 1, true, false), ("2", 9, true, true), ("3", 9, false, true)] {
+        post(&leader, &[entry("orders", id, 5, &json!({}))]).await;
+        assert!(!is_problem().await);
+        post(&leader, &[entry("rooms", id, at_ms, &json!({}))]).await;
+        assert_eq!(is_problem().await, is_told, "{id}");
+
+        let decision = json!({"from": "orders", "to": "rooms", "intended": intended});
+        assert_eq!(leader.post("/v1/item-moves").json(&decision).send().await.unwrap().status(), 204);
+    }
+    assert_eq!(leader.json("/v1/items/3").await["site"], "rooms");
+}
+
+#[tokio::test]
+async fn the_pages_of_a_cluster_are_in_the_main_menu() {
+    let page = Node::start_leader(1).await.html("/app/changes").await;
+    let main = page.split_once("<nav").unwrap().1.split_once("<details").unwrap().0;
+    assert!(main.contains("/app/cluster") && main.contains("/app/pipeline"), "{main}");
+}
