@@ -68,6 +68,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/floating.md", "", Scripts(&["tests/debian/package"])),
     ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
+    ("docs/own-data.md", "", Reads("tests/browser/own_data.py")),
     ("docs/performance.md", "", Scripts(&[".ci/steps/throughput"])),
     ("docs/scraping.md", "", Here(&["curl"], reader::tracks_prices)),
     ("docs/serve.md", "With Docker", Scripts(&["tests/compose/serve"])),

@@ -52,7 +52,7 @@ pub(crate) struct InitOptions {
     /// Group that may read a service's folder, as SERVICE=GID; may be repeated [default: only the owner]
     #[arg(long = "group", value_name = "SERVICE=GID", value_parser = parse_group)]
     groups: Vec<(String, u32)>,
-    /// Host name or address at which users reach the manager and the FTP server, for their certificates
+    /// Host name or address at which users reach the manager, the FTP server and the queue, for their certificates
     #[arg(long, value_name = "HOST", default_value = "localhost")]
     host: String,
 }
@@ -107,7 +107,7 @@ fn write_all(options: &InitOptions) -> Result<String, InitError> {
     let certified = SERVICES.into_iter().filter(|service| *service != BOARD);
     let names = certified.map(|service| match service {
         "web" => WEB_NAMES.to_owned(),
-        "manager" | "ftp" => format!("{service},{}", options.host),
+        "manager" | "ftp" | "rabbitmq" => format!("{service},{}", options.host),
         _ => service.to_owned(),
     });
     let names = names.map(|name| CertName::parse(&name)).collect::<Result<Vec<_>, _>>().map_err(InitError::Name)?;
@@ -145,6 +145,7 @@ struct Secrets {
     cluster_keys: Zeroizing<String>,
     api_token: Zeroizing<String>,
     broker: Zeroizing<String>,
+    publisher: Zeroizing<String>,
     database: Zeroizing<String>,
     database_superuser: Zeroizing<String>,
     ftp: Zeroizing<String>,
@@ -159,6 +160,7 @@ impl Secrets {
         let mut secret = |name: &str| folder.read_or_make(name, || random_secret().map(|secret| secret.to_string()));
         let api_token = secret("api.token")?;
         let broker = secret("broker.password")?;
+        let publisher = secret("publisher.password")?;
         let database = secret("database.password")?;
         let database_superuser = secret("database-superuser.password")?;
         let ftp = secret("ftp.password")?;
@@ -171,7 +173,18 @@ impl Secrets {
             folder.note_written("cluster.keys");
         }
         let cluster_keys = folder.read("cluster.keys")?;
-        Ok(Self { cluster_keys, api_token, broker, database, database_superuser, ftp, mail, mail_page, grafana })
+        Ok(Self {
+            cluster_keys,
+            api_token,
+            broker,
+            publisher,
+            database,
+            database_superuser,
+            ftp,
+            mail,
+            mail_page,
+            grafana,
+        })
     }
 
     /// Returns the files of a service. Files with a single value have no newline at the end.
@@ -198,9 +211,15 @@ impl Secrets {
             "scraper" => vec![broker(), ftp()],
             "ftp" => vec![ftp()],
             "rabbitmq" => {
-                let definitions = rabbitmq::definitions(ACCOUNT, &self.broker)
-                    .map_err(|source| InitError::Io { path: "definitions.json".into(), source })?;
-                vec![("definitions.json", Zeroizing::new(definitions))]
+                let file = |name: &'static str, publisher| match rabbitmq::definitions(ACCOUNT, &self.broker, publisher)
+                {
+                    Ok(definitions) => Ok((name, Zeroizing::new(definitions))),
+                    Err(source) => Err(InitError::Io { path: name.into(), source }),
+                };
+                vec![
+                    file("definitions.json", None)?,
+                    file("definitions-with-publisher.json", Some(self.publisher.as_str()))?,
+                ]
             }
             "postgres" => vec![
                 ("superuser.password", self.database_superuser.clone()),
@@ -304,6 +323,7 @@ mod tests {
         assert_eq!(holders(secret("mail.password")), ["mail", "manager"]);
         assert_eq!(holders(secret("mail-page.password")), ["mail"]);
         assert_eq!(holders(secret("grafana.password")), ["grafana"]);
+        assert!(holders(secret("publisher.password")).is_empty());
         assert!(holders(secret("ca.key")).is_empty(), "nobody but the authority signs");
         for service in SERVICES.into_iter().filter(|service| *service != BOARD) {
             assert_eq!(holders(secret(&format!("{service}.key"))), [service], "its own key, and no other's");

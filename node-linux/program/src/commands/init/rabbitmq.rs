@@ -1,29 +1,69 @@
-//! RabbitMQ's definitions: one account, one virtual host, and no guest.
+//! RabbitMQ's definitions: one virtual host, the account of the roles, perhaps one for publishers, and no guest.
 
 use std::io;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use symphony_config as config;
 
 /// Bytes of salt that RabbitMQ puts before a password.
 const SALT_SIZE: usize = 4;
 
-/// Returns the definitions that RabbitMQ reads at its start. The roles declare the queues themselves.
-pub(super) fn definitions(account: &str, password: &str) -> io::Result<String> {
-    let mut salt = [0; SALT_SIZE];
-    getrandom::fill(&mut salt).map_err(io::Error::other)?;
+/// The account of the user's own programs.
+const PUBLISHER: &str = "publisher";
+
+/// The only exchange that it may write to. Through the default exchange, it could also make the requests of a scraper,
+/// and so read and add sites.
+const EXCHANGE: &str = "items";
+
+/// Returns the definitions that RabbitMQ reads at its start. With `publisher_password`, they have that account too.
+pub(super) fn definitions(account: &str, password: &str, publisher_password: Option<&str>) -> io::Result<String> {
+    let roles = user(account, password)?;
+    let all_rights = json!({ "user": account, "vhost": account, "configure": ".*", "write": ".*", "read": ".*" });
+    let vhosts = json!([{ "name": account }]);
+    let Some(publisher_password) = publisher_password else {
+        return Ok(format!("{:#}\n", json!({ "users": [roles], "vhosts": vhosts, "permissions": [all_rights] })));
+    };
+
+    // A binding needs its queue. The roles refuse one with other arguments than their own.
+    let queue = config::Broker::default().queue;
+    let arguments = json!({
+        "x-queue-type": "quorum",
+        "x-dead-letter-exchange": "",
+        "x-dead-letter-routing-key": format!("{queue}.dead"),
+        "x-dead-letter-strategy": "at-least-once",
+        "x-overflow": "reject-publish",
+        "x-delivery-limit": 1000,
+    });
     let definitions = json!({
-        "users": [{
-            "name": account,
-            "password_hash": hash(salt, password),
-            "hashing_algorithm": "rabbit_password_hashing_sha256",
-            "tags": [],
+        "users": [roles, user(PUBLISHER, publisher_password)?],
+        "vhosts": vhosts,
+        "permissions": [
+            all_rights,
+            { "user": PUBLISHER, "vhost": account, "configure": "^$", "write": format!("^{EXCHANGE}$"), "read": "^$" },
+        ],
+        "queues": [{ "name": queue, "vhost": account, "durable": true, "auto_delete": false, "arguments": arguments }],
+        "exchanges": [{
+            "name": EXCHANGE, "vhost": account, "type": "fanout", "durable": true, "auto_delete": false, "arguments": {},
         }],
-        "vhosts": [{ "name": account }],
-        "permissions": [{ "user": account, "vhost": account, "configure": ".*", "write": ".*", "read": ".*" }],
+        "bindings": [{
+            "source": EXCHANGE, "vhost": account, "destination": queue, "destination_type": "queue", "routing_key": "",
+            "arguments": {},
+        }],
     });
     Ok(format!("{definitions:#}\n"))
+}
+
+fn user(name: &str, password: &str) -> io::Result<Value> {
+    let mut salt = [0; SALT_SIZE];
+    getrandom::fill(&mut salt).map_err(io::Error::other)?;
+    Ok(json!({
+        "name": name,
+        "password_hash": hash(salt, password),
+        "hashing_algorithm": "rabbit_password_hashing_sha256",
+        "tags": [],
+    }))
 }
 
 /// Returns the salt, and the SHA-256 of salt and password, in Base64.
@@ -47,7 +87,8 @@ mod tests {
 
     #[test]
     fn there_is_one_account_and_it_may_do_nothing_outside_its_virtual_host() {
-        let definitions: serde_json::Value = serde_json::from_str(&definitions("one", "secret").unwrap()).unwrap();
+        let definitions: serde_json::Value =
+            serde_json::from_str(&definitions("one", "secret", None).unwrap()).unwrap();
         assert_eq!(definitions["users"].as_array().map(Vec::len), Some(1));
         assert_eq!(definitions["users"][0]["tags"], json!([]));
         assert_eq!(definitions["permissions"][0]["vhost"], "one");

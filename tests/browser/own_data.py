@@ -1,0 +1,112 @@
+"""Runs the commands of docs/own-data.md against the Compose cluster, and compares their output with the page's.
+
+Usage: as compose.py.
+"""
+
+import json
+import re
+
+import pages
+from compose import READY_IMAGE, UPLOAD_SECONDS, fresh_clone, link_in
+from pages import screenshot, window
+from playwright.sync_api import expect
+from steering import REFUSALS, choose_password, press, visit
+from waiting import DEADLINE, free_port, wait_for
+
+PAGE = "docs/own-data.md"
+# Commands without these words only read, so they are repeated until the data have arrived.
+WRITES = re.compile(r"--json|publish\.py")
+# What one block of commands leaves to the next.
+SHELL = "{ declare -f; declare -p token cursor || true; } > shell 2> /dev/null"
+RIGHTS = """
+for attempt in [
+    lambda it: it.basic_get("symphony.items"),
+    lambda it: it.queue_declare("own"),
+    lambda it: it.queue_purge("symphony.items"),
+    lambda it: it.basic_publish("", "symphony.items.requests", "{}"),
+]:
+    with pika.BlockingConnection(parameters) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        try:
+            attempt(channel)
+        except pika.exceptions.ChannelClosedByBroker as error:
+            print(error.reply_code)
+"""
+
+
+def test_own_data_pass_through_the_cluster(browser):
+    with fresh_clone() as clone:
+        # The reader has started the cluster before, so the queue exists.
+        printed = clone.obey("README.md", "The Compose cluster")
+        follow_the_page(clone)
+        assert publish(clone, lambda script: script.partition("with pika")[0] + RIGHTS).split() == ["403"] * 4
+        a_bad_record_costs_no_neighbour(clone)
+        with window(browser, link_in(printed), tolerated=REFUSALS, ignore_https_errors=True) as page:
+            choose_password(page)
+            shared_ids_are_a_problem(clone, page)
+
+        # On an empty volume, RabbitMQ makes the queue from its definitions, and the manager must accept that one.
+        clone.run("docker compose rm --stop --force rabbitmq; docker volume rm ${COMPOSE_PROJECT_NAME}_rabbitmq")
+        clone.run("docker compose up --wait rabbitmq; docker compose restart manager")
+        publish(clone, lambda script: script.replace("rooms", "wings"))
+        wait_for("the items", lambda: len(api(clone, "items?site=wings")["rows"]) == 3, despite=[AssertionError])
+
+
+def follow_the_page(clone):
+    ports = {"8000": clone.port, "2121": clone.ftp_port, "8025": free_port(), "5671": free_port()}
+    clone.set(MAIL_PORT=ports["8025"], QUEUE_PORT=ports["5671"])
+    text = re.sub("|".join(ports), lambda port: str(ports[port[0]]), (clone.folder / PAGE).read_text())
+    (clone.folder / "publish.py").write_text(re.search("```python\n(.*?)```", text, re.DOTALL)[1])
+    (clone.folder / "shell").touch()
+
+    for script, expected in re.findall("```sh\n(.*?)```(?:\n\n```(?:text|json)\n(.*?)\n```)?", text, re.DOTALL):
+        obey(clone, script.replace(" --build", "") if READY_IMAGE else script, expected)
+
+
+def obey(clone, script, expected):
+    def prints_it():
+        printed = shell(clone, script)
+        assert not expected or printed == expected, f"{script}prints\n{printed}"
+        return True
+
+    if expected and not WRITES.search(script):
+        try:
+            wait_for(script, prints_it, despite=[AssertionError], seconds=UPLOAD_SECONDS + DEADLINE)
+        except AssertionError as error:
+            print(error)
+    prints_it()
+
+
+def shell(clone, script):
+    return clone.run(f". ./shell\n{script}\n{SHELL}")
+
+
+def api(clone, path):
+    return json.loads(shell(clone, f"api '{path}'"))
+
+
+def publish(clone, edit):
+    (clone.folder / "edited.py").write_text(edit((clone.folder / "publish.py").read_text()))
+    return shell(clone, "QUEUE_PASSWORD=$(secret publisher.password) .venv/bin/python edited.py")
+
+
+def a_bad_record_costs_no_neighbour(clone):
+    publish(clone, lambda script: script.replace("rooms", "desks").replace('{"seats": 8, "state": "free"}', "8"))
+    wait_for("the neighbours", lambda: len(api(clone, "items?site=desks")["rows"]) == 2)
+    [letter] = wait_for("the dead letter", lambda: api(clone, "dead-letters")["entries"])
+    assert "fields: " in letter["reason"], letter
+    assert "message_id" in shell(clone, """api items --json '{"items": [{}]}' --no-fail""")
+
+
+def shared_ids_are_a_problem(clone, page):
+    publish(clone, lambda script: script.replace('"site": "rooms"', '"site": "halls"'))
+    wait_for("the moves", lambda: len(api(clone, "items?site=halls")["rows"]) == 3)
+    visit(page, f"{clone.url}/app/problems")
+    screenshot(page, "shared-ids")
+    press(page, "Dismiss halls uses ids of rooms")
+    expect(page.locator("#ids")).to_have_count(0)
+
+
+if __name__ == "__main__":
+    pages.main(globals())
