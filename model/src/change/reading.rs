@@ -12,10 +12,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0xc2f5_ba60;
+pub const PAGE_READER: u32 = 0xedf2_1a5c;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0xa795_6e11;
+pub const LIST_READER: u32 = 0x582c_eca5;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

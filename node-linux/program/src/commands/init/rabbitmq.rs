@@ -87,8 +87,7 @@ mod tests {
 
     #[test]
     fn there_is_one_account_and_it_may_do_nothing_outside_its_virtual_host() {
-        let definitions: serde_json::Value =
-            serde_json::from_str(&definitions("one", "secret", None).unwrap()).unwrap();
+        let definitions: Value = serde_json::from_str(&definitions("one", "secret", None).unwrap()).unwrap();
         assert_eq!(definitions["users"].as_array().map(Vec::len), Some(1));
         assert_eq!(definitions["users"][0]["tags"], json!([]));
         assert_eq!(definitions["permissions"][0]["vhost"], "one");
