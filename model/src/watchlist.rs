@@ -4,6 +4,7 @@
 //!
 //! - `site`: the settings of a product. `identity`: whether a page still shows it. `target`: reads a typed target.
 //! - `strangers`: other products that an earlier release has stored in its place.
+//! - `renumbering`: finds a chosen variant under a new SKU.
 //! - `offer`: which variant counts. `history`: the prices that the product has had.
 //! - `product`: what is stored about it. `problem`: its problems in words.
 //! - `check`: what a check changes, and which alert it raises. `outage`: which failures are worth a notice.
@@ -16,6 +17,7 @@ mod offer;
 mod outage;
 mod problem;
 mod product;
+mod renumbering;
 mod selection;
 mod site;
 mod strangers;

@@ -51,6 +51,8 @@ PRODUCTS: dict[str, list[str | int]] = {
     "deleted": [page(100), 404, 404, page(85)],
     "new-title": [page(100), page(85, name="Sale: hand grinder"), page(100)],
     "new-sku": [page(100, sku="7025"), page(100, sku="HG-01"), page(85, sku="HG-01")],
+    "new-sku-and-jump": [page(100, sku="7025"), page(20, sku="B-1")],
+    "new-sku-and-title": [page(100, sku="7025", name="Grinder S+"), page(80, sku="7024", name="Grinder S")],
     "successor": [page(100, gtin13=GTIN), page(20, gtin13=OTHER_GTIN, name="Brush")],
     "variants": [sizes(100, 120), sizes(100, 105), sizes(100, 105, "OutOfStock"), sizes(85, 105)],
     "one-variant": [sizes(100, 120), sizes(80, 120), sizes(80, 85)],

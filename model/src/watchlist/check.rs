@@ -4,15 +4,15 @@
 
 use super::{
     history::{History, PriceStep},
-    identity::{Identity, is_jump},
+    identity::Identity,
     offer::{self, ProductOffer},
     product::{Failing, Product},
+    renumbering::ChosenVariant,
     site::TrackedSite,
 };
 use crate::{
     alert::{Event, Limit, Rule, new_low},
     change::{Change, ChangeKind, ChangedValues},
-    gtin,
     item::{Item, Money, Source},
     run::{
         RunResult,
@@ -131,17 +131,18 @@ impl Product {
 
     /// Follows the chosen variant to its new item. The id of a variant changes with its SKU.
     fn follow_renumbered_variant(&mut self, check: &Check<'_>) {
-        if self.offer_among(check.items).is_some() {
+        let summary = &self.summary;
+        let Some(offer) = summary.offer.as_ref().filter(|it| summary.variant.as_ref() == Some(&it.item_id)) else {
             return;
-        }
-        let is_renumbered = |item: &&Item| {
-            let has_come = |change: &Change| change.item_id == item.id && change.kind != ChangeKind::Changed;
-            let gtins = self.summary.gtin.as_ref().zip(gtin::from_item(item));
-            let price_change = item.price().and_then(|(_, price)| price.change_from(self.summary.price()?));
-            let looks_same = item.title == self.summary.title && !is_jump(price_change);
-            check.changes.iter().any(has_come) && gtins.map_or(looks_same, |(old, new)| *old == new)
         };
-        if let [item] = *Vec::from_iter(check.items.iter().filter(is_renumbered)) {
+        let chosen = ChosenVariant {
+            id: &offer.item_id,
+            title: &summary.title,
+            price: offer.price.as_ref(),
+            gtin: summary.gtin.as_ref(),
+        };
+        let is_new = |item: &Item| check.changes.iter().any(|it| it.item_id == item.id && it.kind == ChangeKind::New);
+        if let Some(item) = chosen.successor(check.items, check.items.iter().all(is_new)) {
             self.summary.variant = Some(item.id.clone());
         }
     }

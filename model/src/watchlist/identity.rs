@@ -13,7 +13,7 @@ use crate::{
     text::fold,
 };
 
-/// Most variants whose numbers are kept, and most whose titles are.
+/// Most variants whose numbers are kept, and most whose titles and prices are.
 const NUMBERS_MAX: usize = 250;
 const TITLES_MAX: usize = 10;
 
@@ -53,6 +53,9 @@ pub struct Identity {
     mpns: BTreeSet<String>,
     /// That of the cheapest variant.
     price: Option<Money>,
+    /// Those of some dearer variants.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    other_prices: Vec<Money>,
     titles: BTreeSet<String>,
     pages: BTreeSet<String>,
 }
@@ -61,18 +64,22 @@ impl Identity {
     /// Returns the identity of some variants.
     pub fn from_items<'a>(items: impl IntoIterator<Item = &'a Item>) -> Self {
         let mut identity = Self::default();
+        let mut prices = Vec::new();
         for item in items.into_iter().take(NUMBERS_MAX) {
             identity.gtins.extend(gtin::from_item(item));
             identity.mpns.extend(product::mpn(item));
-            let prices = identity.price.take().into_iter().chain(item.price().map(|(_, price)| price));
-            identity.price = prices.min_by_key(Money::micros);
+            prices.extend(item.price().map(|(_, price)| price));
             identity.skus.extend(declared_sku(item));
             if identity.titles.len() < TITLES_MAX {
                 identity.titles.insert(item.fields.get("name").and_then(Value::as_str).unwrap_or(&item.title).into());
                 identity.pages.insert(item.url.clone());
             }
         }
-        identity
+
+        prices.sort_by_key(Money::micros);
+        prices.dedup();
+        let mut prices = prices.into_iter().take(TITLES_MAX);
+        Self { price: prices.next(), other_prices: prices.collect(), ..identity }
     }
 
     pub(super) fn from_title(title: &str, url: &str) -> Self {
@@ -90,9 +97,10 @@ impl Identity {
             return !self.skus.is_disjoint(&other.skus) && self.shares_title(other);
         }
 
-        let price_change = self.price.as_ref().zip(other.price.as_ref()).and_then(|(old, new)| new.change_from(old));
+        let price_change = self.price_change(other);
+        let keeps_a_price = self.prices().any(|old| other.prices().any(|new| old.is_same(new)));
         // Shops renumber their articles.
-        if self.has_same_page_and_title(other) && !is_jump(price_change) {
+        if self.has_same_page_and_title(other) && (keeps_a_price || !is_jump(price_change)) {
             return true;
         }
 
@@ -113,14 +121,35 @@ impl Identity {
     }
 
     fn has_same_page_and_title(&self, other: &Self) -> bool {
-        // The URL of a variant may have its number, as in `?sku=7025`.
-        let path = |url: &String| url.split(['?', '#']).next().map(str::to_owned);
-        self.pages.iter().any(|old| other.pages.iter().any(|new| path(old) == path(new)))
-            && self.titles.iter().any(|old| other.titles.iter().any(|new| lasting_words(old) == lasting_words(new)))
+        !self.pages_without_numbers().is_disjoint(&other.pages_without_numbers())
+            && self.titles.iter().any(|old| other.titles.iter().any(|new| is_same_title(old, new)))
     }
 
-    /// Takes the identity of the latest check, and keeps the numbers of variants that may return.
+    /// Returns the parts of each URL, without the parameters that number a variant, as in `?sku=7025`.
+    fn pages_without_numbers(&self) -> BTreeSet<Vec<&str>> {
+        let is_number = |(name, value): (&str, &str)| name.starts_with("varia") || self.skus.contains(&fold(value));
+        let stays = |part: &&str| !part.split_once('=').is_some_and(is_number);
+        let urls = self.pages.iter().filter_map(|url| url.split('#').next());
+        urls.map(|url| url.split(['?', '&']).filter(stays).collect()).collect()
+    }
+
+    fn prices(&self) -> impl Iterator<Item = &Money> {
+        self.price.iter().chain(&self.other_prices)
+    }
+
+    fn price_change(&self, later: &Self) -> Option<i64> {
+        later.price.as_ref()?.change_from(self.price.as_ref()?)
+    }
+
+    /// Takes the identity of the latest check, and keeps the numbers of variants that may return. A new SKU counts only
+    /// when a price has confirmed it, because a successor may first appear without one.
     pub(super) fn follow(&mut self, latest: Self) {
+        let is_renumbered = !self.skus.is_empty() && !latest.skus.is_empty() && self.skus.is_disjoint(&latest.skus);
+        let is_unconfirmed = self.price.is_some() && self.price_change(&latest).is_none();
+        if is_renumbered && is_unconfirmed && self.gtins.is_disjoint(&latest.gtins) && self.matches(&latest) {
+            return;
+        }
+
         let earlier = std::mem::replace(self, latest);
         self.price = self.price.take().or(earlier.price);
         self.gtins.extend(earlier.gtins.into_iter().take(NUMBERS_MAX));
@@ -131,6 +160,12 @@ impl Identity {
 /// Returns whether a change of the price, in hundredths of a percent, hints at another product.
 pub(super) fn is_jump(price_change: Option<i64>) -> bool {
     price_change.is_some_and(|change| change.abs() > PRICE_JUMP)
+}
+
+/// Returns whether two titles differ only in case, accents and the word "sale". "Galaxy S24+" is not "Galaxy S24".
+pub(super) fn is_same_title(old: &str, new: &str) -> bool {
+    let lasts = |word: &&str| word.trim_matches(|char: char| !char.is_alphanumeric()) != "sale";
+    fold(old).split_whitespace().filter(lasts).eq(fold(new).split_whitespace().filter(lasts))
 }
 
 fn declared_sku(item: &Item) -> Option<String> {
@@ -169,4 +204,29 @@ pub(super) fn words(title: &str) -> BTreeSet<String> {
         are_letters || (one.is_numeric() && next.is_numeric())
     };
     chars.chunk_by(is_one_word).map(String::from_iter).filter(|word| word.starts_with(char::is_alphanumeric)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn camera(sku: &str, prices: &[&str]) -> Identity {
+        let mut prices = prices.iter().map(|price| price.parse().unwrap());
+        let skus = [sku.to_owned()].into();
+        Identity { skus, price: prices.next(), other_prices: prices.collect(), ..Identity::from_title("Camera", "/a") }
+    }
+
+    #[test]
+    fn a_new_sku_without_a_comparable_price_hides_no_later_jump() {
+        for between in [&[][..], &["$100"]] {
+            let mut known = camera("a", &["€100"]);
+            known.follow(camera("b", between));
+            assert!(known.matches(&camera("b", &["€90"])) && !known.matches(&camera("b", &["€5"])));
+        }
+    }
+
+    #[test]
+    fn the_end_of_the_cheapest_variant_is_no_jump() {
+        assert!(camera("a", &["€50", "€120"]).matches(&camera("b", &["€120"])));
+    }
 }
