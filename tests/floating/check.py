@@ -150,7 +150,7 @@ def announcements(cluster):
 
 
 def series(cluster, seed="1", rounds="1"):
-    """With the address on its interface, the host keeps old routes. So each step replaces them."""
+    """With the address on its interface, a host that gets its next address at once keeps its old routes."""
     reconfigure(cluster, cluster.use_front_network(), RECONFIGURATIONS, seed, rounds)
 
 

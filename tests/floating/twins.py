@@ -3,7 +3,7 @@
 import itertools
 import subprocess
 
-from lan import Lan, shell
+from lan import Lan, shell, until
 
 # The second network. The client is its gateway.
 FRONT_IPV4, FRONT_IPV6 = "198.51.100.10", "2001:db8:1::10"
@@ -111,6 +111,12 @@ class Twins:
         assert not self.differences(), self.differences()
         self.run(*(f"address del {it}" for it in other), *self.addresses("add"), *self.routes())
 
+    def move_step_by_step(self) -> None:
+        """As a script does, which leaves Symphony the time to react."""
+        self.run(*self.addresses("del"))
+        until("the end of the old routes", lambda: not batch(self.host, [f"route show dev {self.link}"]))
+        self.run(*self.addresses("add"), f"route add default via {GATEWAY_IPV4}", *self.routes())
+
     def flush(self) -> None:
         self.run(f"address flush dev {self.link} scope global")
         self.run(*self.addresses("add"), *self.routes())
@@ -158,6 +164,7 @@ RECONFIGURATIONS = [
     Twins.set_again,
     Twins.renumber,
     Twins.renumber_with_overlap,
+    Twins.move_step_by_step,
     Twins.flush,
     Twins.deprecate,
     Twins.down_and_up,

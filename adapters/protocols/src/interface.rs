@@ -1,10 +1,11 @@
-//! Addresses of network interfaces that the kernel removes by itself, through rtnetlink(7). All calls block.
+//! Addresses of network interfaces that the kernel removes by itself, through rtnetlink(7). Requests block.
 
 mod announce;
 mod link;
 mod local_route;
 mod netlink;
 mod probe;
+mod removals;
 
 use std::{
     io,
@@ -26,6 +27,7 @@ pub use self::{
     announce::Announcer,
     link::{Hardware, Link},
     probe::Probe,
+    removals::Removals,
 };
 
 /// The metric of a route that an address brings. It is high, so that the machine's own route to the subnet wins. IPv6

@@ -29,6 +29,7 @@ use symphony_client::WebClient;
 use symphony_protocols::{
     driver::{Commander, Driver, Holders, Lease, LeaseHold, Status},
     http::Health,
+    interface::{Address, Removals},
     lease::BootTime,
 };
 use symphony_raft::MemberKind;
@@ -82,7 +83,7 @@ pub(crate) fn start(
         monitor,
         offered,
     };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let thread = thread::Builder::new().name("floating".into()).spawn(move || runtime.block_on(keeper.run()))?;
     Ok((Leases::Addresses(leases), thread))
 }
@@ -144,6 +145,8 @@ impl Keeper {
         let mut holders = None::<Arc<Holders>>;
         let mut is_ending = false;
         let mut had_rival = false;
+        // Without it, the next renewal notices a removal.
+        let removals = Removals::subscribe().ok();
         while hold.lease().is_some() {
             is_ending |= hold.is_release_requested();
             if is_ending && holders.is_none() {
@@ -180,6 +183,7 @@ impl Keeper {
                 () = Holders::released(holders.as_deref()) => break,
                 () = hold.changed() => {}
                 () = sleep(schedule.interval()) => {}
+                Some(()) = self.loss_of_own_address(removals.as_ref()) => self.addresses.vacate(),
             }
         }
         drop(holders);
@@ -188,6 +192,14 @@ impl Keeper {
             tracing::warn!(%error, "waiting until the kernel has removed the floating addresses");
             sleep(self.addresses.expiry_in()).await;
         }
+    }
+
+    /// Waits until the machine loses its own address beside a floating one. Returns none if that cannot be heard.
+    async fn loss_of_own_address(&self, removals: Option<&Removals>) -> Option<()> {
+        let places = self.addresses.places();
+        let is_own =
+            |Address { link, net }| places.iter().any(|place| place.link.index == link && place.own == Some(net));
+        removals?.next(is_own).await.ok()
     }
 
     /// Returns the addresses that another member has from another tool.

@@ -145,6 +145,16 @@ impl Addresses {
         Ok(is_new)
     }
 
+    /// Leaves the interfaces on which an address has taken the place of the machine's own. Linux then deletes their
+    /// routes, before a script adds the new ones. The next renewal brings the address back, and repeats what fails here.
+    pub(super) fn vacate(&mut self) {
+        if self.read().is_ok()
+            && let Some(interfaces) = &mut self.interfaces
+        {
+            self.slots.iter_mut().for_each(|slot| drop(slot.vacate(interfaces)));
+        }
+    }
+
     /// Announces each address that this node has once.
     pub(super) fn announce(&self) {
         let Some(announcer) = &self.announcer else { return };

@@ -206,6 +206,13 @@ impl Slot {
         self.remove_if(interfaces, |_| true)
     }
 
+    /// Removes the copy on the interface, if the machine's own address there has gone, or has fallen behind it.
+    pub(super) fn vacate(&mut self, interfaces: &mut Interfaces) -> io::Result<()> {
+        let Some(place) = self.last.as_ref().filter(|place| place.own.is_some()) else { return Ok(()) };
+        let alone = place.on_link.filter(|copy| self.around.iter().all(|own| own.address.link != copy.link));
+        self.remove_if(interfaces, |copy| copy.is_ahead || Some(copy.address) == alone)
+    }
+
     fn remove_if(&mut self, interfaces: &mut Interfaces, must_go: impl Fn(&Added) -> bool) -> io::Result<()> {
         while let Some(Added { address, is_primary, .. }) = self.added.iter().copied().rfind(&must_go) {
             if is_primary {
