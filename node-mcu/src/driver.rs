@@ -24,6 +24,7 @@ pub use self::{config::Config, handle::Handle, lease::Lease};
 pub use crate::network::device::Device;
 use crate::{
     Board, Random, StartError, Storage, StorageError,
+    log::Format,
     network::{outbox::Outbox, transport::Buffers},
     saver::Saver,
 };
@@ -47,7 +48,7 @@ pub fn wrap<D: Driver>(device: D, resources: &mut Resources) -> (Device<'_, D>, 
 ///
 /// # Panics
 /// embassy-net panics if the stack has no free socket.
-pub async fn new<'d, F: NorFlash<Error: defmt::Format>>(
+pub async fn new<'d, F: NorFlash<Error: Format>>(
     stack: Stack<'d>,
     link: Link<'d>,
     flash: F,
@@ -99,8 +100,8 @@ pub struct Runner<'d, F: NorFlash> {
     storage: Storage<F>,
 }
 
-impl<F: NorFlash<Error: defmt::Format>> Runner<'_, F> {
-    /// Runs the node for ever, and logs its events with defmt.
+impl<F: NorFlash<Error: Format>> Runner<'_, F> {
+    /// Runs the node for ever, and logs its events.
     pub async fn run(self) -> ! {
         self.run_with(NoBoard).await
     }
@@ -114,7 +115,8 @@ impl<F: NorFlash<Error: defmt::Format>> Runner<'_, F> {
 }
 
 /// Why [`new`] has failed. `E` is the error of the flash driver.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, defmt::Format)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(symphony_log), derive(defmt::Format))]
 #[non_exhaustive]
 pub enum Error<E> {
     /// The state cannot be read.

@@ -6,7 +6,7 @@ use core::net::{Ipv4Addr, SocketAddrV4};
 use heapless::Vec;
 use symphony_raft::{ClusterId, Duration, KEY_SIZE, Key, KeyRing, Member, NodeId, Timing};
 
-use crate::{Medium, Settings, Setup, Wifi};
+use crate::{Medium, Settings, Setup, Wifi, log};
 
 /// `printf %s symphony | sha256sum | cut -c1-32`, where `symphony` is the servers' `node.cluster`.
 pub(crate) const CLUSTER: ClusterId = ClusterId(0x0c87_3ecb_d3c5_7a01_16ca_9190_d67c_9d72_u128.to_be_bytes());
@@ -48,7 +48,7 @@ const SECRET: Option<&str> = option_env!("BOARD_KEY");
 /// Returns the settings. All members need the same `timing`.
 pub fn settings(timing: Timing) -> Settings {
     if SECRET.is_none() {
-        defmt::warn!("this firmware has the example key, which is no secret: build it with BOARD_KEY set");
+        log::warn!("this firmware has the example key, which is no secret: build it with BOARD_KEY set");
     }
     Settings {
         cluster: CLUSTER,

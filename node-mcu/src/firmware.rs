@@ -14,6 +14,7 @@ use crate::{
     capacity::State,
     console::{Console, Refusal, Request},
     example,
+    log::{self, Format},
     report::{Report, StateKind},
     saver::Saver,
     setup::{Medium, Setup},
@@ -65,8 +66,8 @@ struct Flash<F: NorFlash, G> {
 impl<P, F, G, B> Firmware<P, F, G, B>
 where
     P: Read + Write,
-    F: NorFlash<Error: defmt::Format>,
-    G: NorFlash<Error: defmt::Format>,
+    F: NorFlash<Error: Format>,
+    G: NorFlash<Error: Format>,
     B: Board,
 {
     /// Takes the parts of a board. `symphony board` expects the console at 115,200 baud, 8N1.
@@ -94,7 +95,7 @@ where
             let mut board = Reporting { board, report };
             let Err(error) =
                 run_with(&setup.settings, driver, &mut flash.state, &saver, state, random.seed, &mut board).await;
-            defmt::error!("{}", error);
+            log::error!("{}", error);
             Err::<Infallible, _>("the settings are wrong")
         };
         let request = async {
@@ -121,7 +122,7 @@ where
         let Self { flash, console, board, report } = self;
         let serve = async {
             if request.is_none() {
-                defmt::error!("this board does not run: {=str}", report.get().problem.unwrap_or_default());
+                log::error!("this board does not run: {}", report.get().problem.unwrap_or_default());
                 console.greet(&report.get()).await;
             }
             loop {
@@ -149,7 +150,7 @@ where
     }
 }
 
-impl<F: NorFlash<Error: defmt::Format>, G: NorFlash<Error: defmt::Format>> Flash<F, G> {
+impl<F: NorFlash<Error: Format>, G: NorFlash<Error: Format>> Flash<F, G> {
     /// Reads settings and state, and describes them in `report`. Returns the settings if the node can run.
     async fn load(&mut self, built_in: Option<Setup>, report: &Cell<Report>) -> Option<Setup> {
         let mut new = Report::new(report.get().medium);
@@ -200,8 +201,8 @@ const fn problem_of_state<E>(error: &StorageError<E>) -> &'static str {
     }
 }
 
-fn refusal(error: StorageError<impl defmt::Format>) -> Refusal {
-    defmt::error!("cannot write the flash: {}", error);
+fn refusal(error: StorageError<impl Format>) -> Refusal {
+    log::error!("cannot write the flash: {}", error);
     Refusal::Because("the flash cannot be written")
 }
 

@@ -18,6 +18,7 @@ mod console;
 pub mod driver;
 pub mod example;
 mod firmware;
+mod log;
 mod network;
 mod pages;
 mod report;

@@ -10,7 +10,11 @@ use embassy_sync::{blocking_mutex::raw::NoopRawMutex, signal::Signal};
 use embassy_time::{Duration, Timer};
 use embedded_storage_async::nor_flash::NorFlash;
 
-use crate::{capacity::State, storage::Storage};
+use crate::{
+    capacity::State,
+    log::{self, Format},
+    storage::Storage,
+};
 
 /// Backoff after a failed save. Each attempt wears the flash.
 const RETRY_MIN: Duration = Duration::from_millis(125);
@@ -51,7 +55,7 @@ impl Saver {
     }
 
     /// Carries out requests for ever.
-    pub(crate) async fn run<F: NorFlash<Error: defmt::Format>>(&self, storage: &mut Storage<F>) -> ! {
+    pub(crate) async fn run<F: NorFlash<Error: Format>>(&self, storage: &mut Storage<F>) -> ! {
         let mut retry = RETRY_MIN;
         loop {
             let state = self.requested.wait().await;
@@ -60,7 +64,7 @@ impl Saver {
             self.is_busy.set(false);
             if let Err(error) = result {
                 self.failures.set(self.failures().saturating_add(1));
-                defmt::error!("cannot save the state, so this board cannot vote: {}", error);
+                log::error!("cannot save the state, so this board cannot vote: {}", error);
                 Timer::after(retry).await;
                 retry = RETRY_MAX.min(retry * 2);
                 continue;

@@ -65,7 +65,8 @@ pub enum Medium {
 }
 
 /// A mistake in the settings. It never contains a value, because that may be a secret.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, defmt::Format)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(symphony_log), derive(defmt::Format))]
 #[non_exhaustive]
 pub enum SetupError {
     /// A line does not begin with the name of a setting and `=`.

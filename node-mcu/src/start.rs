@@ -14,6 +14,7 @@ use crate::{
     board::Board,
     capacity::{MEMBERS_MAX, PEERS_MAX, State, VALUE_MAX},
     driver::{Config, EventLoop, Resources, wrap},
+    log::Format,
     saver::Saver,
     storage::Storage,
 };
@@ -71,7 +72,8 @@ impl Settings {
 }
 
 /// Why a node could not start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, defmt::Format)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(symphony_log), derive(defmt::Format))]
 #[non_exhaustive]
 pub enum StartError {
     /// The settings are wrong.
@@ -91,7 +93,7 @@ pub enum StartError {
 ///
 /// # Errors
 /// [`StartError`]: nothing was sent.
-pub async fn run<D: Driver, F: NorFlash<Error: defmt::Format>>(
+pub async fn run<D: Driver, F: NorFlash<Error: Format>>(
     settings: &Settings,
     driver: D,
     mut storage: Storage<F>,
@@ -103,7 +105,7 @@ pub async fn run<D: Driver, F: NorFlash<Error: defmt::Format>>(
 }
 
 /// Does what [`run`] does, for a caller that stops the node later.
-pub(crate) async fn run_with<D: Driver, F: NorFlash<Error: defmt::Format>>(
+pub(crate) async fn run_with<D: Driver, F: NorFlash<Error: Format>>(
     settings: &Settings,
     driver: D,
     storage: &mut Storage<F>,

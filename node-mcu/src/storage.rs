@@ -51,7 +51,8 @@ const _: () = assert!(SAVES_PER_PAGE == 6, "the table above is computed with 6")
 pub(crate) const RECORD_SIZE: usize = (HEADER_SIZE + State::SIZE_MAX).next_multiple_of(WORD_MAX);
 
 /// Why a state could not be read or written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, defmt::Format)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(symphony_log), derive(defmt::Format))]
 #[non_exhaustive]
 pub enum StorageError<E> {
     /// The range is not made of at least two whole pages.

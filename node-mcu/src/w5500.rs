@@ -14,6 +14,8 @@ use embassy_time::{Duration, Timer, with_timeout};
 use embedded_hal::digital::OutputPin;
 use embedded_hal_async::{digital::Wait, spi::SpiDevice};
 
+use crate::log;
+
 /// The time without a frame after which the chip is reset. A cluster sends heartbeats or pre-votes more often.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
@@ -56,9 +58,9 @@ pub fn new<'a>(
             );
             if let Ok(Ok((chip, runner))) = with_timeout(START_INTERVAL, start).await {
                 select(runner.run(), forward_until_silent(chip, &mut stack)).await;
-                defmt::warn!("no frame arrives: resetting the W5500");
+                log::warn!("no frame arrives: resetting the W5500");
             } else {
-                defmt::error!("the W5500 does not answer: check its wiring and its supply");
+                log::error!("the W5500 does not answer: check its wiring and its supply");
                 Timer::after(START_INTERVAL).await;
             }
         }

@@ -17,6 +17,7 @@ use crate::{
     StartError, Storage,
     board::{Board, FEED_INTERVAL_MAX, now},
     capacity::{DATAGRAM_SIZE, PEERS_MAX, State, VALUE_MAX},
+    log::{self, Format},
     network::transport::{Evidence, Transport},
     saver::Saver,
 };
@@ -38,7 +39,7 @@ impl<'d> EventLoop<'d> {
         state: State,
         seed: u64,
     ) -> Result<Self, StartError> {
-        defmt::info!("{} starts in {} after {}", config.id, state.term(), state.boot());
+        log::info!("{} starts in {} after {}", config.id, state.term(), state.boot());
         let election = config.for_election(seed).map_err(StartError::Config)?;
         let own = config.own_address().map_err(StartError::Config)?;
         let transport =
@@ -47,7 +48,7 @@ impl<'d> EventLoop<'d> {
         let shared = link.shared.insert(Shared::new(Node::new(election, state, now())));
         for (member, _) in config.members.iter().filter(|_| !config.join) {
             if !shared.node.borrow().document().members().any(|saved| saved == *member) {
-                defmt::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
+                log::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
             }
         }
         Ok(Self { shared, transport, refusals: Refusals { count: 0, log_at: Instant::MIN } })
@@ -58,7 +59,7 @@ impl<'d> EventLoop<'d> {
     }
 
     /// Runs the node for ever, saves its states, and logs its events.
-    pub(crate) async fn run<F: NorFlash<Error: defmt::Format>>(
+    pub(crate) async fn run<F: NorFlash<Error: Format>>(
         &mut self,
         storage: &mut Storage<F>,
         saver: &Saver,
@@ -107,7 +108,7 @@ impl<'d> EventLoop<'d> {
             Either4::Third(_) => {}
             Either4::Fourth(command) => {
                 if let Err(error) = self.shared.handle_command(command) {
-                    defmt::warn!("{} refused: {}", command, error);
+                    log::warn!("{} refused: {}", command, error);
                 }
             }
         }
@@ -129,9 +130,9 @@ impl<'d> EventLoop<'d> {
 
     fn log(&self, event: &Event) {
         match event {
-            Event::Alarm(alarm) => defmt::error!("{}", alarm),
+            Event::Alarm(alarm) => log::error!("{}", alarm),
             Event::DocumentChanged { .. } => log_membership(&self.shared.node.borrow()),
-            event => defmt::info!("{}", event),
+            event => log::info!("{}", event),
         }
     }
 }
@@ -140,8 +141,8 @@ fn log_membership(node: &Node<PEERS_MAX, VALUE_MAX>) {
     let document = node.document();
     let (number, count) = (document.version().number, document.members().count());
     match document.members().find(|member| member.id == node.id()) {
-        Some(own) => defmt::info!("document {}: this board is a {} among {} members", number, own.kind, count),
-        None => defmt::warn!("document {}: this board is not a member", number),
+        Some(own) => log::info!("document {}: this board is a {} among {} members", number, own.kind, count),
+        None => log::warn!("document {}: this board is not a member", number),
     }
 }
 
@@ -156,9 +157,9 @@ impl Refusals {
     fn log(&mut self, latest: DatagramError) {
         self.count = self.count.saturating_add(1);
         if now() >= self.log_at {
-            defmt::debug!("datagrams refused: {}, the latest: {}", self.count, latest);
+            log::debug!("datagrams refused: {}, the latest: {}", self.count, latest);
             if latest == DatagramError::DocumentTooLarge {
-                defmt::error!("the cluster has outgrown this firmware: raise MEMBERS_MAX or VALUE_MAX");
+                log::error!("the cluster has outgrown this firmware: raise MEMBERS_MAX or VALUE_MAX");
             }
             *self = Self { count: 0, log_at: now() + REFUSALS_INTERVAL };
         }

@@ -16,6 +16,7 @@ use super::{
     frame::{UdpFrame, send_arp_request},
     outbox::{Datagram, Delay, Interface, Outbox},
 };
+use crate::log;
 
 /// A network device that also sends the datagrams of a node. Pass it to [`embassy_net::new`].
 ///
@@ -53,7 +54,7 @@ impl<'d, D: Driver> Device<'d, D> {
         };
         let capabilities = self.inner.capabilities();
         if frame.size() > capabilities.max_transmission_unit {
-            defmt::warn!("dropped a frame of {} bytes, which exceeds the device's MTU", frame.size());
+            log::warn!("dropped a frame of {} bytes, which exceeds the device's MTU", frame.size());
             return Ok(());
         }
 

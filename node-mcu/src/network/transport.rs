@@ -23,7 +23,10 @@ use heapless::Vec;
 use symphony_raft::{KnownPeer, NodeId};
 
 use super::outbox::{Interface, Outbox};
-use crate::capacity::{DATAGRAM_SIZE, PEERS_MAX};
+use crate::{
+    capacity::{DATAGRAM_SIZE, PEERS_MAX},
+    log,
+};
 
 /// The number of received datagrams that can wait for the node.
 const RECEIVED_MAX: usize = 8;
@@ -111,7 +114,7 @@ impl<'d> Transport<'d> {
             && let Some(Interface { network, .. }) = interface
             && network.address() != *self.own.ip()
         {
-            defmt::warn!("this board is at {}, but the members expect it at {}", network.address(), self.own.ip());
+            log::warn!("this board is at {}, but the members expect it at {}", network.address(), self.own.ip());
         }
     }
 
@@ -133,7 +136,7 @@ impl<'d> Transport<'d> {
         let Some(route) = self.route_to(id, peers) else { return };
         if route.address.is_none_or(|(_, known)| known <= evidence) {
             if route.address.replace((source, evidence)).is_none() {
-                defmt::info!("{} is at {}", id, IpEndpoint::from(source));
+                log::info!("{} is at {}", id, IpEndpoint::from(source));
             }
             let unsent = core::mem::take(&mut route.unsent);
             if !unsent.is_empty() {
