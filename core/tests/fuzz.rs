@@ -58,6 +58,13 @@ fn any_messages_do_no_harm() {
 }
 
 #[test]
+fn extreme_numbers_in_messages_do_no_harm() {
+    for stage in 0..STAGES.len() {
+        Subject::at(1, 1_000_000, stage).receive_extremes();
+    }
+}
+
+#[test]
 fn any_order_of_events_does_no_harm() {
     with_random_bytes(1200, operations);
 }

@@ -3,6 +3,7 @@
 
 mod changes;
 mod checks;
+mod extremes;
 pub mod lengths;
 
 use std::{cell::RefCell, collections::BTreeMap, sync::LazyLock};
@@ -132,6 +133,8 @@ pub fn forgeries(bytes: &[u8]) {
                 datagram.clone_from(&genuine[which]);
             }
         }
+        let [message, ..] = genuine;
+        subject.expect_accepted(message);
     });
 }
 
@@ -211,9 +214,14 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             two.encrypt(REPLY, own, subject.requests[&two.id], &content),
         ];
         for datagram in &genuine {
-            assert_eq!(subject.node.clone().handle_datagram(subject.now, &mut datagram.clone()), Ok(()));
+            subject.expect_accepted(datagram);
         }
         (subject, genuine)
+    }
+
+    /// Checks that the node would take a genuine datagram. No forgery may have used up its counter.
+    fn expect_accepted(&self, genuine: &[u8]) {
+        assert_eq!(self.node.clone().handle_datagram(self.now, &mut genuine.to_vec()), Ok(()));
     }
 
     fn operate(&mut self, u: &mut Unstructured<'_>) -> Result<()> {
@@ -274,7 +282,10 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let body = match u.int_in_range(0..=7)? {
             0 => Body::Heartbeat { sent: any_time(u)?, echo: any_echo(u)? },
             1 => {
-                let promise = ms(u.int_in_range(0..=200)?);
+                let promise = match u.int_in_range(0..=220)? {
+                    millis @ ..=200 => ms(millis),
+                    _ => Duration::from_micros(u.arbitrary()?),
+                };
                 Body::HeartbeatReply { echo: any_echo(u)?, sent: any_time(u)?, promise, available: u.arbitrary()? }
             }
             2 => Body::RequestPreVote { round: any_time(u)? },
