@@ -51,6 +51,30 @@ pub enum Alarm {
     },
     /// This node knows no leader, and its document no longer lists it. It does not count for any majority.
     Removed,
+    /// The leader's work has failed on this node, so the node leaves it to the others for a while. Only a driver raises
+    /// this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed.
+    WorkFailed(WorkFailure),
+    /// A member is not at its configured address, so datagrams do not reach it. Only a driver raises this alarm. A
+    /// replayed datagram can raise it for a member that is silent.
+    AddressChanged {
+        /// The member, which may be this node.
+        node: NodeId,
+    },
+}
+
+/// How the leader's work has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum WorkFailure {
+    /// It has returned an error.
+    Error,
+    /// It has panicked.
+    Panic,
+    /// The program has dropped the call that runs it.
+    Dropped,
+    /// The watchdog has expired during an exclusive lease.
+    Hung,
 }
 
 /// Why a node has retired.
@@ -116,7 +140,24 @@ impl core::fmt::Display for Alarm {
                 peer.0
             ),
             Self::Removed => f.write_str("this node was removed from the cluster; stop it, or add it again"),
+            Self::WorkFailed(failure) => write!(f, "the leader's work has failed on this node: {failure}"),
+            Self::AddressChanged { node } => write!(
+                f,
+                "node {} is not at its configured address; move it back, or give all members the new address",
+                node.0
+            ),
         }
+    }
+}
+
+impl core::fmt::Display for WorkFailure {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str(match self {
+            Self::Error => "it returned an error",
+            Self::Panic => "it panicked",
+            Self::Dropped => "the program dropped the call that runs it",
+            Self::Hung => "the watchdog expired",
+        })
     }
 }
 

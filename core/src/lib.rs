@@ -48,7 +48,7 @@
 //! does: 60 s after a member has lost its power, its ARP entry expires, the socket blocks, and the cluster loses its
 //! leader. Drop a datagram instead of waiting, and test with a member that stays off for ten minutes.
 //!
-//! Two drivers have the loop, the storage and `while_leading`, which runs your work while the node has the lease:
+//! Two drivers have the loop, the storage and `try_while_leading`, which runs your work while the node has the lease:
 //! `symphony_node_mcu::driver` for your own embassy stack, and `symphony-adapters` for tokio. The repository's
 //! `docs/own-firmware.md` and `docs/library.md` show them.
 //!
@@ -106,6 +106,7 @@
 //! - `persistence`, `state`: holds back messages until the state is saved; the state itself.
 //! - `message`: messages between nodes, and their encoding.
 //! - `secure`, `keys`: handshake, encryption, replay window; specifies every byte of a datagram.
+//! - `supervisor`: what both drivers decide about failed work, the watchdog, addresses and the replacement of a member.
 //! - `record`: feature `record`, the only part that allocates: records every input of the election, and replays them.
 
 #![no_std]
@@ -144,10 +145,12 @@ mod rng;
 pub mod secure;
 mod state;
 mod stats;
+#[doc(hidden)]
+pub mod supervisor;
 mod time;
 mod types;
 
-pub use alarm::{Alarm, Retirement};
+pub use alarm::{Alarm, Retirement, WorkFailure};
 pub use config::{Config, Member, Timing};
 pub use document::{Document, DocumentVersion};
 pub use election::PeerView;
@@ -164,5 +167,6 @@ pub use node::{Node, Output};
 pub use promise::PROMISE_ASSUMED;
 pub use state::{KnownPeer, PersistentState};
 pub use stats::{Reason, Stats};
+pub use supervisor::members::MemberError;
 pub use time::{Duration, Instant};
 pub use types::{Boot, ClusterId, Incarnation, MemberKind, NodeId, Role, Session, Term};
