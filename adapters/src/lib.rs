@@ -6,6 +6,10 @@
 //! symphony-adapters = { version = "0.2", default-features = false, features = ["udp"] }
 //! ```
 //!
+//! Then exactly one of three processes of this program works, and the work moves if it fails:
+//!
+#![cfg_attr(all(doc, feature = "udp"), doc = concat!("```no_run\n", include_str!("../examples/leader.rs"), "```"))]
+//!
 //! Every name here is a promise, except members with `#[doc(hidden)]`. The code is in crates that promise nothing else:
 //! `symphony-protocols`, `symphony-client` and `symphony-store`.
 
@@ -52,6 +56,8 @@ pub mod descriptors {
 }
 
 /// Runs a node of the election on a thread of its own.
+///
+#[cfg_attr(doc, doc = concat!("```no_run\n", include_str!("../examples/leader.rs"), "```"))]
 #[cfg(feature = "udp")]
 pub mod driver {
     pub use symphony_protocols::driver::{
@@ -77,7 +83,7 @@ pub mod ftp_server {
 /// The file of a cluster's keys.
 #[cfg(feature = "udp")]
 pub mod keys {
-    pub use symphony_protocols::key_file::{KeyFileError, generate, load};
+    pub use symphony_protocols::key_file::{KeyFileError, RotationStep, generate, load, rotate};
 }
 
 /// The time for which a leader is certain that there is no other.

@@ -9,6 +9,7 @@ mod end_code;
 mod event_loop;
 mod hold;
 mod leadership;
+mod members;
 mod open;
 mod operator;
 mod recording;
@@ -16,12 +17,13 @@ mod routes;
 mod tally;
 mod tenure;
 mod timer;
+mod work;
 
-use std::{io, path::PathBuf, sync::Arc, thread};
+use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, thread};
 
 use symphony_raft::{
-    Alarm, ChangeError, Command, CommandError, Config, DocumentVersion, KeyRing, Member, MemberChange, Node, NodeId,
-    PeerView, Retirement, Role,
+    Alarm, ChangeError, Command, CommandError, Config, DocumentVersion, KeyRing, Member, MemberChange, MemberError,
+    Node, NodeId, PeerView, Retirement, Role, supervisor::RETIREMENT_ADVICE,
 };
 use thiserror::Error;
 use tokio::{
@@ -39,14 +41,16 @@ use crate::{
 };
 use clock::Clock;
 pub use end_code::EndCode;
-use event_loop::EventLoop;
+use event_loop::{EventLoop, Links};
 pub use hold::{Holders, LeaseHold};
 pub use leadership::Leadership;
+use members::MemberStep;
 pub use open::{OpenError, Settings, cluster_id};
 pub use operator::{Inspection, PeerContact, Recording};
-use routes::Addresses;
+use routes::{Addresses, Resolved};
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
 use timer::Timer;
+use work::WorkReport;
 
 /// The election, as one node sees it.
 #[derive(Clone, Debug, PartialEq)]
@@ -141,23 +145,34 @@ pub enum DriverError {
     /// [`Driver::while_leading`] was called for a node whose hand-over would not wait for the work.
     #[error("this node has no exclusive leases: start it with `Driver::open` or `Config::with_exclusive_leases`")]
     PlainLeases,
+    /// The node has retired, and will never lead again: see [`Alarm::Retired`].
+    #[error("this node has retired: {0}; {RETIREMENT_ADVICE}")]
+    Retired(Retirement),
+    /// A change of the members was not finished.
+    #[error(transparent)]
+    Member(#[from] MemberError),
+    /// The address of a new member is malformed.
+    #[error("node {} needs an address of the form HOST:PORT", .0.0)]
+    Address(NodeId),
 }
 
 /// A running node. If it is dropped, the node stops at once; use [`Self::resign`] before to hand the leadership over.
 #[derive(Debug)]
 pub struct Driver {
     requests: mpsc::Sender<Request>,
-    status: watch::Receiver<Status>,
     thread: thread::JoinHandle<()>,
-    has_exclusive_leases: bool,
-    pause_file: Arc<Mutex<PathBuf>>,
+    commander: Commander,
 }
 
 /// Sends commands to a running node. It is cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
 pub struct Commander {
     requests: mpsc::WeakSender<Request>,
+    /// It has no bound, because a destructor sends to it. Each call has at most three reports on their way.
+    reports: mpsc::UnboundedSender<WorkReport>,
     status: watch::Receiver<Status>,
+    retirement: watch::Receiver<Option<Retirement>>,
+    listen: SocketAddr,
     has_exclusive_leases: bool,
     pause_file: Arc<Mutex<PathBuf>>,
 }
@@ -184,9 +199,15 @@ impl Commander {
         Ok(self.ask(|answer| Request::Change { proposal: Proposal { base, member, value }, answer }).await??)
     }
 
+    /// Replaces the cluster's keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
+    pub async fn set_keys(&self, keys: KeyRing) -> Result<(), DriverError> {
+        self.ask(|answer| Request::Keys { keys, answer }).await
+    }
+
     /// Confirms that this node can serve as leader for the next `patience`.
     ///
     /// When that time is over, the node hands the leadership over, and campaigns again only after the next call.
+    /// An exclusive lease is no longer renewed, so the hand-over waits for hung work only until the lease has run out.
     /// Without a first call, there is no watchdog.
     pub async fn feed_watchdog(&self, patience: std::time::Duration) -> Result<(), DriverError> {
         let requests = self.requests.upgrade().ok_or(DriverError::Ended)?;
@@ -213,6 +234,8 @@ enum Request {
     Keys { keys: KeyRing, answer: oneshot::Sender<()> },
     Watchdog { patience: std::time::Duration },
     RestDisk,
+    Route { id: NodeId, addresses: Resolved, answer: oneshot::Sender<()> },
+    Members(MemberStep),
     View { answer: oneshot::Sender<ClusterView> },
     Hold { answer: oneshot::Sender<Option<LeaseHold>> },
     Change { proposal: Proposal, answer: oneshot::Sender<Result<DocumentVersion, ChangeError>> },
@@ -257,6 +280,7 @@ impl Driver {
     ) -> Result<Self, DriverError> {
         let clock = Clock::start();
         let socket = socket.into_std().map_err(DriverError::Start)?;
+        let listen = socket.local_addr().map_err(DriverError::Start)?;
         let id = config.id();
         let has_exclusive_leases = config.has_exclusive_leases();
         let (pause_file, is_paused) = operator::load_pause(&store, &state)?;
@@ -277,23 +301,35 @@ impl Driver {
         };
         let (status_sender, status) = watch::channel(status);
         let (requests, asked) = mpsc::channel(8);
+        let (reports, reported) = mpsc::unbounded_channel();
+        let (retired, retirement) = watch::channel(None);
+        let links = Links { requests: asked, reports: reported, status: status_sender, retirement: retired };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(DriverError::Start)?;
         let (socket, timer) = {
             let _context = runtime.enter();
             (UdpSocket::from_std(socket).map_err(DriverError::Start)?, Timer::new().map_err(DriverError::Start)?)
         };
-        let event_loop = EventLoop::new(node, (clock, timer), store, socket, addresses, status_sender, asked);
+        let event_loop = EventLoop::new(node, (clock, timer), store, socket, addresses, links);
         let thread = thread::Builder::new()
             .name(format!("election-{}", id.0))
             .spawn(move || runtime.block_on(Box::pin(event_loop.run(is_paused))))
             .map_err(DriverError::Start)?;
-        Ok(Self { requests, status, thread, has_exclusive_leases, pause_file: Arc::new(Mutex::new(pause_file)) })
+        let commander = Commander {
+            requests: requests.downgrade(),
+            reports,
+            status,
+            retirement,
+            listen,
+            has_exclusive_leases,
+            pause_file: Arc::new(Mutex::new(pause_file)),
+        };
+        Ok(Self { requests, thread, commander })
     }
 
     /// Returns the election as this node sees it. The receiver wakes up at every change.
     #[must_use]
     pub fn status(&self) -> watch::Receiver<Status> {
-        self.status.clone()
+        self.commander.status.clone()
     }
 
     /// Carries out a command.
@@ -304,19 +340,12 @@ impl Driver {
     /// Returns a handle that sends commands from other parts of the program.
     #[must_use]
     pub fn commander(&self) -> Commander {
-        Commander {
-            requests: self.requests.downgrade(),
-            status: self.status(),
-            has_exclusive_leases: self.has_exclusive_leases,
-            pause_file: Arc::clone(&self.pause_file),
-        }
+        self.commander.clone()
     }
 
     /// Replaces the cluster's keys, from the next datagram on.
     pub async fn set_keys(&self, keys: KeyRing) -> Result<(), DriverError> {
-        let (answer, answered) = oneshot::channel();
-        self.requests.send(Request::Keys { keys, answer }).await.map_err(|_| DriverError::Ended)?;
-        answered.await.map_err(|_| DriverError::Ended)
+        self.commander.set_keys(keys).await
     }
 
     /// Hands the leadership over if this node has it, and does not campaign again. Returns when it no longer leads, or

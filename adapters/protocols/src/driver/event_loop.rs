@@ -3,8 +3,10 @@
 use std::time::{Duration, SystemTime};
 
 use symphony_raft::{
-    Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node, Output,
-    Reason, Role, Stats, Term, secure::Envelope,
+    Alarm, Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node,
+    Output, Reason, Retirement, Role, Stats, Term, WorkFailure,
+    secure::Envelope,
+    supervisor::{Supervisor, settled_retirement},
 };
 use tokio::{
     net::UdpSocket,
@@ -21,6 +23,7 @@ use super::{
     tally::Tally,
     tenure::{Tenures, UNHEALTHY},
     timer::Timer,
+    work::WorkReport,
 };
 use crate::{
     dual_stack,
@@ -31,12 +34,12 @@ use crate::{
 /// How many datagrams are read before anything else gets its turn.
 const DATAGRAMS_PER_TURN: usize = 64;
 
-/// Whether this node can serve requests, as the program confirms with [`super::Commander::feed_watchdog`].
-#[derive(Clone, Copy)]
-enum Watchdog {
-    Off,
-    Fed { until: Instant },
-    Expired,
+/// The thread's ends of the channels to the program.
+pub(super) struct Links {
+    pub(super) requests: mpsc::Receiver<Request>,
+    pub(super) reports: mpsc::UnboundedReceiver<WorkReport>,
+    pub(super) status: watch::Sender<Status>,
+    pub(super) retirement: watch::Sender<Option<Retirement>>,
 }
 
 pub(super) struct EventLoop {
@@ -47,13 +50,14 @@ pub(super) struct EventLoop {
     timer: Timer,
     socket: UdpSocket,
     routes: Routes,
-    status: watch::Sender<Status>,
-    requests: mpsc::Receiver<Request>,
+    links: Links,
     disk: Disk,
     /// See [`super::Commander::rest_disk`].
     is_disk_at_rest: bool,
     store_error: Option<String>,
-    watchdog: Watchdog,
+    supervisor: Supervisor<PEERS_MAX, VALUE_MAX>,
+    /// The text of the latest error or panic of the work.
+    work_error: String,
     /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog
     /// allow.
     wanted: Command,
@@ -64,8 +68,8 @@ pub(super) struct EventLoop {
     is_paused: bool,
     /// The claims on the exclusive lease, while there is one.
     holders: Option<Holders>,
-    /// A lease has begun since the status was published.
-    has_new_lease: bool,
+    /// A lease has begun, or work has failed, since the status was published.
+    has_news: bool,
     /// The latest term in which the log has said why the lease is late.
     delayed_term: Option<Term>,
     tenures: Tenures,
@@ -79,33 +83,32 @@ impl EventLoop {
         store: Store,
         socket: UdpSocket,
         addresses: Addresses,
-        status: watch::Sender<Status>,
-        requests: mpsc::Receiver<Request>,
+        links: Links,
     ) -> Self {
         let mut tally = Tally::new(node.id());
         let reported = node.stats().latest;
         let is_dual = socket.local_addr().is_ok_and(dual_stack::is_dual);
-        tally.update(clock.now(), &status.borrow());
+        tally.update(clock.now(), &links.status.borrow());
         Self {
             parts: Parts::begin(&mut node),
+            supervisor: Supervisor::new(&node),
             node,
             committed: None,
             clock,
             timer,
             socket,
             routes: Routes::new(addresses, is_dual),
-            status,
-            requests,
+            links,
             disk: Disk::new(store),
             is_disk_at_rest: false,
             store_error: None,
-            watchdog: Watchdog::Off,
+            work_error: String::new(),
             wanted: Command::Resume,
             reported,
             tally,
             is_paused: false,
             holders: None,
-            has_new_lease: false,
+            has_news: false,
             delayed_term: None,
             tenures: Tenures::default(),
         }
@@ -117,20 +120,22 @@ impl EventLoop {
             self.set_paused(true).ok();
         }
         loop {
-            self.check_watchdog();
+            self.supervise();
             let wait = self.poll();
             self.disk.write_if_due(self.clock.now(), self.tests_disk());
             self.tenures.observe(self.clock.now(), &self.node);
             self.update_holders();
             self.publish_status();
+            self.publish_retirement();
             self.parts.rotate(&mut self.node);
             let wait = Duration::from(wait.min(self.next_check()));
             tokio::select! {
                 biased;
                 result = self.disk.written(|| self.clock.now()) => self.finish_write(result),
                 () = Holders::released(self.holders.as_ref()) => self.release_lease(),
+                Some(report) = self.links.reports.recv() => self.handle_report(report),
                 // This branch comes before the socket, because a flood keeps the socket readable.
-                request = self.requests.recv() => match request {
+                request = self.links.requests.recv() => match request {
                     Some(request) => self.answer(request),
                     None => return,
                 },
@@ -166,7 +171,7 @@ impl EventLoop {
         match event {
             Event::LeaseAcquired => {
                 self.holders = self.held_lease().map(|lease| Holders::new(self.node.term().0, lease));
-                self.has_new_lease = true;
+                self.has_news = true;
                 self.tenures.lease_acquired();
             }
             Event::ReleaseRequested => {
@@ -194,24 +199,23 @@ impl EventLoop {
 
     fn held_lease(&self) -> Option<Lease> {
         let now = self.clock.now();
-        self.node.held_lease(now).map(|left| self.clock.lease(now, left))
+        self.supervisor.limit_lease(now, self.node.held_lease(now)).map(|left| self.clock.lease(now, left))
     }
 
     fn release_lease(&mut self) {
         self.holders = None;
         // Only a retired node refuses, and it hands nothing over.
-        let _ = self.node.handle_command(self.clock.now(), Command::ReleaseLease);
+        let _ = self.command(Command::ReleaseLease);
     }
 
     fn tests_disk(&self) -> bool {
         self.node.role() == Role::Leader && !self.is_disk_at_rest
     }
 
-    /// Returns the time until the disk or the watchdog must be checked.
+    /// Returns the time until the disk or the supervisor must be checked.
     fn next_check(&self) -> symphony_raft::Duration {
         let write_at = self.disk.next_write(self.tests_disk());
-        let watchdog_at = if let Watchdog::Fed { until } = self.watchdog { until } else { Instant::MAX };
-        write_at.min(watchdog_at) - self.clock.now()
+        write_at.min(self.supervisor.next_update()) - self.clock.now()
     }
 
     fn receive(&mut self) {
@@ -227,6 +231,7 @@ impl EventLoop {
                 Ok(()) => {
                     if let Some(id) = sender {
                         self.routes.heard(now, id, from);
+                        self.supervisor.heard(now, id, self.routes.is_elsewhere(id, from));
                     }
                     self.tally.accepted();
                 }
@@ -253,23 +258,41 @@ impl EventLoop {
         }
     }
 
-    fn check_watchdog(&mut self) {
-        if let Watchdog::Fed { until } = self.watchdog
-            && until <= self.clock.now()
-        {
+    fn supervise(&mut self) {
+        let was_expired = self.supervisor.is_watchdog_expired();
+        self.supervisor.update(&mut self.node, self.clock.now());
+        if self.supervisor.is_watchdog_expired() && !was_expired {
             tracing::error!("this node does not serve requests, so it hands the leadership over");
-            self.watchdog = Watchdog::Expired;
             self.tenures.explain(EndCode::Unresponsive, "no longer served requests");
-            self.pause_or_resume().ok();
+        }
+
+        self.tenures.is_resting = self.supervisor.is_resting();
+        while let Some(alarm) = self.supervisor.poll_alarm() {
+            self.tally.alarm(alarm);
         }
     }
 
     fn feed_watchdog(&mut self, patience: Duration) {
-        let until = self.clock.now() + patience.into();
-        if let Watchdog::Expired = std::mem::replace(&mut self.watchdog, Watchdog::Fed { until }) {
+        if self.supervisor.is_watchdog_expired() {
             tracing::info!("this node serves requests again");
-            self.pause_or_resume().ok();
         }
+        self.supervisor.feed_watchdog(&mut self.node, self.clock.now(), patience.into());
+    }
+
+    fn handle_report(&mut self, report: WorkReport) {
+        match report {
+            WorkReport::CallBegan => self.supervisor.call_began(),
+            WorkReport::CallDropped => self.supervisor.call_dropped(self.clock.now()),
+            WorkReport::Failed { failure, backoff } => {
+                self.work_error = failure.text;
+                self.has_news = true;
+                let _ = backoff.send(self.supervisor.work_failed(self.clock.now(), failure.kind).into());
+            }
+        }
+    }
+
+    fn command(&mut self, command: Command) -> Result<(), CommandError> {
+        self.supervisor.handle_command(&mut self.node, self.clock.now(), command)
     }
 
     /// Carries out a request. The program may no longer wait for the answer.
@@ -287,7 +310,7 @@ impl EventLoop {
                 let _ = answer.send(self.pause_or_resume());
             }
             Request::Command { command, answer } => {
-                let result = self.node.handle_command(self.clock.now(), command);
+                let result = self.command(command);
                 match (command, result) {
                     (Command::Transfer(_), Ok(())) => {
                         self.tenures.explain(EndCode::Switchover, "was asked by an operator to hand over");
@@ -304,7 +327,7 @@ impl EventLoop {
             Request::SetReluctant { why, answer } => {
                 self.tenures.reluctance = why;
                 // Only a retired node refuses.
-                let _ = self.node.handle_command(self.clock.now(), Command::SetReluctant(why.is_some()));
+                let _ = self.command(Command::SetReluctant(why.is_some()));
                 let _ = answer.send(());
             }
             Request::SetPaused { is_paused, answer } => {
@@ -329,6 +352,11 @@ impl EventLoop {
                 let _ = answer.send(());
             }
             Request::Watchdog { patience } => self.feed_watchdog(patience),
+            Request::Route { id, addresses, answer } => {
+                self.routes.add(id, addresses);
+                let _ = answer.send(());
+            }
+            Request::Members(step) => step.take(&mut self.node, self.clock.now(), self.committed),
             Request::RestDisk => self.is_disk_at_rest = true,
             Request::Hold { answer } => {
                 let _ = answer.send(self.holders.as_ref().and_then(Holders::add));
@@ -349,7 +377,7 @@ impl EventLoop {
     fn view(&self) -> ClusterView {
         ClusterView {
             // The status is current, because `run` publishes it before it takes each request.
-            status: self.status.borrow().clone(),
+            status: self.links.status.borrow().clone(),
             origin: self.node.document().origin(),
             committed: self.committed,
             has_lease: self.node.lease(self.clock.now()).is_some(),
@@ -392,26 +420,32 @@ impl EventLoop {
 
     /// Lets the node campaign if program and operator want it, the disk works, and the watchdog is fed.
     fn pause_or_resume(&mut self) -> Result<(), CommandError> {
-        let can_lead = !self.is_paused && self.store_error.is_none() && !matches!(self.watchdog, Watchdog::Expired);
-        self.node.handle_command(self.clock.now(), if can_lead { self.wanted } else { Command::Pause })
+        let can_lead = !self.is_paused && self.store_error.is_none();
+        self.command(if can_lead { self.wanted } else { Command::Pause })
+    }
+
+    fn publish_retirement(&self) {
+        if let Some(reason) = settled_retirement(&self.node, self.store_error.is_none()) {
+            self.links.retirement.send_if_modified(|known| known.replace(reason).is_none());
+        }
     }
 
     fn publish_status(&mut self) {
         let now = self.clock.now();
         let node = &self.node;
-        let lease = node.lease(now).map(|left| self.clock.lease(now, left));
+        let lease = self.supervisor.limit_lease(now, node.lease(now)).map(|left| self.clock.lease(now, left));
         let stats = node.stats();
         let has_new_reason = std::mem::replace(&mut self.reported, stats.latest) != stats.latest;
         // A lease may end and the next begin within one poll.
-        let has_new_lease = std::mem::take(&mut self.has_new_lease);
-        self.status.send_if_modified(|status| {
+        let has_news = std::mem::take(&mut self.has_news);
+        self.links.status.send_if_modified(|status| {
             let changed = has_new_reason
-                || has_new_lease
+                || has_news
                 || (status.term, status.role, status.leader) != (node.term().0, node.role(), node.leader())
                 || status.lease.is_some() != lease.is_some()
                 || status.document != node.document().version()
                 || status.store_error != self.store_error
-                || !status.alarms.iter().copied().eq(node.alarms());
+                || !status.alarms.iter().copied().eq(self.supervisor.alarms(node));
             // A longer lease alone wakes nobody up.
             status.lease = lease;
             if (status.term, status.role) != (node.term().0, node.role()) {
@@ -423,7 +457,14 @@ impl EventLoop {
                 status.leader = node.leader();
                 status.reason = reason(&stats);
                 status.store_error.clone_from(&self.store_error);
-                status.alarms = node.alarms().collect();
+                status.alarms = self.supervisor.alarms(node).collect();
+                if status
+                    .alarms
+                    .iter()
+                    .any(|alarm| matches!(alarm, Alarm::WorkFailed(WorkFailure::Error | WorkFailure::Panic)))
+                {
+                    status.reason = format!("{}; the work has failed: {}", status.reason, self.work_error);
+                }
                 status.members = node.document().members().collect();
                 status.value = node.document().value().to_vec();
                 status.document = node.document().version();

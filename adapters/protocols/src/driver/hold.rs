@@ -8,7 +8,8 @@ use crate::lease::Lease;
 
 /// A claim on this node's exclusive lease. The node hands over only when all claims are dropped.
 ///
-/// A claim cannot prolong a lease that no quorum renews. So the holder must stop before [`Self::lease`] ends.
+/// A claim cannot prolong a lease that no quorum renews, or in which the watchdog has expired. So the holder must stop
+/// before [`Self::lease`] ends.
 #[derive(Clone, Debug)]
 pub struct LeaseHold {
     term: u64,

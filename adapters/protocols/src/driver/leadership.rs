@@ -46,7 +46,7 @@ impl Leadership {
 }
 
 impl Driver {
-    /// Runs `work` in every lease of this node.
+    /// Runs `work` in every lease of this node. For work that can fail, use [`Self::try_while_leading`].
     ///
     /// The work is never polled after its lease has ended: it is dropped at the `await` where it stands. A hand-over
     /// waits until the work has returned, so the work must watch [`Leadership::handover_wanted`]. If it returns earlier,
@@ -58,7 +58,8 @@ impl Driver {
     /// Inside [`tokio::spawn`], write `async move |lease|`. The compiler cannot prove `Send` if the closure borrows.
     ///
     /// # Errors
-    /// [`DriverError::Ended`] when the node stops, and [`DriverError::PlainLeases`] at once.
+    /// [`DriverError::Ended`] when the node stops, [`DriverError::Retired`] when it retires, and
+    /// [`DriverError::PlainLeases`] at once.
     pub async fn while_leading(&self, work: impl AsyncFnMut(Leadership)) -> Result<Infallible, DriverError> {
         self.commander().while_leading(work).await
     }
@@ -67,23 +68,50 @@ impl Driver {
 impl Commander {
     /// Runs `work` in every lease of this node: see [`Driver::while_leading`].
     pub async fn while_leading(&self, mut work: impl AsyncFnMut(Leadership)) -> Result<Infallible, DriverError> {
-        if !self.has_exclusive_leases {
-            return Err(DriverError::PlainLeases);
+        self.check_leases()?;
+        loop {
+            let hold = self.next_lease().await?;
+            let Ok(()) = work_in_lease(hold, |lease| never_fails(&mut work, lease)).await;
         }
+    }
 
+    pub(super) const fn check_leases(&self) -> Result<(), DriverError> {
+        if self.has_exclusive_leases { Ok(()) } else { Err(DriverError::PlainLeases) }
+    }
+
+    /// Waits for a lease under which work may start.
+    pub(super) async fn next_lease(&self) -> Result<LeaseHold, DriverError> {
         let mut status = self.status.clone();
         loop {
             status.mark_unchanged();
-            match self.hold_lease().await? {
-                Some(hold) => work_in_lease(hold, &mut work).await,
-                None => status.changed().await.map_err(|_| DriverError::Ended)?,
+            if let Some(hold) = self.hold_lease().await? {
+                return Ok(hold);
             }
+            self.unless_ended(status.changed()).await?.map_err(|_| DriverError::Ended)?;
         }
+    }
+
+    /// Waits for `future`, unless the node retires or stops before.
+    pub(super) async fn unless_ended<T>(&self, future: impl Future<Output = T>) -> Result<T, DriverError> {
+        let mut retirement = self.retirement.clone();
+        tokio::select! {
+            output = future => return Ok(output),
+            _ = retirement.wait_for(Option::is_some) => {}
+        }
+        Err(self.retirement.borrow().map_or(DriverError::Ended, DriverError::Retired))
     }
 }
 
-/// Runs `work` once. Returns when the lease has ended, or when the work is done and a hand-over is wanted.
-async fn work_in_lease(hold: LeaseHold, work: &mut impl AsyncFnMut(Leadership)) {
+async fn never_fails(work: &mut impl AsyncFnMut(Leadership), lease: Leadership) -> Result<(), Infallible> {
+    work(lease).await;
+    Ok(())
+}
+
+/// Runs `work` once. Returns when it fails, when the lease has ended, or when it is done and a hand-over is wanted.
+pub(super) async fn work_in_lease<F, E>(hold: LeaseHold, work: impl FnOnce(Leadership) -> F) -> Result<(), E>
+where
+    F: Future<Output = Result<(), E>>,
+{
     // The hold is declared before the work, so it is dropped after it, also in a panic or a cancellation.
     let hold = Arc::new(hold);
     let (handover, is_handover_wanted) = watch::channel(false);
@@ -91,17 +119,18 @@ async fn work_in_lease(hold: LeaseHold, work: &mut impl AsyncFnMut(Leadership)) 
 
     let mut ended = pin!(watch_lease(LeaseHold::clone(&hold), handover));
     let mut done = pin!(async {
-        work(lease.clone()).await;
+        work(lease.clone()).await?;
         lease.handover_wanted().await;
+        Ok(())
     });
     poll_fn(|context| {
         // Only the clock is certain. Tokio's timers are late in a busy thread, and stand still in a sleeping machine.
         if ended.as_mut().poll(context).is_ready() || remaining(&hold).is_none() {
-            return Poll::Ready(());
+            return Poll::Ready(Ok(()));
         }
         done.as_mut().poll(context)
     })
-    .await;
+    .await
 }
 
 /// Waits until the lease has ended, and passes a request for its release on to `handover`.
@@ -148,7 +177,7 @@ mod tests {
             })
             .await;
         };
-        let mut running = pin!(work_in_lease(hold.clone(), &mut work));
+        let mut running = pin!(work_in_lease(hold.clone(), |lease| never_fails(&mut work, lease)));
 
         while running.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending() {
             std::thread::sleep(remaining(&hold).unwrap_or_default());
@@ -160,7 +189,8 @@ mod tests {
     async fn work_does_not_begin_in_a_lease_that_has_ended() {
         let holders = holders(Duration::ZERO);
         let mut has_begun = false;
-        work_in_lease(holders.add().unwrap(), &mut async |_| has_begun = true).await;
+        let mut work = async |_| has_begun = true;
+        let Ok(()) = work_in_lease(holders.add().unwrap(), |lease| never_fails(&mut work, lease)).await;
         assert!(!has_begun);
     }
 
@@ -179,7 +209,8 @@ mod tests {
             let _guard = Guard(lease, &was_held);
             std::future::pending::<()>().await;
         };
-        timeout(Duration::ZERO, work_in_lease(holders.add().unwrap(), &mut work)).await.unwrap_err();
+        let running = work_in_lease(holders.add().unwrap(), |lease| never_fails(&mut work, lease));
+        timeout(Duration::ZERO, running).await.unwrap_err();
         assert!(was_held.get());
     }
 }

@@ -11,7 +11,7 @@ use symphony_raft::{ClusterId, Config, ConfigError, Duration, Member, NodeId, Ti
 use thiserror::Error;
 use tokio::sync::watch;
 
-use super::{Driver, DriverError, PEERS_MAX};
+use super::{Addresses, Driver, DriverError, PEERS_MAX};
 use crate::{
     dual_stack,
     key_file::{KeyFile, KeyFileError},
@@ -39,6 +39,9 @@ pub struct Settings {
     /// The address of the socket. By default it has this node's port on all interfaces, unless the node has a loopback
     /// address such as `127.0.0.1`.
     pub listen: Option<SocketAddr>,
+    /// A node without a state file joins a running cluster, which must add it: see [`super::Commander::add_member`].
+    /// By default it founds a cluster with the other `members`.
+    pub join: bool,
     id: NodeId,
     addresses: Names,
     key_file: PathBuf,
@@ -85,6 +88,7 @@ impl Settings {
             members: addresses.iter().map(|(id, _)| Member::voter(id.0)).collect(),
             timing: TIMING,
             listen: None,
+            join: false,
             id: NodeId(id),
             addresses: addresses.into_iter().collect(),
             key_file: key_file.into(),
@@ -95,7 +99,10 @@ impl Settings {
     fn config(&self) -> Result<Config<PEERS_MAX>, OpenError> {
         let keys = KeyFile::read_own(&self.key_file)?.ring();
         let seed = getrandom::u64().map_err(|error| DriverError::Start(io::Error::other(error)))?;
-        let config = Config::new(cluster_id(&self.cluster), self.id, &self.members, self.timing, keys, seed)?;
+        let members: Vec<_> =
+            self.members.iter().copied().filter(|member| !self.join || member.id != self.id).collect();
+        let configure = if self.join { Config::join } else { Config::new };
+        let config = configure(cluster_id(&self.cluster), self.id, &members, self.timing, keys, seed)?;
         Ok(config.with_exclusive_leases())
     }
 
@@ -124,7 +131,8 @@ impl Driver {
         let stored = Store::open(&settings.state_file)?;
 
         let (_, names) = watch::channel(settings.addresses);
-        Ok(Self::start_with_names(config, stored, socket, names)?)
+        let addresses = udp::resolve_for(socket.local_addr().map_err(DriverError::Start)?, names);
+        Ok(Self::spawn(config, stored, socket, Addresses::Configured(addresses))?)
     }
 }
 
@@ -138,7 +146,7 @@ pub fn cluster_id(name: &str) -> ClusterId {
 }
 
 /// Returns the port of `HOST:PORT`.
-fn parse_port(address: &str) -> Option<u16> {
+pub(super) fn parse_port(address: &str) -> Option<u16> {
     let (host, port) = address.rsplit_once(':')?;
     let is_name = !host.is_empty() && !host.contains(':');
     let is_valid = is_name || address.parse::<SocketAddr>().is_ok();

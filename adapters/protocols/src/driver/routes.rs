@@ -19,16 +19,23 @@ const FAMILY_LIFETIME: Duration = Duration::from_secs(1);
 /// Time between two log lines about failed sends to one node.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The addresses behind the names of members.
+pub(super) type Resolved = watch::Receiver<BTreeMap<NodeId, Candidates>>;
+
 /// The addresses of the members.
 pub(super) enum Addresses {
     /// The program has chosen one for each.
     Chosen(watch::Receiver<AddressBook>),
     /// Each has one for IPv4, one for IPv6, or both.
-    Resolved(watch::Receiver<BTreeMap<NodeId, Candidates>>),
+    Resolved(Resolved),
+    /// The same for names from [`super::Settings`]. Nobody keeps those up to date, so a change needs an alarm.
+    Configured(Resolved),
 }
 
 pub(super) struct Routes {
     addresses: Addresses,
+    /// The addresses that were given with a change of the members. They take precedence.
+    added: BTreeMap<NodeId, Resolved>,
     /// Whether the socket takes both IPv4 and IPv6.
     is_dual: bool,
     /// Where and when the latest authentic datagram of each node came from. It stands in for the address of a node that
@@ -40,7 +47,17 @@ pub(super) struct Routes {
 
 impl Routes {
     pub(super) const fn new(addresses: Addresses, is_dual: bool) -> Self {
-        Self { addresses, is_dual, sources: BTreeMap::new(), logged: BTreeMap::new() }
+        Self { addresses, added: BTreeMap::new(), is_dual, sources: BTreeMap::new(), logged: BTreeMap::new() }
+    }
+
+    pub(super) fn add(&mut self, id: NodeId, addresses: Resolved) {
+        self.added.insert(id, addresses);
+    }
+
+    /// Returns whether a node is configured at another address than `source`.
+    pub(super) fn is_elsewhere(&self, id: NodeId, source: SocketAddr) -> bool {
+        matches!(self.addresses, Addresses::Configured(_))
+            && self.known(id).is_some_and(|known| !known.contains(&Some(source)))
     }
 
     /// Notes the source of an authentic datagram.
@@ -76,15 +93,19 @@ impl Routes {
     /// one family: it may listen on only one, or the network may carry only one. It drops the duplicate.
     fn targets(&self, now: Instant, to: NodeId) -> Candidates {
         let source = |lifetime| self.sources.get(&to).filter(|(_, at)| now < *at + lifetime).map(|(source, _)| *source);
-        let known = match &self.addresses {
-            Addresses::Chosen(book) => book.borrow().get(&to).map(|address| [Some(*address), None]),
-            Addresses::Resolved(book) => book.borrow().get(&to).copied(),
-        };
-        match (known, source(FAMILY_LIFETIME)) {
+        match (self.known(to), source(FAMILY_LIFETIME)) {
             (Some([v4 @ Some(_), v6 @ Some(_)]), Some(heard)) => [if heard.is_ipv4() { v4 } else { v6 }, None],
             (Some(known), _) => known,
             (None, _) => [source(SOURCE_LIFETIME), None],
         }
+    }
+
+    fn known(&self, id: NodeId) -> Option<Candidates> {
+        let look_up = |book: &Resolved| book.borrow().get(&id).copied();
+        self.added.get(&id).and_then(look_up).or_else(|| match &self.addresses {
+            Addresses::Chosen(book) => book.borrow().get(&id).map(|address| [Some(*address), None]),
+            Addresses::Resolved(book) | Addresses::Configured(book) => look_up(book),
+        })
     }
 }
 

@@ -90,7 +90,7 @@ impl Drop for Tally {
 }
 
 /// The kinds of alarm, as labels of a metric.
-const ALARM_KINDS: [&str; 9] = [
+const ALARM_KINDS: [&str; 11] = [
     "retired",
     "clock_went_back",
     "impostor",
@@ -100,6 +100,8 @@ const ALARM_KINDS: [&str; 9] = [
     "other_cluster",
     "document_too_large",
     "removed",
+    "work_failed",
+    "address_changed",
 ];
 
 const fn alarm_kind(alarm: Alarm) -> &'static str {
@@ -113,6 +115,8 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
         Alarm::OtherCluster { .. } => "other_cluster",
         Alarm::DocumentTooLarge { .. } => "document_too_large",
         Alarm::Removed => "removed",
+        Alarm::WorkFailed(_) => "work_failed",
+        Alarm::AddressChanged { .. } => "address_changed",
         _ => "other",
     }
 }

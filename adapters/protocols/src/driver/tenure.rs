@@ -90,6 +90,8 @@ pub(super) struct Tenures {
     motive: Option<Motive>,
     /// Why the node is reluctant.
     pub(super) reluctance: Option<Motive>,
+    /// The node leaves the leadership to others, because its work has failed.
+    pub(super) is_resting: bool,
     /// A hand-over waits for the release of the lease.
     awaits_release: bool,
     /// The last sign of the previous leader.
@@ -148,7 +150,8 @@ impl Tenures {
             node.document().members().any(|member| (member.id, member.kind) == (node.id(), MemberKind::Voter));
         let not_voter = (!is_voter).then_some((EndCode::NotVoter, "handed over, because it is no longer a voter"));
         let priority = (EndCode::Priority, "handed over, because another node has a higher priority");
-        self.motive.or(not_voter).or(self.reluctance).unwrap_or(priority)
+        let failed = self.is_resting.then_some((EndCode::ProgramFailed, "handed over, because its work failed"));
+        self.motive.or(not_voter).or(failed).or(self.reluctance).unwrap_or(priority)
     }
 
     fn note_campaign(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {

@@ -15,11 +15,10 @@ pub(in crate::driver) struct Timer {
 
 impl Timer {
     /// Creates a timer. Call it in the context of a tokio runtime.
-    #[expect(unsafe_code, reason = "tokio has no safe way to wait for a file descriptor")]
+    #[allow(deprecated, reason = "tokio 1.53 lacks `AsyncFd::register`, and `new` is sound for an owned descriptor")]
     pub(in crate::driver) fn new() -> io::Result<Self> {
         let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC)?;
-        // SAFETY: the descriptor is valid, and `AsyncFd` owns it as long as it is registered.
-        Ok(Self { timer: unsafe { AsyncFd::register(timer) }? })
+        Ok(Self { timer: AsyncFd::new(timer)? })
     }
 
     /// Waits for at least `wait`. Replaces an earlier wait that was dropped.

@@ -1,0 +1,7 @@
+//! The leader's work goes on when it fails, and when members, addresses and keys change.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "tests")]
+
+mod cluster;
+mod failures;
+mod members;
