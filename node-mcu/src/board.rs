@@ -2,9 +2,9 @@
 
 use core::future::{Future, pending};
 
-use symphony_raft::{Command, Duration, Event, Node};
+use symphony_raft::{Alarm, Command, Duration, Event, Node};
 
-use crate::capacity::{PEERS_MAX, VALUE_MAX};
+use crate::capacity::{PEERS_MAX, Supervisor, VALUE_MAX};
 
 /// The longest time between two calls of [`Board::feed_watchdog`], unless a state is being saved.
 pub const FEED_INTERVAL_MAX: Duration = Duration::from_secs(1);
@@ -39,17 +39,25 @@ pub trait Board {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Status<'a> {
-    /// The node, with its role, term, leader, peers, alarms and counters.
+    /// The node, with its role, term, leader, peers and counters. [`Self::lease`] and [`Self::alarms`] add what only the
+    /// driver knows.
     pub node: &'a Node<PEERS_MAX, VALUE_MAX>,
     /// The saves that have failed in a row. A node that cannot save cannot vote, so a person must replace the board.
     pub failed_saves: u32,
+    pub(crate) supervisor: &'a Supervisor,
 }
 
 impl Status<'_> {
     /// Returns how much longer, from now on, this node is certain to be the only leader: see [`Node::lease`].
     #[must_use]
     pub fn lease(&self) -> Option<Duration> {
-        self.node.lease(now())
+        let now = now();
+        self.supervisor.limit_lease(now, self.node.lease(now))
+    }
+
+    /// Returns the alarms that go on: those of the node, and those about its work and about addresses.
+    pub fn alarms(&self) -> impl Iterator<Item = Alarm> {
+        self.supervisor.alarms(self.node)
     }
 }
 

@@ -2,16 +2,20 @@
 //!
 //! 1. [`wrap`] the network device, and build the stack on the result. The node needs one socket of the stack.
 //! 2. Call [`new`], which returns a [`Runner`] and a [`Handle`].
-//! 3. Run the runner in a task, and pass your work to [`Handle::while_leading`].
+//! 3. Run the runner in a task, and pass your work to [`Handle::try_while_leading`].
 //!
 //! Like the stack, runner and handle stay on one executor. `node-mcu/own-stack` in the repository is a complete
 //! program.
+//!
+#![cfg_attr(doc, doc = include_str!("driver/example.md"))]
 
 mod config;
 mod event_loop;
 mod handle;
 mod lease;
+mod members;
 mod shared;
+mod work;
 
 use core::{cell::RefCell, ops::Range};
 
@@ -20,7 +24,7 @@ use embedded_storage_async::nor_flash::NorFlash;
 
 pub(crate) use self::event_loop::EventLoop;
 use self::shared::Shared;
-pub use self::{config::Config, handle::Handle, lease::Lease};
+pub use self::{config::Config, handle::Handle, lease::Lease, work::Retired};
 pub use crate::network::device::Device;
 use crate::{
     Board, Random, StartError, Storage, StorageError,
@@ -108,7 +112,7 @@ impl<F: NorFlash<Error: Format>> Runner<'_, F> {
 
     /// Does what [`Self::run`] does, and also passes the events to `board` and feeds its watchdog.
     ///
-    /// A hand-over waits only for [`Handle::while_leading`], not for an output that `board` drives.
+    /// A hand-over waits only for the work of the [`Handle`], not for an output that `board` drives.
     pub async fn run_with(mut self, mut board: impl Board) -> ! {
         self.event_loop.run(&mut self.storage, &Saver::new(), &mut board).await
     }

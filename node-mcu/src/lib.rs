@@ -6,7 +6,8 @@
 //! Otherwise, pass drivers for network, flash and a serial port to [`Firmware`], which builds a stack. A program that
 //! gets its settings in another way calls [`run`]. `rp2040` and `stm32f429` are complete programs for boards that can
 //! be bought; QEMU emulates the board of `lm3s6965`.
-
+//!
+#![cfg_attr(doc, doc = include_str!("driver/example.md"))]
 #![no_std]
 #![forbid(unsafe_code)]
 

@@ -61,7 +61,7 @@ impl Report {
         }
     }
 
-    pub(crate) fn update(&mut self, Status { node, failed_saves }: &Status<'_>) {
+    pub(crate) fn update(&mut self, Status { node, failed_saves, .. }: &Status<'_>) {
         let stats = node.stats();
         self.state = if node.state().is_retired() { StateKind::Retired } else { StateKind::Saved };
         (self.id, self.origin) = (Some(node.id()), node.document().origin());

@@ -66,7 +66,7 @@ impl Settings {
             cluster: self.cluster,
             timing: self.timing,
             join: self.join,
-            has_exclusive_leases: false,
+            has_handle: false,
         }
     }
 }

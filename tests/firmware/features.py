@@ -25,6 +25,9 @@ def main() -> None:
     assert extras("--cfg symphony_no_extras") == set()
     print("ok: a firmware can do without both")
 
+    assert extras("--cfg symphony_log") == {"auto-icmp-echo-reply"}
+    print("ok: a firmware with `log` still answers pings")
+
 
 if __name__ == "__main__":
     main()

@@ -44,12 +44,16 @@ def write_manifest(crate: Path, url: str) -> None:
     [dependencies] = blocks("toml")
     # With this package and the workspace's profile, the crate reuses the dependencies that the boards have compiled.
     dependencies += 'symphony-macro-features = { git = "URL" }\n'
-    [profile] = re.findall(r"\n\[profile\.release\]\n.*?\n\n", (NODE_MCU / "Cargo.toml").read_text(), re.DOTALL)
 
     manifest = (crate / "Cargo.toml").read_text().replace("symphony-own-stack", IMAGE.name)
     manifest = re.sub(r".*\{ path = .*\n", "", manifest)
     manifest = manifest.replace("[dependencies]\n", dependencies.replace("URL", url))
-    (crate / "Cargo.toml").write_text(manifest + profile)
+    (crate / "Cargo.toml").write_text(manifest + release_profile())
+
+
+def release_profile() -> str:
+    [profile] = re.findall(r"\n\[profile\.release\]\n.*?\n\n", (NODE_MCU / "Cargo.toml").read_text(), re.DOTALL)
+    return profile
 
 
 def lock(crate: Path) -> None:

@@ -2,7 +2,7 @@
 
 use core::net::{Ipv4Addr, SocketAddrV4};
 
-use embassy_futures::{join::join, select::select};
+use embassy_futures::select::{Either, select};
 use embassy_net::Stack;
 use embedded_storage_async::nor_flash::NorFlash;
 use symphony_node_mcu::{Random, driver};
@@ -20,8 +20,7 @@ where
 {
     let config = driver::Config::new(id, &MEMBERS, KeyRing::new(key));
     let (runner, handle) = defmt::unwrap!(driver::new(stack, link, flash, 0..64 * 1024, config, random).await);
-    let work = handle.while_leading(async |lease| {
-        select(super::tcp::report(stack, lease.token()), lease.handover_wanted()).await;
-    });
-    join(runner.run(), work).await;
+    let work = handle.try_while_leading(async |lease| super::tcp::report(stack, lease).await);
+    let Either::Second(Err(retired)) = select(runner.run(), work).await;
+    defmt::error!("{}", retired);
 }

@@ -25,25 +25,18 @@ pub struct Config<'a> {
     pub cluster: ClusterId,
     /// The timing of elections, which should be the same on all members. By default [`example::ETHERNET`].
     pub timing: Timing,
-    /// The node joins a running cluster, which must add it. Then `members` needs only this node and one member.
+    /// A node with erased flash joins a running cluster, which must add it: see [`super::Handle::add_member`]. Then
+    /// `members` needs only this node and one member.
     pub join: bool,
-    /// Off for [`crate::run`], which has no handle through which work could hold a lease.
-    pub(crate) has_exclusive_leases: bool,
+    /// Off for [`crate::run`], which has no handle through which work could hold a lease, or an address be corrected.
+    pub(crate) has_handle: bool,
 }
 
 impl<'a> Config<'a> {
     /// Returns the configuration of a node that founds a cluster together with the other `members`.
     #[must_use]
     pub const fn new(id: NodeId, members: &'a [(Member, SocketAddrV4)], keys: KeyRing) -> Self {
-        Self {
-            id,
-            members,
-            keys,
-            cluster: example::CLUSTER,
-            timing: example::ETHERNET,
-            join: false,
-            has_exclusive_leases: true,
-        }
+        Self { id, members, keys, cluster: example::CLUSTER, timing: example::ETHERNET, join: false, has_handle: true }
     }
 
     /// Checks the configuration, and returns the part that the election needs.
@@ -55,7 +48,7 @@ impl<'a> Config<'a> {
 
         let configure = if self.join { symphony_raft::Config::join } else { symphony_raft::Config::new };
         let config = configure(self.cluster, self.id, &members, self.timing, self.keys.clone(), seed)?;
-        Ok(if self.has_exclusive_leases { config.with_exclusive_leases() } else { config })
+        Ok(if self.has_handle { config.with_exclusive_leases() } else { config })
     }
 
     pub(crate) fn own_address(&self) -> Result<SocketAddrV4, ConfigError> {

@@ -29,6 +29,8 @@ pub(crate) struct EventLoop<'d> {
     shared: &'d Shared,
     transport: Transport<'d>,
     refusals: Refusals,
+    /// See [`Config::has_handle`].
+    has_handle: bool,
 }
 
 impl<'d> EventLoop<'d> {
@@ -51,7 +53,12 @@ impl<'d> EventLoop<'d> {
                 log::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
             }
         }
-        Ok(Self { shared, transport, refusals: Refusals { count: 0, log_at: Instant::MIN } })
+        Ok(Self {
+            shared,
+            transport,
+            refusals: Refusals { count: 0, log_at: Instant::MIN },
+            has_handle: config.has_handle,
+        })
     }
 
     pub(super) const fn handle(&self) -> Handle<'d> {
@@ -75,11 +82,15 @@ impl<'d> EventLoop<'d> {
             if !saver.is_busy() {
                 board.feed_watchdog();
             }
-            self.transport.update_interface();
+            self.update_addresses();
             self.shared.failed_saves.set(saver.failures());
-            self.shared.release_unused_lease();
+            self.shared.update();
 
-            let output = self.shared.node.borrow_mut().poll(now(), &mut buffer);
+            let alarm = self.shared.supervisor.borrow_mut().poll_alarm();
+            let output = match alarm {
+                Some(alarm) => Output::Event(Event::Alarm(alarm)),
+                None => self.shared.node.borrow_mut().poll(now(), &mut buffer),
+            };
             self.handle().with_status(|status| board.on_status(status));
             match output {
                 Output::Save(state) => saver.request(state),
@@ -98,9 +109,24 @@ impl<'d> EventLoop<'d> {
         }
     }
 
+    fn update_addresses(&mut self) {
+        let node = self.shared.node.borrow();
+        for (id, address) in &self.shared.new_addresses.take() {
+            if *id == node.id() {
+                self.transport.set_own_host(*address.ip());
+            } else {
+                self.transport.learn(*id, *address, Evidence::Settings, node.state().peers());
+            }
+        }
+
+        let has_moved = self.transport.update_interface();
+        self.shared.supervisor.borrow_mut().set_moved(has_moved);
+    }
+
     /// Waits for an input, but no longer than `time`, and passes it to the node.
     async fn wait(&mut self, time: Duration, buffer: &mut [u8; DATAGRAM_SIZE], saver: &Saver, board: &mut impl Board) {
-        let timer = Timer::after_micros(time.min(FEED_INTERVAL_MAX).as_micros());
+        let next_update = self.shared.supervisor.borrow().next_update() - now();
+        let timer = Timer::after_micros(time.min(next_update).min(FEED_INTERVAL_MAX).as_micros());
         let next_poll = select(timer, self.shared.needs_poll.wait());
         match select4(saver.saved(), self.transport.receive(buffer), next_poll, board.command()).await {
             Either4::First(state) => self.shared.node.borrow_mut().handle_saved(now(), &state),
@@ -123,8 +149,10 @@ impl<'d> EventLoop<'d> {
             Err(DatagramError::Session) => Evidence::RefusedDatagram,
             Err(_) => return,
         };
-        if let Ok(envelope) = Envelope::read(datagram) {
-            self.transport.learn(envelope.header.from, source, evidence, node.state().peers());
+        let Ok(sender) = Envelope::read(datagram).map(|envelope| envelope.header.from) else { return };
+        self.transport.learn(sender, source, evidence, node.state().peers());
+        if self.has_handle && evidence == Evidence::AuthenticDatagram {
+            self.shared.supervisor.borrow_mut().heard(now(), sender, self.transport.is_elsewhere(sender, source));
         }
     }
 

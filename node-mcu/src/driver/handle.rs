@@ -1,15 +1,16 @@
 //! The application's side of a node.
 
-use embassy_futures::{select::select, yield_now};
-use symphony_raft::{Command, CommandError};
+use embassy_futures::yield_now;
+use embassy_time::Duration;
+use symphony_raft::{Command, CommandError, KeyRing};
 
 use super::{Lease, shared::Shared};
-use crate::Status;
+use crate::{Status, board::now};
 
 /// The application's access to a node. Copy it into every task that needs it.
 #[derive(Clone, Copy)]
 pub struct Handle<'d> {
-    shared: &'d Shared,
+    pub(super) shared: &'d Shared,
 }
 
 impl<'d> Handle<'d> {
@@ -17,7 +18,7 @@ impl<'d> Handle<'d> {
         Self { shared }
     }
 
-    /// Runs `work` once in every lease of this node.
+    /// Runs `work` once in every lease of this node. For work that can fail, use [`Self::try_while_leading`].
     ///
     /// The work is never polled after its lease has ended: it is dropped at the `await` where it stands. A hand-over
     /// waits until the work has returned, so the work must watch [`Lease::handover_wanted`]. If it returns earlier, the
@@ -30,10 +31,7 @@ impl<'d> Handle<'d> {
         loop {
             let lease = Lease::next(self.shared, previous).await;
             previous = Some(lease);
-
-            let _hold = self.shared.hold();
-            // `select` polls in this order. The block also puts the call of `work` behind the first check.
-            select(lease.ended(), async { work(lease).await }).await;
+            lease.run(&mut work).await;
         }
     }
 
@@ -50,8 +48,28 @@ impl<'d> Handle<'d> {
         result
     }
 
+    /// Replaces the cluster's keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
+    ///
+    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start.
+    pub fn set_keys(&self, keys: KeyRing) {
+        self.shared.change(|_, node| node.set_keys(keys));
+    }
+
+    /// Confirms that this node can serve as leader for the next `patience`.
+    ///
+    /// When that time is over, the node hands the leadership over, and campaigns again only after the next call.
+    /// The lease is no longer renewed, so the hand-over waits for hung work only until the lease has run out.
+    /// Without a first call, there is no such watchdog. It is independent of [`crate::Board::feed_watchdog`].
+    pub fn feed_watchdog(&self, patience: Duration) {
+        self.shared.change(|supervisor, node| supervisor.feed_watchdog(node, now(), patience.into()));
+    }
+
     /// Reads the status: `handle.with_status(|status| status.node.leader())`.
     pub fn with_status<T>(&self, read: impl FnOnce(&Status<'_>) -> T) -> T {
-        read(&Status { node: &self.shared.node.borrow(), failed_saves: self.shared.failed_saves.get() })
+        read(&Status {
+            node: &self.shared.node.borrow(),
+            failed_saves: self.shared.failed_saves.get(),
+            supervisor: &self.shared.supervisor.borrow(),
+        })
     }
 }

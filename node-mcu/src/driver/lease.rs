@@ -1,11 +1,10 @@
 //! A lease, as the leader's work sees it.
 
-use embassy_futures::select::select;
+use embassy_futures::select::{Either, select};
 use embassy_time::{Duration, Timer};
 use symphony_raft::Term;
 
 use super::shared::Shared;
-use crate::board::now;
 
 /// The time in which no other node leads. Heartbeats renew it.
 #[derive(Clone, Copy)]
@@ -25,7 +24,7 @@ impl<'d> Lease<'d> {
     /// Returns how much longer the lease lasts without a renewal; none if it has ended. Load a hardware timer with it.
     #[must_use]
     pub fn remaining(&self) -> Option<Duration> {
-        let remaining = self.shared.node.borrow().held_lease(now())?;
+        let remaining = self.shared.held_lease()?;
         (self.shared.lease().number == self.number).then(|| Duration::from_micros_floor(remaining.as_micros()))
     }
 
@@ -43,8 +42,18 @@ impl<'d> Lease<'d> {
         Self { shared, number: latest.number, term: latest.term }
     }
 
+    /// Holds the lease while `work` runs. Returns its result; none if the lease has ended before.
+    pub(super) async fn run<T>(self, work: &mut impl AsyncFnMut(Self) -> T) -> Option<T> {
+        let _hold = self.shared.hold();
+        // `select` polls in this order. The block also puts the call of `work` behind the first check.
+        match select(self.ended(), async { work(self).await }).await {
+            Either::First(()) => None,
+            Either::Second(result) => Some(result),
+        }
+    }
+
     /// Waits until the lease has ended. It reads the clock at every poll, so it does not depend on the runner.
-    pub(super) async fn ended(&self) {
+    async fn ended(&self) {
         while let Some(remaining) = self.remaining() {
             select(self.shared.wait_for(|_| self.remaining().is_none()), Timer::after(remaining)).await;
         }

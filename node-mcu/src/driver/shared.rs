@@ -3,15 +3,20 @@
 use core::{
     cell::{Cell, RefCell},
     future::poll_fn,
+    net::SocketAddrV4,
     task::Poll,
 };
 
 use embassy_sync::{blocking_mutex::raw::NoopRawMutex, signal::Signal, waitqueue::MultiWakerRegistration};
-use symphony_raft::{Command, CommandError, Event, Node, Term};
+use heapless::LinearMap;
+use symphony_raft::{
+    Command, CommandError, DocumentVersion, Duration, Event, Node, NodeId, Retirement, Term,
+    supervisor::settled_retirement,
+};
 
 use crate::{
     board::now,
-    capacity::{PEERS_MAX, VALUE_MAX},
+    capacity::{MEMBERS_MAX, PEERS_MAX, Supervisor, VALUE_MAX},
 };
 
 /// The tasks that can sleep until the lease changes. With more, they keep waking one another.
@@ -20,6 +25,12 @@ const WAITING_TASKS_MAX: usize = 8;
 pub(super) struct Shared {
     /// It is never borrowed across an `await`.
     pub(super) node: RefCell<Node<PEERS_MAX, VALUE_MAX>>,
+    pub(super) supervisor: RefCell<Supervisor>,
+    /// The latest document that this node, as a leader, knows to be committed.
+    pub(super) committed: Cell<Option<DocumentVersion>>,
+    /// Addresses that the program has given, and the runner has not taken yet.
+    pub(super) new_addresses: RefCell<LinearMap<NodeId, SocketAddrV4, MEMBERS_MAX>>,
+    retirement: Cell<Option<Retirement>>,
     pub(super) failed_saves: Cell<u32>,
     /// Wakes the runner after a command.
     pub(super) needs_poll: Signal<NoopRawMutex, ()>,
@@ -43,9 +54,13 @@ pub(super) struct LatestLease {
 pub(super) struct Hold<'d>(&'d Shared);
 
 impl Shared {
-    pub(super) const fn new(node: Node<PEERS_MAX, VALUE_MAX>) -> Self {
+    pub(super) fn new(node: Node<PEERS_MAX, VALUE_MAX>) -> Self {
         Self {
+            supervisor: RefCell::new(Supervisor::new(&node)),
             node: RefCell::new(node),
+            committed: Cell::new(None),
+            new_addresses: RefCell::default(),
+            retirement: Cell::new(None),
             failed_saves: Cell::new(0),
             needs_poll: Signal::new(),
             lease: Cell::new(LatestLease { number: 0, term: Term(0), is_ending: true }),
@@ -58,6 +73,33 @@ impl Shared {
         self.lease.get()
     }
 
+    pub(super) fn held_lease(&self) -> Option<Duration> {
+        let now = now();
+        self.supervisor.borrow().limit_lease(now, self.node.borrow().held_lease(now))
+    }
+
+    /// Changes the supervisor or the node, and wakes the runner.
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut Supervisor, &mut Node<PEERS_MAX, VALUE_MAX>) -> T) -> T {
+        self.needs_poll.signal(());
+        change(&mut self.supervisor.borrow_mut(), &mut self.node.borrow_mut())
+    }
+
+    /// Does what is due before a poll of the node.
+    pub(super) fn update(&self) {
+        self.release_unused_lease();
+        self.supervisor.borrow_mut().update(&mut self.node.borrow_mut(), now());
+
+        let retirement = settled_retirement(&self.node.borrow(), self.failed_saves.get() == 0);
+        if self.retirement.replace(retirement) != retirement {
+            self.waiting.borrow_mut().wake();
+        }
+    }
+
+    /// Waits until the node has retired.
+    pub(super) async fn retired(&self) -> Retirement {
+        self.wait_until(|| self.retirement.get()).await
+    }
+
     pub(super) fn hold(&self) -> Hold<'_> {
         self.holds.update(|holds| holds + 1);
         Hold(self)
@@ -65,9 +107,13 @@ impl Shared {
 
     /// Waits until the latest lease meets a condition.
     pub(super) async fn wait_for(&self, condition: impl Fn(LatestLease) -> bool) -> LatestLease {
+        self.wait_until(|| Some(self.lease()).filter(|lease| condition(*lease))).await
+    }
+
+    async fn wait_until<T>(&self, find: impl Fn() -> Option<T>) -> T {
         poll_fn(|context| {
-            if condition(self.lease()) {
-                return Poll::Ready(self.lease());
+            if let Some(found) = find() {
+                return Poll::Ready(found);
             }
             self.waiting.borrow_mut().register(context.waker());
             Poll::Pending
@@ -83,21 +129,21 @@ impl Shared {
                 self.set_lease(LatestLease { number, term, is_ending: false });
             }
             Event::ReleaseRequested | Event::LeaseLost => self.end_lease(),
+            Event::Committed { version } => self.committed.set(Some(*version)),
             _ => {}
         }
     }
 
     pub(super) fn handle_command(&self, command: Command) -> Result<(), CommandError> {
-        self.needs_poll.signal(());
         if command == Command::ReleaseLease && self.holds.get() > 0 {
             self.end_lease();
             return Ok(());
         }
-        self.node.borrow_mut().handle_command(now(), command)
+        self.change(|supervisor, node| supervisor.handle_command(node, now(), command))
     }
 
     /// Releases a lease that is ending, once no work holds it.
-    pub(super) fn release_unused_lease(&self) {
+    fn release_unused_lease(&self) {
         let mut node = self.node.borrow_mut();
         if self.lease().is_ending && self.holds.get() == 0 && node.held_lease(now()).is_some() {
             // A lease that cannot be released runs out.

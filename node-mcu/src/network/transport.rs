@@ -11,7 +11,7 @@
 use core::{
     cell::RefCell,
     future::poll_fn,
-    net::{IpAddr, SocketAddrV4},
+    net::{IpAddr, Ipv4Addr, SocketAddrV4},
     task::Poll,
 };
 
@@ -101,21 +101,32 @@ impl<'d> Transport<'d> {
         Ok(Self { stack, own, receiver, outbox, routes })
     }
 
-    /// Takes over the stack's address and gateway, which DHCP can change at any time.
+    /// Takes over the stack's address and gateway, which DHCP can change at any time. Returns whether the members
+    /// expect this node at another address.
     ///
     /// The caller polls this. [`Stack::wait_config_up`] has room for one waker, and the application may need that.
-    pub(crate) fn update_interface(&self) {
+    pub(crate) fn update_interface(&self) -> bool {
         let port = self.own.port();
         let config = self.stack.config_v4();
         let interface = config.map(|config| Interface { network: config.address, gateway: config.gateway, port });
         let has_changed = self.outbox.borrow_mut().set_interface(interface);
 
-        if has_changed
-            && let Some(Interface { network, .. }) = interface
-            && network.address() != *self.own.ip()
-        {
-            log::warn!("this board is at {}, but the members expect it at {}", network.address(), self.own.ip());
+        let unexpected = interface.map(|interface| interface.network.address()).filter(|host| host != self.own.ip());
+        if has_changed && let Some(host) = unexpected {
+            log::warn!("this board is at {}, but the members expect it at {}", host, self.own.ip());
         }
+        unexpected.is_some()
+    }
+
+    /// Records where the members expect this node from now on.
+    pub(crate) const fn set_own_host(&mut self, host: Ipv4Addr) {
+        self.own.set_ip(host);
+    }
+
+    /// Returns whether datagrams for node `id` go to another address than `source`.
+    pub(crate) fn is_elsewhere(&self, id: NodeId, source: SocketAddrV4) -> bool {
+        let route = self.routes.iter().find(|route| route.peer == Some(id));
+        route.and_then(|route| route.address).is_some_and(|(address, _)| address != source)
     }
 
     /// Waits for a datagram, and returns the part of `buffer` that it takes up, and its source.
@@ -131,7 +142,7 @@ impl<'d> Transport<'d> {
         }
     }
 
-    /// Records the source of a datagram from node `id`.
+    /// Records an address of node `id`.
     pub(crate) fn learn(&mut self, id: NodeId, source: SocketAddrV4, evidence: Evidence, peers: &[KnownPeer]) {
         let Some(route) = self.route_to(id, peers) else { return };
         if route.address.is_none_or(|(_, known)| known <= evidence) {
@@ -170,14 +181,16 @@ impl<'d> Transport<'d> {
         .await;
     }
 
-    /// Returns the route to a node. A new node gets one that none of `peers` uses, or else one without an address.
+    /// Returns the route to a node. A new node gets an unused one, one that none of `peers` uses, or else one without
+    /// an address.
     fn route_to(&mut self, id: NodeId, peers: &[KnownPeer]) -> Option<&mut Route> {
         if let Some(index) = self.routes.iter().position(|route| route.peer == Some(id)) {
             return self.routes.get_mut(index);
         }
+        let unused = self.routes.iter().position(|route| route.peer.is_none());
         // The search begins at the end, where the routes without a configured address are.
         let free = self.routes.iter().rposition(|route| !peers.iter().any(|peer| route.peer == Some(peer.id)));
-        let index = free.or_else(|| self.routes.iter().position(|route| route.address.is_none()))?;
+        let index = unused.or(free).or_else(|| self.routes.iter().position(|route| route.address.is_none()))?;
         let route = self.routes.get_mut(index)?;
         *route = Route { peer: Some(id), ..Route::UNUSED };
         Some(route)

@@ -94,7 +94,7 @@ impl Cluster {
     }
 }
 
-fn voters(seed: u64, count: u16) -> World {
+pub(crate) fn voters(seed: u64, count: u16) -> World {
     World::new(seed, &(1..=count).map(Member::voter).collect::<Vec<_>>(), &[])
 }
 
@@ -105,7 +105,7 @@ fn connect(world: &mut World, id: u16, device: impl Driver + 'static) -> (Stack<
     (start_stack(world, id, device, embassy_net::Config::ipv4_static(config)), link)
 }
 
-fn ethernet(world: &mut World, id: u16) -> (Stack<'static>, Link<'static>) {
+pub(crate) fn ethernet(world: &mut World, id: u16) -> (Stack<'static>, Link<'static>) {
     let device = port(world, id);
     connect(world, id, device)
 }

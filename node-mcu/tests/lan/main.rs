@@ -11,11 +11,14 @@ mod console;
 mod dhcp;
 mod driver;
 mod elections;
+mod members;
 mod migration;
 mod network;
 mod own_stack;
+mod plant;
 mod storage;
 mod w5500;
+mod work;
 mod world;
 
 use std::ops::RangeInclusive;

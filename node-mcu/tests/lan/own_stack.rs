@@ -3,7 +3,7 @@
 #[path = "../../own-stack/src/election.rs"]
 mod election;
 #[path = "../../own-stack/src/tcp.rs"]
-mod tcp;
+pub(crate) mod tcp;
 
 use std::{
     cell::{Cell, RefCell},
