@@ -28,6 +28,11 @@ def main() -> None:
     check(firmware, "--all-features", "--target=host-tuple", rustflags="--cfg symphony_log")
     print("ok: the libraries compile with their least versions")
 
+    # A new firmware gets the latest versions, and a patch release of embassy can change how types are inferred.
+    subprocess.run(["cargo", "generate-lockfile", "--quiet"], cwd=firmware, check=True)
+    check(firmware, "--all-features")
+    print("ok: the embassy driver compiles with the latest versions")
+
 
 def copy_libraries() -> None:
     shutil.rmtree(COPY, ignore_errors=True)

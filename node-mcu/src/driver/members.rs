@@ -52,7 +52,7 @@ impl Handle<'_> {
         while let ControlFlow::Continue(wait) =
             shared.change(|_, node| task.step(node, now(), shared.committed.get()))?
         {
-            Timer::after(wait.into()).await;
+            Timer::after_micros(wait.as_micros()).await;
         }
         Ok(())
     }

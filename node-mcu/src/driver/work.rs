@@ -47,7 +47,7 @@ impl<'d> Handle<'d> {
 
             log::error!("the leader's work has failed: {}", log::Debug2Format(&error));
             let backoff = self.shared.change(|supervisor, _| supervisor.work_failed(now(), WorkFailure::Error));
-            self.unless_retired(Timer::after(backoff.into())).await?;
+            self.unless_retired(Timer::after_micros(backoff.as_micros())).await?;
         }
     }
 
