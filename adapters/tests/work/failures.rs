@@ -39,7 +39,7 @@ async fn an_expired_watchdog_lets_the_lease_of_hung_work_run_out() {
     let commander = cluster.drivers[&hung].commander();
     let second_work = commander.while_leading(async |_| {
         commander.feed_watchdog(TIMEOUT / 50).await.unwrap();
-        pending().await
+        pending::<()>().await;
     });
     tokio::select! {
         Err(error) = second_work => panic!("{error}"),
