@@ -39,8 +39,8 @@ pub trait Board {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Status<'a> {
-    /// The node, with its role, term, leader, peers and counters. [`Self::lease`] and [`Self::alarms`] add what only the
-    /// driver knows.
+    /// The node, with its role, term, leader, peers and counters. [`Self::lease`] and [`Self::alarms`] add what only
+    /// the driver knows.
     pub node: &'a Node<PEERS_MAX, VALUE_MAX>,
     /// The saves that have failed in a row. A node that cannot save cannot vote, so a person must replace the board.
     pub failed_saves: u32,

@@ -1,7 +1,7 @@
 //! Notices a member whose address has changed.
 //!
-//! Another source address proves nothing by itself: address translation causes that too. So the member must also fail to
-//! answer this leader, or there must be no leader.
+//! Another source address proves nothing by itself: address translation causes that too. So the member must also fail
+//! to answer this leader, or there must be no leader.
 
 use crate::{Duration, Instant, Node, NodeId};
 
