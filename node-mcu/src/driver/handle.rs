@@ -5,7 +5,7 @@ use embassy_time::Duration;
 use symphony_raft::{Command, CommandError, KeyRing};
 
 use super::{Lease, shared::Shared};
-use crate::{Status, board::now};
+use crate::Status;
 
 /// The application's access to a node. Copy it into every task that needs it.
 #[derive(Clone, Copy)]
@@ -51,6 +51,9 @@ impl<'d> Handle<'d> {
     /// Replaces the cluster's keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
     ///
     /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start.
+    ///
+    /// # Panics
+    /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.
     pub fn set_keys(&self, keys: KeyRing) {
         self.shared.change(|_, node| node.set_keys(keys));
     }
@@ -61,7 +64,7 @@ impl<'d> Handle<'d> {
     /// The lease is no longer renewed, so the hand-over waits for hung work only until the lease has run out.
     /// Without a first call, there is no such watchdog. It is independent of [`crate::Board::feed_watchdog`].
     pub fn feed_watchdog(&self, patience: Duration) {
-        self.shared.change(|supervisor, node| supervisor.feed_watchdog(node, now(), patience.into()));
+        self.shared.feed_watchdog(patience.into());
     }
 
     /// Reads the status: `handle.with_status(|status| status.node.leader())`.

@@ -10,7 +10,7 @@ use core::{
 use embassy_sync::{blocking_mutex::raw::NoopRawMutex, signal::Signal, waitqueue::MultiWakerRegistration};
 use heapless::LinearMap;
 use symphony_raft::{
-    Command, CommandError, DocumentVersion, Duration, Event, Node, NodeId, Retirement, Term,
+    Command, CommandError, DocumentVersion, Duration, Event, Instant, Node, NodeId, Retirement, Term,
     supervisor::settled_retirement,
 };
 
@@ -30,6 +30,8 @@ pub(super) struct Shared {
     pub(super) committed: Cell<Option<DocumentVersion>>,
     /// Addresses that the program has given, and the runner has not taken yet.
     pub(super) new_addresses: RefCell<LinearMap<NodeId, SocketAddrV4, MEMBERS_MAX>>,
+    /// A deadline for the watchdog that the runner has not taken yet.
+    fed_until: Cell<Option<Instant>>,
     retirement: Cell<Option<Retirement>>,
     pub(super) failed_saves: Cell<u32>,
     /// Wakes the runner after a command.
@@ -60,6 +62,7 @@ impl Shared {
             node: RefCell::new(node),
             committed: Cell::new(None),
             new_addresses: RefCell::default(),
+            fed_until: Cell::new(None),
             retirement: Cell::new(None),
             failed_saves: Cell::new(0),
             needs_poll: Signal::new(),
@@ -84,8 +87,25 @@ impl Shared {
         change(&mut self.supervisor.borrow_mut(), &mut self.node.borrow_mut())
     }
 
+    /// Leaves a deadline for the runner. A [`crate::Board`] may call this at every poll, while the node is borrowed.
+    pub(super) fn feed_watchdog(&self, patience: Duration) {
+        let until = now() + patience;
+        self.fed_until.set(Some(until));
+
+        // A runner that is woken at every poll would never yield.
+        let supervisor = self.supervisor.borrow();
+        if !supervisor.is_watchdog_expired() && until < supervisor.next_update() {
+            self.needs_poll.signal(());
+        }
+    }
+
     /// Does what is due before a poll of the node.
     pub(super) fn update(&self) {
+        if let Some(until) = self.fed_until.take() {
+            let now = now();
+            self.supervisor.borrow_mut().feed_watchdog(&mut self.node.borrow_mut(), now, until - now);
+        }
+
         self.release_unused_lease();
         self.supervisor.borrow_mut().update(&mut self.node.borrow_mut(), now());
 

@@ -14,7 +14,7 @@ use embassy_futures::{
 use embassy_net::Stack;
 use embassy_time::{Duration, Instant, Timer, with_timeout};
 use symphony_node_mcu::{
-    Board, Random,
+    Board, Random, Status,
     driver::{self, Config, Handle, Lease, Retired},
 };
 use symphony_raft::{Alarm, Event, Key, KeyRing, Member, NodeId, Term};
@@ -22,7 +22,7 @@ use symphony_raft::{Alarm, Event, Key, KeyRing, Member, NodeId, Term};
 use crate::{
     driver::{ethernet, voters},
     own_stack::leak,
-    world::World,
+    world::{TIMEOUT, World},
 };
 
 pub(crate) const FOUNDERS: [u16; 3] = [1, 2, 3];
@@ -45,6 +45,8 @@ pub(crate) struct Unit {
     pub(crate) stack: Stack<'static>,
     pub(crate) fault: Cell<Option<Fault>>,
     pub(crate) retired: Cell<Option<Retired>>,
+    /// How many more polls of the node feed the driver's watchdog.
+    pub(crate) feeds: Cell<u32>,
     /// The alarms that have come as events.
     pub(crate) raised: RefCell<Vec<Alarm>>,
 }
@@ -95,7 +97,14 @@ impl Plant {
         let (runner, handle) =
             block_on(driver::new(stack, link, flash.clone(), flash.range(), config, random)).unwrap();
 
-        let unit = &*leak(Unit { handle, stack, fault: None.into(), retired: None.into(), raised: RefCell::default() });
+        let unit = &*leak(Unit {
+            handle,
+            stack,
+            fault: None.into(),
+            retired: None.into(),
+            feeds: 0.into(),
+            raised: RefCell::default(),
+        });
         self.units.insert(id, unit);
         self.world.spawn(id, runner.run_with(unit));
         self.begin_call(id);
@@ -189,6 +198,13 @@ impl Oracle {
 }
 
 impl Board for &Unit {
+    fn on_status(&mut self, _: &Status<'_>) {
+        if let Some(rest) = self.feeds.get().checked_sub(1) {
+            self.feeds.set(rest);
+            self.handle.feed_watchdog(TIMEOUT);
+        }
+    }
+
     fn on_event(&mut self, event: &Event) {
         if let Event::Alarm(alarm) = event {
             self.raised.borrow_mut().push(*alarm);

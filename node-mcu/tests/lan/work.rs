@@ -113,6 +113,19 @@ fn an_expired_watchdog_lets_the_lease_of_hung_work_run_out() {
 }
 
 #[test]
+fn a_board_can_feed_the_watchdog_whenever_it_reads_the_status() {
+    let mut plant = Plant::new(1);
+    let first = plant.worker();
+    plant.units[&first].feeds.set(100_000);
+    plant.world.idle(10);
+    assert_eq!(plant.worker(), first);
+
+    assert!(plant.units[&first].feeds.take() > 0, "the runner does not sleep");
+    plant.world.idle(3);
+    assert_ne!(plant.worker(), first);
+}
+
+#[test]
 fn a_server_with_one_connection_accepts_the_successor_of_the_example() {
     let mut plant = Plant::new(1);
     plant.world.boards.get_mut(&SPARE).unwrap().address = *tcp::SERVER.ip();
