@@ -15,7 +15,7 @@ use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 pub const PAGE_READER: u32 = 0xedf2_1a5c;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x582c_eca5;
+pub const LIST_READER: u32 = 0x4baa_79ce;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -27,7 +27,7 @@ fn the_point_of_a_number_is_decimal() {
 #[test]
 fn values_without_a_role_stay_as_they_are() {
     let list = r#"[{"id": "Total"}, {"id": "S1", "level": 0.30000000000000004, "open": true, "note": " a\nb", "gone": null,
-        "sim": 89490200001234567891, "place": {"floor": -1}, "tags": ["a", 1]}]"#;
+        "sim": 89490200001234567891, "place": {"floor": -1}, "tags": ["a\" b", 1]}]"#;
     let list = read_with(list, json!({"columns": {"price": ""}}));
     for (name, value) in [
         ("level", json!(0.1 + 0.2)),
@@ -36,7 +36,7 @@ fn values_without_a_role_stay_as_they_are() {
         ("gone", json!(null)),
         ("sim", json!("89490200001234567891")),
         ("place_floor", json!(-1)),
-        ("tags", json!(r#"["a", 1]"#)),
+        ("tags", json!(r#"["a\" b",1]"#)),
     ] {
         assert_eq!(list.field(name), json!([null, value]), "{name}");
     }
@@ -58,4 +58,17 @@ fn an_array_that_is_cut_off_or_followed_by_more_is_refused() {
         let list = read(&format!(r#"[{{"sku": "A1", "price": 1}}{end}"#));
         assert!(list.report.refusal.is_some() && list.items.is_empty(), "{end}");
     }
+}
+
+#[test]
+fn an_object_around_the_array_is_no_item() {
+    let list = read(r#"{"id": "C1", "price": 1, "products": [{"sku": "A1", "price": 2}]}"#);
+    assert!(list.report.refusal.is_some());
+}
+
+#[test]
+fn prices_that_seem_to_be_cents_need_a_setting() {
+    let list = r#"[{"sku": "A1", "price": 1299, "currency_minor_unit": 2}]"#;
+    assert!(read(list).report.refusal.unwrap().contains("price_per"));
+    assert_eq!(read_with(list, json!({"price_per": 100})).prices(), "12.99");
 }

@@ -42,3 +42,18 @@ fn a_row_without_its_key_or_a_cell_is_bad() {
     let sensors = without_price(&format!("{SENSORS}|S5,4.50|,,3.25"));
     assert_eq!((sensors.items.len(), sensors.bad_rows()), (3, vec![5, 6]));
 }
+
+#[test]
+fn no_item_is_taken_for_headings_or_a_title() {
+    for (list, key, count) in [
+        ("Item,Status|Product A,In stock|Product B,Sold out", json!([]), 2),
+        ("Rooms|room,state|Atrium,Available|Attic,closed", json!(["room"]), 2),
+        ("A1,Hammer,3|A2,Saw,4|A3,File,5", json!(["A"]), 3),
+        (",name,level|0,Cellar,3|1,Attic,4", json!([]), 2),
+        ("name,level|Cellar,|Room 12,|Attic,4", json!([]), 3),
+        ("SKU;Name;Stock|Dishes;;|A1;Cup;4|A2;Bowl;0|A3;Plate;1|Date:;01.05.2026;", json!([]), 3),
+    ] {
+        let read = read_with(list, json!({"columns": {"price": ""}, "key": key}));
+        assert_eq!((read.items.len(), read.bad_rows()), (count, vec![]), "{list}: {:?}", read.report.refusal);
+    }
+}

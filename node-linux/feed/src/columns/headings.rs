@@ -94,6 +94,9 @@ pub(crate) fn find(
             }
             (None, parts)
         }
+        (None, _) if has_no_prices(rows, settings) => {
+            (None, Vec::from_iter(above_values(rows, settings, width).cloned()))
+        }
         (None, Some(price)) => (None, above_prices(rows, price).map_or_else(Vec::new, |it| with_neighbour(rows, it))),
         (None, None) if matches!(evidence, Evidence::WordsAndCells(_)) => match heading_row::find(rows) {
             Some(TableStart::Headings(row)) => (None, with_neighbour(rows, row)),
@@ -123,7 +126,7 @@ pub(crate) fn find(
         (None, Ok(it)) => Score {
             is_plausible: true,
             known: it.candidates.best().len(),
-            tiebreak: rows.iter().filter(|row| it.has_price(row)).count(),
+            tiebreak: rows.iter().filter(|row| it.has_price(row) || it.is_without_price && row.cells.len() > 1).count(),
         },
         (None, Err(_)) => Score { tiebreak: width.min(2), ..Score::default() },
     };
@@ -151,8 +154,7 @@ impl Headings {
         headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
         headings.candidates = candidates;
 
-        let is_price_off = settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
-        headings.is_without_price = is_price_off && !headings.changes_stock(settings);
+        headings.is_without_price = is_price_off(settings) && !headings.changes_stock(settings);
         Ok(headings)
     }
 
@@ -279,6 +281,35 @@ fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Scor
         guess.is_complete && guess.price == best.price && between.any(has_amount)
     });
     (best.score, Some(first.unwrap_or(best).row))
+}
+
+fn is_price_off(settings: &FeedSettings) -> bool {
+    settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty)
+}
+
+/// Returns whether the headings will be [`Headings::is_without_price`], whichever row has them.
+fn has_no_prices(rows: &[Row], settings: &FeedSettings) -> bool {
+    let names_stock = |row: &Row| !Candidates::from_headings(row).for_role(ColumnRole::Availability).is_empty();
+    let has_stock = settings.columns.contains_key(&ColumnRole::Availability) || rows.iter().any(names_stock);
+    is_price_off(settings) && !(settings.changes_only && has_stock)
+}
+
+/// Returns the row of headings of a table without prices, if it has one: the first that is as wide as the table. Known
+/// words cannot decide, because an item such as `Product A,In stock` may have more of them.
+fn above_values<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> Option<&'r Row> {
+    let mut counts: Vec<_> = rows.iter().map(|row| row.filled().count()).filter(|count| *count > 1).collect();
+    counts.sort_unstable();
+    let usual = counts.get(counts.len() / 2).copied().unwrap_or(1);
+
+    let names_key = |row: &Row| match settings.key.first() {
+        Some(heading) => column_with(row, heading).is_some(),
+        None => Headings::from_rows(vec![row.clone()], settings, width).is_ok_and(|it| it.check(settings).is_ok()),
+    };
+    // A column may lack its heading.
+    let is_wide = |row: &&Row| row.filled().count() >= usual || (row.filled().count() > 1 && names_key(row));
+    let first = rows.iter().find(is_wide)?;
+    let has_known_heading = !Candidates::from_headings(first).best().is_empty();
+    (!has_amount(first) || has_known_heading || !settings.key.is_empty() && names_key(first)).then_some(first)
 }
 
 /// Returns the row of headings for a column of prices that is given by its letter, if the list has one.

@@ -89,7 +89,9 @@ impl Layout {
         let sample = Sample::take(table, view, &headings, row_limit)?;
         let price = price_choice::choose(&headings, &sample, settings, remarks)?;
         let mut roles = headings.candidates.best();
-        roles.retain(|role, _| matches!(role, ColumnRole::Currency | ColumnRole::Url));
+        roles.retain(|role, _| {
+            *role == ColumnRole::Url || (*role == ColumnRole::Currency && !headings.is_without_price)
+        });
         roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
         let key = Key::choose(&headings, &sample, settings, memory, &mut roles, remarks);
         stock_choice::choose(&headings, &sample, settings, memory, &mut roles, remarks);

@@ -5,14 +5,20 @@ mod records;
 
 use std::collections::HashMap;
 
+use symphony_model::feed::{ColumnRole, FeedSettings};
+
 use self::records::Framing;
 use super::encoding::Text;
 use crate::{
     cell::{COLUMNS_MAX, Cell, Row, Step, Visitor, finish},
     refusal::{Refusal, excerpt},
+    vocabulary::{compact, is_in},
 };
 
-const NO_OBJECT: &str = "it is no valid object of JSON: correct it";
+const NO_OBJECT: &str = "it is no valid object of JSON: correct it; JSON has no NaN, and each name only once";
+
+/// Members by which the APIs of shops say that 1299 means 12.99.
+const MINOR_UNITS: &str = "centamount divisor currencyminorunit minorunit minorunits fractiondigits";
 
 /// A text of JSON, with its columns.
 pub(crate) struct JsonRecords {
@@ -24,11 +30,15 @@ pub(crate) struct JsonRecords {
 
 impl JsonRecords {
     /// Reads the whole text for its headings, because any object may have a further member.
-    pub(crate) fn open(mut text: Text) -> Result<Self, Refusal> {
+    pub(crate) fn open(mut text: Text, settings: &FeedSettings) -> Result<Self, Refusal> {
         let framing = Framing::detect(&text.head()?)?;
         let mut columns = HashMap::new();
+        let mut count = 0;
+        let mut holds_objects = false;
         finish(framing.visit(text.reader()?, &mut |record| {
-            for (heading, _) in members::cells(record).unwrap_or_default() {
+            count += usize::from(!record.is_empty());
+            for (heading, cell) in members::cells(record).unwrap_or_default() {
+                holds_objects |= cell.text.starts_with("[{");
                 let next = columns.len();
                 columns.entry(heading).or_insert(next);
             }
@@ -40,9 +50,11 @@ impl JsonRecords {
             Ok(())
         }))?;
 
-        if columns.is_empty() {
+        let is_wrapper = matches!(framing, Framing::Lines) && count == 1 && holds_objects;
+        if columns.is_empty() || is_wrapper {
             return Err(records::other_shape());
         }
+        refuse_minor_units(columns.keys(), settings)?;
         Ok(Self { text, framing, columns })
     }
 
@@ -80,4 +92,12 @@ impl JsonRecords {
             row.pass_to(visit)
         })
     }
+}
+
+fn refuse_minor_units<'a>(headings: impl Iterator<Item = &'a String>, settings: &FeedSettings) -> Result<(), Refusal> {
+    let is_settled =
+        settings.price_per.is_some() || settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
+    let tells_units = |heading: &&String| heading.split('/').any(|name| is_in(MINOR_UNITS, &compact(name)));
+    let Some(heading) = headings.filter(tells_units).min().filter(|_| !is_settled) else { return Ok(()) };
+    Err(Refusal(format!("{:?} suggests prices in cents: set `price_per = 100`, or `1` to keep them", excerpt(heading))))
 }

@@ -59,7 +59,7 @@ impl Table {
                 Err(Refusal(format!("{refusal}; if it is text, set `encoding`, such as \"utf-16le\"")))
             }
             TextFormat::Separated => Ok(Self::Text(Box::new(text))),
-            TextFormat::Json => Ok(Self::Json(Box::new(JsonRecords::open(text)?))),
+            TextFormat::Json => Ok(Self::Json(Box::new(JsonRecords::open(text, settings)?))),
             TextFormat::Html => Ok(Self::Html(Box::new(text))),
             TextFormat::ExcelXml => Workbook::from_excel_xml(text).map(workbook),
             TextFormat::FlatOds => Workbook::from_flat_ods(text).map(workbook),

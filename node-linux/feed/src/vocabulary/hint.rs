@@ -84,7 +84,7 @@ const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp gr
     shipping freight versand* fracht* deposit pfand discount* rabat* remise descuento sconto скидк* percent margin* \
     total* option* attribute* meta seo contact* *zeit regal *fach rack aisle pos position lfd sr sl seq row \
     pant pantti statiegeld consigne kaucja korting desconto sleva alennus iskonto indirim disc *steuer* surcharge duty \
-    *temperatur*";
+    *temperatur* temp celsius fahrenheit";
 
 /// The same, but these also stand in headings of prices, as in "Cost per pack with tax".
 const QUANTITIES: &str = "qty quantit* *menge anzahl cantidad aantal antal ilosc кол колич* moq pack* carton case outer \

@@ -51,11 +51,7 @@ impl Layout {
         if is_label || (says_total && !self.is_brand_called_total(row)) {
             Some(TOTAL)
         } else if headings.is_without_price {
-            // A lone "S4" or "3.25" is meant as an item. A word such as "Tools" is the title of a section.
-            let is_item = own > 1
-                || headings.row.filled().count() == 1
-                || row.filled().any(|(_, it)| has_digit(it) && !it.text.contains(' '));
-            (!is_item).then_some(SINGLE_CELL)
+            self.skip_reason_without_price(row)
         } else if own == 1
             && !self.price_cells(row).any(|(_, cell)| amount_of(cell).is_some())
             && (row.width < headings.row.width || !has_key || headings.row.filled().count() != 2)
@@ -72,6 +68,20 @@ impl Layout {
         } else {
             None
         }
+    }
+
+    /// In a table without prices, a key alone is an item. Only among keys such as "S4" do titles and notes stand out.
+    fn skip_reason_without_price(&self, row: &Row) -> Option<&'static str> {
+        let (_, first) = row.filled().next()?;
+        let keys = self.sample.counts(self.key.first());
+        let is_unlike_keys = 2 * keys.with_digit > keys.filled && !has_digit(first);
+        let lacks_separators = row.width == 1 && self.headings.row.width > 1;
+        if row.filled().count() == 1 {
+            return (is_unlike_keys || lacks_separators && !has_digit(first)).then_some(SINGLE_CELL);
+        }
+
+        let is_sentence = is_unlike_keys && 2 * keys.with_space < keys.filled && first.text.split(' ').count() > 2;
+        (self.key.first() == 0 && row.cell(0).is_some() && (is_sentence || first.text.ends_with(':'))).then_some(NOTE)
     }
 
     /// Returns whether a row that is no item has a label and what looks like a price.

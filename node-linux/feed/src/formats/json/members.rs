@@ -1,6 +1,6 @@
 //! Turns the members of an object into cells.
 
-use std::fmt;
+use std::{collections::HashSet, fmt};
 
 use serde::de::{self, Deserializer as _, MapAccess};
 use serde_json::{Number, Value, value::RawValue};
@@ -22,11 +22,12 @@ const NAME_LEN_MAX: usize = 100;
 const MONEY_SIZE_MAX: usize = 256;
 
 /// Returns the heading and the cell of each member, or more than [`COLUMNS_MAX`] of them. Returns none for anything but
-/// a valid object.
+/// a valid object with different headings.
 pub(super) fn cells(record: &str) -> Option<Vec<(String, Cell)>> {
     let mut cells = Vec::new();
     add_members(record, "", 1, &mut cells)?;
-    Some(cells)
+    let headings: HashSet<_> = cells.iter().map(|(heading, _)| heading).collect();
+    (headings.len() == cells.len()).then_some(cells)
 }
 
 fn add_members(object: &str, prefix: &str, depth: usize, cells: &mut Vec<(String, Cell)>) -> Option<()> {
@@ -52,7 +53,7 @@ fn add_members(object: &str, prefix: &str, depth: usize, cells: &mut Vec<(String
 
 fn cell(json: &str) -> Option<Cell> {
     if json.starts_with(['{', '[']) {
-        return Some(text(json));
+        return Some(text(&without_layout(json)));
     }
     Some(match serde_json::from_str(json).ok()? {
         Value::Null => Cell::default(),
@@ -65,6 +66,18 @@ fn cell(json: &str) -> Option<Cell> {
         }
         other => Cell { exact: Some(Box::new(other)), ..Cell::from_text(json) },
     })
+}
+
+/// Removes the spaces outside strings, so that another indentation is no change. Parsing could round long numbers.
+fn without_layout(json: &str) -> String {
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    let stays = |char: &char| {
+        is_in_string ^= *char == '"' && !is_escaped;
+        is_escaped = *char == '\\' && !is_escaped;
+        is_in_string || !char.is_whitespace()
+    };
+    json.chars().filter(stays).collect()
 }
 
 fn text(text: &str) -> Cell {
