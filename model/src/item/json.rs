@@ -21,7 +21,7 @@ pub fn parse<'a, T: Deserialize<'a>>(json: &'a [u8]) -> Result<T, String> {
 
 /// Refuses an item if an integer has lost digits. `json` has the item, in its member `member` if that is given.
 pub fn check_integers(item: &Item, json: &[u8], member: Option<&str>) -> Result<(), String> {
-    if !item.fields.values().any(has_huge_number) {
+    if !may_have_lost_digits(item) {
         return Ok(());
     }
 
@@ -30,6 +30,11 @@ pub fn check_integers(item: &Item, json: &[u8], member: Option<&str>) -> Result<
         member.into_iter().chain(["fields"]).try_fold(whole, |json, name| Some(members(json)?.remove(name)?.get()));
     let Some(path) = fields.and_then(find_rounded) else { return Ok(()) };
     Err(format!("fields{path}: the integer does not fit into 64 bits; send it as a string"))
+}
+
+/// Returns whether [`check_integers`] has to look at the JSON of an item.
+pub fn may_have_lost_digits(item: &Item) -> bool {
+    item.fields.values().any(has_huge_number)
 }
 
 fn has_huge_number(value: &Value) -> bool {

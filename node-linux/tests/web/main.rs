@@ -358,7 +358,7 @@ async fn a_batch_has_bounds_and_a_form() {
         (post().json(&json!({"items": [{"message_id": "a"}]})), 422),
         (post().header("content-type", "application/json").body("{"), 400),
         (post().body("{}"), 415),
-        (signed(browser().post(format!("{}/v1/items", leader.url))).json(&json!({"items": []})), 400),
+        (signed(browser().post(format!("{}/v1/items", leader.url))).json(&json!({"items": []})), 422),
         (signed(browser().delete(format!("{}/v1/items", leader.url))), 405),
         (post().header("content-type", "application/json").body(vec![b' '; 17 * 1024 * 1024]), 413),
     ] {

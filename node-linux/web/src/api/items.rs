@@ -24,12 +24,11 @@ use symphony_model::{
 use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
-    format::request::JsonBody,
     openapi::{HttpMethod, Operation},
 };
 use symphony_store::{DatabaseError, Store};
 
-use self::entries::{Entries, UnreadBatch};
+use self::entries::{Entries, PostedBatch};
 use super::{
     authority::{self, Authorized},
     failure,
@@ -52,17 +51,17 @@ async fn post(State(web): State<WebState>, request: Request) -> Result<Response,
     let has_term = request.headers().contains_key(TERM_HEADER);
     let fence =
         if has_term { authority::authorize(&leadership, request.headers()) } else { authority::leading(&leadership) };
-    let Authorized(fence, JsonBody(batch)) = Authorized::read(fence, request, &web).await?;
+    let Authorized(fence, batch) = Authorized::read(fence, request, &web).await?;
 
     let results = if has_term { store_all(&web, &fence, batch).await } else { store_good(&web, &fence, batch).await };
     Ok(results.map(|results| Json(ItemsResponse { term: fence.term, results })).into_response())
 }
 
-async fn store_all(web: &WebState, fence: &Token, batch: UnreadBatch) -> Result<Vec<ItemResult>, Problem> {
+async fn store_all(web: &WebState, fence: &Token, batch: PostedBatch) -> Result<Vec<ItemResult>, Problem> {
     store(web, fence, batch.read_all()?).await
 }
 
-async fn store_good(web: &WebState, fence: &Token, batch: UnreadBatch) -> Result<Vec<ItemResult>, Problem> {
+async fn store_good(web: &WebState, fence: &Token, batch: PostedBatch) -> Result<Vec<ItemResult>, Problem> {
     let Entries { good, mut errors } = batch.read_each()?;
     let results = store(web, fence, good).await?;
 
