@@ -245,7 +245,8 @@ fn a_change_costs_one_round_trip_and_one_save_per_node_and_the_first_one_twice_t
     let (mut cluster, leader) = Cluster::elected(3);
     cluster.run(SECOND + ms(10));
     assert_eq!(cluster.node(leader).document().version(), DocumentVersion::FIRST, "an election writes no document");
-    for rounds in [2, 1, 1] {
+    // With the first document, each follower also declares its capacity, and gets a reply.
+    for (rounds, handshakes) in [(2, 4), (1, 0), (1, 0)] {
         cluster.hosts.values_mut().for_each(|host| host.saves = 0);
         let (start, sent) = (cluster.now, cluster.datagrams_sent);
         let version = loop {
@@ -258,7 +259,7 @@ fn a_change_costs_one_round_trip_and_one_save_per_node_and_the_first_one_twice_t
         };
         assert!(cluster.hosts[&leader].events.contains(&Event::Committed { version }));
         assert_eq!(cluster.now - start, cluster.delay * 2 * rounds);
-        assert_eq!(cluster.datagrams_sent - sent, 4 * rounds as usize);
+        assert_eq!(cluster.datagrams_sent - sent, 4 * rounds as usize + handshakes);
         assert!(cluster.hosts.values().all(|host| host.saves == rounds as usize));
     }
 }

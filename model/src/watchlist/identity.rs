@@ -121,8 +121,9 @@ impl Identity {
     }
 
     fn has_same_page_and_title(&self, other: &Self) -> bool {
-        !self.pages_without_numbers().is_disjoint(&other.pages_without_numbers())
-            && self.titles.iter().any(|old| other.titles.iter().any(|new| is_same_title(old, new)))
+        let has_moved = self.pages.is_disjoint(&other.pages)
+            && self.pages_without_numbers().is_disjoint(&other.pages_without_numbers());
+        !has_moved && self.titles.iter().any(|old| other.titles.iter().any(|new| is_same_title(old, new)))
     }
 
     /// Returns the parts of each URL, without the parameters that number a variant, as in `?sku=7025`.
