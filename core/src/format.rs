@@ -2,7 +2,7 @@
 
 use defmt::{Format, Formatter, write};
 
-use crate::{election::Election, keys::Key, node::Node};
+use crate::{election::Election, keys::Key, node::Node, supervisor::Supervisor};
 
 impl Format for Key {
     fn format(&self, formatter: Formatter<'_>) {
@@ -20,5 +20,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for Node<PEERS_MAX, 
     fn format(&self, formatter: Formatter<'_>) {
         let election: &Election<PEERS_MAX, VALUE_MAX> = &self.election;
         election.format(formatter);
+    }
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for Supervisor<PEERS_MAX, VALUE_MAX> {
+    fn format(&self, formatter: Formatter<'_>) {
+        write!(formatter, "resting: {}, watchdog expired: {}", self.is_resting(), self.is_watchdog_expired());
     }
 }

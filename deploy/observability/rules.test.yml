@@ -97,6 +97,7 @@ tests:
       - { series: 'symphony_alarm{node="3", kind="members_differ"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="3", kind="peer_too_old"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="2", kind="clock_went_back"}', values: 0 1x200 }
+      - { series: 'symphony_alarm{node="3", kind="work_failed"}', values: 0 1x200 }
       - { series: 'symphony_state_unsaved{node="3"}', values: 0 1x200 }
       - { series: 'symphony_datagrams_refused_total{node="3", reason="forged"}', values: 0+3x200 }
       - { series: 'symphony_unauthorized_requests_total{instance="web1:8080"}', values: 0+2x200 }
@@ -122,6 +123,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, node: "2", kind: impostor }
             exp_annotations: { summary: Node 2 is at odds with its cluster (impostor). Its log says why. }
+      - eval_time: 5s
+        alertname: WorkFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "3", kind: work_failed }
+            exp_annotations: { summary: "The leader's work has failed or hung on node 3. Its log says why." }
       - eval_time: 5s
         alertname: ClockWentBack
         exp_alerts:

@@ -70,9 +70,14 @@ groups:
         annotations: { summary: "Node {{ $labels.node }} has retired: it needs a new id and a new state file." }
 
       - alert: IdentityAlarm
-        expr: symphony_alarm{kind!~"retired|members_differ|peer_too_old|clock_went_back"} == 1
+        expr: symphony_alarm{kind!~"retired|members_differ|peer_too_old|clock_went_back|work_failed"} == 1
         labels: { severity: critical }
         annotations: { summary: "Node {{ $labels.node }} is at odds with its cluster ({{ $labels.kind }}). Its log says why." }
+
+      - alert: WorkFailed
+        expr: symphony_alarm{kind="work_failed"} == 1
+        labels: { severity: warning }
+        annotations: { summary: "The leader's work has failed or hung on node {{ $labels.node }}. Its log says why." }
 
       - alert: ClockWentBack
         expr: symphony_alarm{kind="clock_went_back"} == 1

@@ -26,6 +26,7 @@ pub enum MemberError {
 
 /// A change of the members that is under way.
 #[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct MemberTask {
     add: Option<Member>,
     remove: Option<NodeId>,
