@@ -5,12 +5,14 @@ pub mod destination;
 mod http_target;
 mod index;
 pub mod new_low;
+mod offer_move;
 
-use std::{cmp::Ordering, time::Duration};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub(crate) use self::offer_move::{OfferMove, PriceMove};
 pub use self::{
     delivery::{Message, MessageLine, Notice, UsualChannel},
     destination::Destination,
@@ -20,7 +22,6 @@ pub use self::{
 use crate::{
     change::{Change, ChangeKind},
     item::{Item, Money},
-    stock::Stock,
     text::fold,
 };
 
@@ -47,16 +48,26 @@ pub struct Rule {
     pub target: Option<Limit>,
     /// Least rise for [`Event::PriceRose`], in hundredths of a percent.
     pub price_rose: Option<i64>,
-    /// Whether it is the alert of the [tracked product](crate::watchlist) that `site` names.
-    pub is_product_alert: bool,
-    /// Whether that product's offer decides the [`Event::PER_PRODUCT`], and not each of its variants.
-    pub per_product: bool,
+    /// Whose offers the rule follows.
+    pub scope: Scope,
     /// Fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
     pub changed: Vec<String>,
     /// The site for [`Event::Cheaper`].
     pub cheaper_than: Option<String>,
     /// The other events that it reports.
     pub events: Vec<Event>,
+}
+
+/// Whose offers a rule follows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Scope {
+    /// Each item that the rule chooses.
+    #[default]
+    Items,
+    /// Each variant of the [tracked product](crate::watchlist) that owns the rule.
+    Variants,
+    /// The one variant that counts for the tracked product that owns the rule. The setting is `per_product`.
+    Product,
 }
 
 /// A price that others are compared with.
@@ -79,7 +90,7 @@ pub struct Channel {
     /// URLs of notification services, until the channel is [split](Channel::split).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notify: Vec<String>,
-    /// One of those, which gets the alerts instead.
+    /// The notification service that gets the alerts instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<Destination>,
     /// Without a name of a rule: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
@@ -100,11 +111,11 @@ pub enum Event {
     PriceFell,
     /// The item can be bought again.
     BackInStock,
-    /// It can no longer be bought.
+    /// The item can no longer be bought.
     OutOfStock,
-    /// It is new.
+    /// The item is new.
     New,
-    /// It has left its site.
+    /// The item has left its site.
     Gone,
     /// One of the chosen fields has changed.
     Changed,
@@ -119,8 +130,16 @@ pub enum Event {
 }
 
 impl Event {
-    /// See [`Rule::per_product`].
-    pub const PER_PRODUCT: [Self; 4] = [Self::Target, Self::AnyFall, Self::PriceRose, Self::BackInStock];
+    /// The events of price and stock, in the order in which a product's webhook has them. See [`Scope::Product`].
+    pub const PER_PRODUCT: [Self; 7] = [
+        Self::PriceBelow,
+        Self::PriceFell,
+        Self::Target,
+        Self::AnyFall,
+        Self::PriceRose,
+        Self::BackInStock,
+        Self::OutOfStock,
+    ];
 }
 
 /// A change that a rule reports.
@@ -160,10 +179,7 @@ pub struct Watch {
 #[derive(Debug)]
 pub struct Examined<'a> {
     change: &'a Change,
-    old_price: Option<Limit>,
-    price: Option<Limit>,
-    /// By how much the price has fallen, in hundredths of a percent.
-    fall: Option<i64>,
+    offer: OfferMove,
 }
 
 impl Channel {
@@ -183,55 +199,22 @@ impl Limit {
     pub fn price(&self) -> Money {
         Money::of_micros(self.micros, self.currency.clone())
     }
-
-    fn is_above(&self, price: Option<&Self>) -> bool {
-        price.is_some_and(|price| price.micros < self.micros && price.currency == self.currency)
-    }
 }
 
 impl<'a> Examined<'a> {
     /// Examines a change.
     pub fn new(change: &'a Change) -> Self {
-        let values = &change.values;
-        let fallen = values.prices().filter(|(old, new)| new.compare(old) == Some(Ordering::Less));
-        Self {
-            change,
-            old_price: values.old_price.as_ref().and_then(Limit::from_price),
-            price: values.price.as_ref().and_then(Limit::from_price),
-            fall: fallen.and_then(|(old, new)| new.whole_change_from(old)).map(i64::saturating_neg),
-        }
+        Self { change, offer: OfferMove::from_change(change) }
     }
 
     fn is(&self, event: Event, rule: &Rule) -> bool {
         let Change { kind, values, .. } = self.change;
         let is_known = matches!(kind, ChangeKind::Changed | ChangeKind::Back);
         match event {
-            Event::PriceBelow => (rule.price_below.as_ref())
-                .is_some_and(|limit| limit.is_above(self.price.as_ref()) && !limit.is_above(self.old_price.as_ref())),
-            Event::PriceFell => self.fall.zip(rule.price_fell).is_some_and(|(fall, least)| fall >= least),
-            // The history decides whether these two repeat an alert: see `new_low`.
-            Event::Target => rule.target.as_ref().is_some_and(|target| {
-                target.is_above(self.price.as_ref())
-                    && (self.fall.is_some() || !target.is_above(self.old_price.as_ref()))
-            }),
-            Event::AnyFall => self.fall.is_some(),
-            Event::PriceRose => {
-                rule.price_rose.is_some() && values.prices().is_some_and(|(old, new)| rule.reports_rise(old, new))
-            }
-            Event::BackInStock => match (values.old_stock, values.stock) {
-                (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
-                (_, Some(Stock::InStock) | None) => *kind == ChangeKind::Back && !values.retired,
-                (_, Some(Stock::OutOfStock | Stock::Preorder)) => false,
-            },
-            Event::OutOfStock => {
-                is_known && values.stock == Some(Stock::OutOfStock) && values.old_stock != values.stock
-            }
             Event::Cheaper => rule.cheaper_than.as_ref().is_some_and(|chosen| {
                 values.undercuts.iter().any(|offer| offer.site == *chosen)
                     || (self.change.site == *chosen && !values.undercut_by.is_empty())
             }),
-            Event::New => *kind == ChangeKind::New,
-            Event::Gone => *kind == ChangeKind::Gone,
             Event::Changed => {
                 let has_changed = |name: &String| match name.as_str() {
                     "*" => values.differ(),
@@ -241,6 +224,7 @@ impl<'a> Examined<'a> {
                 };
                 is_known && rule.changed.iter().any(has_changed)
             }
+            _ => self.offer.raises(event, rule),
         }
     }
 }
@@ -269,19 +253,19 @@ impl Rule {
 
     /// Returns whether an event is decided after each check of a tracked product, and not for each change.
     pub(crate) fn decides_per_product(&self, event: Event) -> bool {
-        self.is_product_alert && self.per_product && Event::PER_PRODUCT.contains(&event)
+        self.scope == Scope::Product && Event::PER_PRODUCT.contains(&event)
     }
 
-    pub(crate) fn reports_rise(&self, old: &Money, new: &Money) -> bool {
-        let rise = new.whole_change_from(old).filter(|_| new.compare(old) == Some(Ordering::Greater));
-        rise.zip(self.price_rose).is_some_and(|(rise, least)| rise >= least)
+    /// Returns whether a tracked product owns the rule.
+    pub(crate) fn is_product_alert(&self) -> bool {
+        self.scope != Scope::Items
     }
 
     /// Returns the channel of its alerts. That of a product has no name, like that of a watch, so all products with the
     /// same recipients share their mails. A webhook keeps its request for each rule.
     pub fn alert_channel(&self) -> Channel {
         let mut channel = Channel { rival: self.cheaper_than.clone(), ..self.channel.clone() };
-        if self.is_product_alert && channel.webhook.is_none() {
+        if self.is_product_alert() && channel.webhook.is_none() {
             channel.rule.clear();
             channel.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
         }
@@ -391,6 +375,15 @@ mod tests {
         assert_eq!(of(ChangeKind::Back, 3, 3), [Event::BackInStock]);
         for (kind, old, new) in [(ChangeKind::Changed, 3, 2), (ChangeKind::Back, 0, 0), (ChangeKind::New, 0, 0)] {
             assert_eq!(of(kind, old, new), [], "{kind:?} {old} {new}");
+        }
+    }
+
+    #[test]
+    fn a_stock_that_vanishes_is_a_return_only_if_the_words_of_the_page_have_told_it() {
+        let rule = Rule { events: vec![Event::BackInStock], ..Rule::default() };
+        for (source, expected) in [("page", &[Event::BackInStock][..]), ("selector", &[])] {
+            let sold_out = json!({"availability": "out_of_stock", (Item::SOURCES): {"availability": source}});
+            assert_eq!(events(&rule, ChangeKind::Changed, sold_out, priced("€5")), expected, "{source}");
         }
     }
 

@@ -19,7 +19,7 @@ pub use self::{
 };
 pub use crate::compat::Update;
 use crate::{
-    item::{Doubt, Item, Money},
+    item::{Doubt, Item, Money, Source},
     stock::Stock,
 };
 
@@ -105,10 +105,13 @@ pub struct ChangedValues {
     /// The last known stock before the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_stock: Option<Stock>,
+    /// The page has a price, and has dropped the words that called the item sold out. It names no stock now.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_longer_sold_out: bool,
     /// When the state before the change was scraped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_at_ms: Option<i64>,
-    /// Offers of other sites for the same product that the item has become cheaper than.
+    /// Offers of other shops for the same product that the item has become cheaper than.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undercuts: Vec<Offer>,
     /// Those that have become cheaper than the item by this change.
@@ -175,6 +178,7 @@ impl ChangedValues {
             old_price: old.and_then(Item::price).map(|(_, price)| price),
             stock: Stock::from_item(new),
             old_stock: old.and_then(Stock::from_item),
+            no_longer_sold_out: old.is_some_and(|old| is_no_longer_sold_out(old, new)),
             old_at_ms: old.map(|old| old.scraped_at_ms),
             undercuts: Vec::new(),
             undercut_by: Vec::new(),
@@ -183,6 +187,13 @@ impl ChangedValues {
             correction: false,
             retired: false,
         }
+    }
+
+    /// Returns the stock after the change, also for a page that tells its stock only while the item is sold out.
+    pub fn implied_stock(&self) -> Option<Stock> {
+        // Another version of the reader may only have missed the words.
+        let is_restocked = self.no_longer_sold_out && !self.reading_changed && !self.correction;
+        self.stock.or(is_restocked.then_some(Stock::InStock))
     }
 
     /// Returns whether the title, the address or a field has changed.
@@ -214,6 +225,14 @@ impl Change {
         let fall = self.values.price_change().unwrap_or_default().min(0);
         fall.saturating_mul(2).saturating_sub((self.kind == ChangeKind::Back || has_arrived).into())
     }
+}
+
+/// Returns whether a page has dropped its "Sold out". Declared data that lose their stock tell nothing.
+fn is_no_longer_sold_out(old: &Item, new: &Item) -> bool {
+    old.source("availability") == Some(Source::Page)
+        && Stock::from_item(old) == Some(Stock::OutOfStock)
+        && Stock::from_item(new).is_none()
+        && new.price().is_some()
 }
 
 /// Returns whether two values differ at most in how a number is written. PostgreSQL rewrites the numbers that it stores.

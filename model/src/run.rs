@@ -7,7 +7,7 @@ mod site;
 
 use serde::{Deserialize, Serialize};
 
-use self::product::ProductResult;
+use self::product::{Failure, ProblemCause, ProductResult};
 pub use self::site::{Condition, SiteRuns};
 
 /// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
@@ -91,6 +91,16 @@ pub struct UnreadItem {
 }
 
 impl RunResult {
+    /// Returns why the run has not read its tracked product. Scrapers of release 0.2.1, and runs that could not start, have
+    /// only findings.
+    pub(crate) fn product_failure(&self) -> Option<Failure> {
+        if let Some(product) = &self.product {
+            return product.failure.clone();
+        }
+        let finding = self.findings.iter().find(|finding| finding.broken)?;
+        Some(Failure::new(ProblemCause::Failed, &finding.text))
+    }
+
     /// Returns whether the site cannot be read as it is configured.
     pub fn is_broken(&self) -> bool {
         self.findings.iter().any(|finding| finding.broken)

@@ -146,10 +146,15 @@ impl Schedule {
         let is_free = |site: &String| self.holder(site).is_none_or(|it| it == id || self.is_silent(it, now_ms));
         let own: Vec<_> = self.sites.values().filter(is_own).map(|it| it.site.id.clone()).filter(is_free).collect();
         for site in own {
-            self.change(&site, |schedule| {
-                schedule.due_at_ms = Some(schedule.due_at_ms.map_or(now_ms, |at_ms| at_ms.min(now_ms)));
-            });
+            self.make_due(&site, now_ms);
         }
+    }
+
+    /// Makes the site with this id due now. A run that is in progress serves that.
+    pub fn make_due(&mut self, site: &str, now_ms: i64) {
+        self.change(site, |schedule| {
+            schedule.due_at_ms = Some(schedule.due_at_ms.map_or(now_ms, |at_ms| at_ms.min(now_ms)));
+        });
     }
 
     /// Returns how far the run of a site has come, by the last poll of its scraper.

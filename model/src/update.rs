@@ -7,7 +7,7 @@ use std::{
 };
 
 use crate::{
-    alert::{Channel, Event, Examined, Limit, Rule, Rules, Watch},
+    alert::{Channel, Event, Examined, Limit, Rule, Rules, Scope, Watch},
     change::{
         Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
@@ -90,7 +90,7 @@ impl Raised {
             digest: rule.digest,
             events,
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
-            product: (rule.is_product_alert && rule.channel.webhook.is_none()).then(|| change.site.clone()),
+            product: (rule.is_product_alert() && rule.channel.webhook.is_none()).then(|| change.site.clone()),
             target: rule.target.clone(),
             offer_change: None,
         }
@@ -105,8 +105,8 @@ impl<'a> Update<'a> {
         for watch in watches {
             // A watch that waits with the alert of its product becomes one alert with it.
             let site = states.get(&watch.item_id).map(|state| &state.item.site);
-            let is_product_alert = site.is_some_and(|site| rules.product_alert(site).is_some());
-            by_item.entry(watch.item_id.clone()).or_default().push(Rule { is_product_alert, ..Rule::from(watch) });
+            let scope = site.and_then(|site| rules.product_alert(site)).map_or(Scope::Items, |_| Scope::Variants);
+            by_item.entry(watch.item_id.clone()).or_default().push(Rule { scope, ..Rule::from(watch) });
         }
         Self {
             states,
@@ -254,7 +254,7 @@ impl<'a> Update<'a> {
         self.last_id += 1;
         let mut change = Change { id: self.last_id, ..change };
         if let Some(ItemState { item, .. }) = self.states.get(&change.item_id) {
-            self.offers.compare(item, &mut change);
+            self.offers.compare(item, &mut change, self.rules);
             if change.values.correction || (change.kind == ChangeKind::Gone && change.values.retired) {
                 return self.changes.push(change);
             }

@@ -5,19 +5,28 @@
 //! - `site`: the settings of a product. `identity`: whether a page still shows it. `target`: reads a typed target.
 //! - `strangers`: other products that an earlier release has stored in its place.
 //! - `renumbering`: finds a chosen variant under a new SKU.
+//! - `facts`: the inputs of a check. `check_log`: which changes each check has brought. `failing`: failed checks.
 //! - `offer`: which variant counts. `history`: the prices that the product has had.
-//! - `product`: what is stored about it. `problem`: its problems in words.
-//! - `check`: what a check changes, and which alert it raises. `outage`: which failures are worth a notice.
+//! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
+//! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
+//! - `check`: the steps of a check. `outage`: which failures are worth a notice.
 //! - `view`: its health, and its form in the API. `selection`: the filters and the order of the list.
 
+mod alert;
 mod check;
+mod check_log;
+mod facts;
+mod failing;
 mod history;
 mod identity;
+mod lost_checks;
 mod offer;
 mod outage;
 mod problem;
 mod product;
+mod recognition;
 mod renumbering;
+mod replay;
 mod selection;
 mod site;
 mod strangers;
@@ -27,7 +36,7 @@ mod tests;
 mod view;
 
 pub use self::{
-    check::Check,
+    facts::{Check, StoredFacts},
     history::{History, PriceRange, PriceStep, StepKind},
     identity::Identity,
     offer::ProductOffer,

@@ -126,7 +126,7 @@ pub struct Running {
 pub struct Ended {
     /// The run.
     pub run: Running,
-    /// Whether it was stopped before its end. The site is still due then.
+    /// Whether the run was stopped, or is a check whose result the queue has not taken. The site is still due then.
     pub was_stopped: bool,
     /// [`Grant::wanted_at_ms`]; none for a run that began while no leader answered.
     pub wanted_at_ms: Option<i64>,

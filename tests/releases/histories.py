@@ -19,6 +19,10 @@ def page(price: int, stock: str | None = "InStock", currency: str = "EUR", **pro
     return html({"@type": "Product", "name": "Hand grinder", "offers": offer(price, stock, currency), **product})
 
 
+def in_words(stock: str) -> str:
+    return f"<h1>Hand grinder</h1><p class=price>100.00 EUR</p>{stock}"
+
+
 def sizes(small: int, large: int, stock_of_small: str = "InStock", series: str = "R") -> str:
     offers = {"small": offer(small, stock_of_small), "large": offer(large)}
     variants = [
@@ -46,6 +50,7 @@ PRODUCTS: dict[str, list[str | int]] = {
     "cheap-at-once": [page(80), page(85), page(82), page(79)],
     "sold-out": [page(100), page(80, "OutOfStock"), page(80), page(80, "PreOrder"), page(80)],
     "stock-unknown": [page(100, "OutOfStock"), page(100, None), page(100)],
+    "sold-out-in-words": [in_words("<p class=stock>Sold out</p>"), in_words("<button>Add to cart</button>")],
     "other-currency": [page(100), page(80, currency="USD"), page(85)],
     "outage": [page(100), 403, 403, page(85)],
     "deleted": [page(100), 404, 404, page(85)],

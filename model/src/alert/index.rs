@@ -1,6 +1,6 @@
 //! Finds the few rules that may choose an item, so that a change is not checked against all.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use aho_corasick::AhoCorasick;
 use serde_json::Value;
@@ -22,12 +22,19 @@ pub struct Rules {
     by_value: HashMap<String, HashMap<String, Places>>,
     by_site: HashMap<String, Places>,
     others: Places,
+    /// The sites that `cheaper_than` names.
+    rivals: HashSet<String>,
 }
 
 impl Rules {
     /// Returns the alert of the tracked product with this name, unless it is paused.
     pub fn product_alert(&self, site: &str) -> Option<&Rule> {
-        self.by_site.get(site)?.iter().filter_map(|place| self.all.get(*place)).find(|rule| rule.is_product_alert)
+        self.by_site.get(site)?.iter().filter_map(|place| self.all.get(*place)).find(|rule| rule.is_product_alert())
+    }
+
+    /// Returns whether the `cheaper_than` of a rule names this site.
+    pub(crate) fn compare_with(&self, site: &str) -> bool {
+        self.rivals.contains(site)
     }
 
     /// Returns all rules that [choose](Rule::chooses) an item of their site, and possibly others, in their order. `text`
@@ -69,6 +76,7 @@ impl FromIterator<Rule> for Rules {
                 (None, None, None) => &mut index.others,
             };
             places.push(place);
+            index.rivals.extend(rule.cheaper_than.clone());
         }
         let (words, by_word): (Vec<_>, Vec<_>) = by_word.into_iter().unzip();
         match AhoCorasick::new(&words) {

@@ -11,12 +11,12 @@ const RECOVERY_PERCENT: i64 = 1;
 const RECOVERY_MIN: i64 = 20_000;
 
 /// Returns whether a price crosses the target, or is the lowest since it has.
-pub(crate) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
+pub(super) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
     price < target && is_lowest_since(price, target, earlier)
 }
 
 /// Returns whether a price has fallen, and is not flapping.
-pub(crate) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
+pub(super) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
     let recovery = (price / 100 * RECOVERY_PERCENT).max(RECOVERY_MIN);
     !earlier.is_empty() && is_lowest_since(price, price.saturating_add(recovery), earlier)
 }

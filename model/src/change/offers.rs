@@ -1,4 +1,4 @@
-//! The offers of several sites for one product, and how a change moves an item among them.
+//! The offers of several shops for one product, and how a change moves an item among them.
 
 use std::{
     cmp::Ordering,
@@ -10,6 +10,7 @@ use super::{
     product::{Marks, Matching, Numbers},
 };
 use crate::{
+    alert::Rules,
     item::{Item, Money},
     listing::sources::{SourceRole, Sources, Staleness},
 };
@@ -26,6 +27,8 @@ pub struct Offers {
     joined: HashMap<String, String>,
     /// Ids of the offers that undercut nobody.
     non_competing: HashSet<String>,
+    /// The shop or feed of each offer, by the id of its item.
+    sellers: HashMap<String, String>,
 }
 
 /// A present item that may match another.
@@ -75,6 +78,9 @@ impl Offers {
         let non_competing = stored.iter().chain(coming).filter(|it| !(it.is_of_competitor(sources) && is_current(it)));
         let non_competing = non_competing.map(|it| it.item_id.clone()).collect();
 
+        let seller = |it: &Candidate| (it.item_id.clone(), sources.of_offer(&it.site, &it.shop).to_owned());
+        let sellers = stored.iter().chain(coming).map(seller).collect();
+
         let matching: Matching = stored.iter().chain(coming).map(Candidate::marks).collect();
         let mut by_product: HashMap<_, _> =
             coming.iter().map(|it| (matching.product(it.marks()), Vec::new())).collect();
@@ -83,11 +89,11 @@ impl Offers {
             let Candidate { item_id, site, price, .. } = candidate;
             by_product.entry(product).or_default().extend(price.map(|price| Offer { site, item_id, price }));
         }
-        Self { by_product, matching, joined, non_competing }
+        Self { by_product, matching, joined, non_competing, sellers }
     }
 
-    /// Notes in a change which offers of other sites it passes, and takes its price. `item` is the state after it.
-    pub(crate) fn compare(&mut self, item: &Item, change: &mut Change) {
+    /// Notes in a change which offers of other shops it passes, and takes its price. `item` is the state after it.
+    pub(crate) fn compare(&mut self, item: &Item, change: &mut Change, rules: &Rules) {
         if self.by_product.is_empty() {
             return;
         }
@@ -97,7 +103,13 @@ impl Offers {
         let before = offers.iter().position(|offer| offer.item_id == item.id).map(|place| offers.remove(place).price);
         let Some(price) = values.price.clone().filter(|_| change.kind != ChangeKind::Gone) else { return };
         let competes = |item_id: &str| !self.non_competing.contains(item_id);
-        for other in offers.iter().filter(|other| other.site != item.site) {
+        // Two sites of one host may be two sellers, as on a marketplace. A rule says so by naming one of them.
+        let is_rival = |other: &&Offer| {
+            self.sellers.get(&other.item_id) != self.sellers.get(&item.id)
+                || rules.compare_with(&other.site)
+                || rules.compare_with(&item.site)
+        };
+        for other in offers.iter().filter(|other| other.site != item.site).filter(is_rival) {
             let order = price.compare(&other.price);
             match order.filter(|_| order != before.as_ref().and_then(|before| before.compare(&other.price))) {
                 Some(Ordering::Less) if competes(&item.id) => values.undercuts.push(other.clone()),

@@ -220,7 +220,7 @@ impl ItemState {
             self.notes.price_change = values.price_change();
         }
         let price = values.old_price.clone().filter(|_| values.price.is_none());
-        let stock = values.old_stock.filter(|_| values.stock.is_none());
+        let stock = values.old_stock.filter(|_| values.implied_stock().is_none());
         self.notes.last_known = Some(LastKnown { price, stock }).filter(|last| *last != LastKnown::default());
     }
 

@@ -1,21 +1,16 @@
 //! The prices of a tracked product over time, whichever variant or address has had them.
 
-use std::collections::{BTreeMap, HashSet};
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::offer::ProductOffer;
-use crate::{
-    change::{Change, ChangeKind},
-    item::Money,
+use super::{
+    check_log::{Effect, LoggedCheck},
+    offer::ProductOffer,
 };
+use crate::{alert::PriceMove, item::Money};
 
 /// Most steps that are kept. The oldest go first, but the lowest price stays.
 const STEPS_MAX: usize = 1000;
-
-/// Changes of different variants within this time come from one check.
-const CHECK_TIME_MAX_MS: u64 = 60_000;
 
 /// The time for which the usual price is told.
 const RECENT_MS: i64 = 90 * 24 * 3_600_000;
@@ -27,17 +22,19 @@ pub struct History {
     /// The oldest first.
     pub steps: Vec<PriceStep>,
     /// Number of the steps that had ended when the target was set.
-    before_target: usize,
+    pub(super) before_target: usize,
+    /// For the latest steps, the id of the last change that each rests on. The steps of release 0.2.2 have none.
+    change_ids: Vec<i64>,
 }
 
 /// From this time on, the product had this price.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PriceStep {
-    /// When it was found.
+    /// When the price was found.
     pub at_ms: i64,
     /// Null while the product is gone, or shows no price.
     pub price: Option<Money>,
-    /// Whether it could be bought.
+    /// Whether the product could be bought.
     pub kind: StepKind,
 }
 
@@ -45,11 +42,11 @@ pub struct PriceStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StepKind {
-    /// It could.
+    /// The product could be bought.
     Offered,
-    /// It was sold out.
+    /// The product was sold out.
     SoldOut,
-    /// The shop did not list it.
+    /// The shop did not list the product.
     Gone,
 }
 
@@ -66,7 +63,7 @@ pub struct PriceRange {
 
 impl PriceStep {
     /// Returns the step of an offer. Without one, the product is gone.
-    pub(super) fn new(offer: Option<&ProductOffer>, at_ms: i64) -> Self {
+    fn new(offer: Option<&ProductOffer>, at_ms: i64) -> Self {
         let kind = match offer {
             Some(offer) if offer.is_sold_out => StepKind::SoldOut,
             Some(_) => StepKind::Offered,
@@ -86,32 +83,32 @@ impl PriceStep {
 }
 
 impl History {
-    /// Derives the history from the changes of the product's items, the oldest first.
-    pub(super) fn replay(changes: &[Change], variant: Option<&str>) -> Self {
-        let mut history = Self::default();
-        let mut offers = BTreeMap::new();
-        for check in checks(changes) {
-            for change in check {
-                match change.kind {
-                    ChangeKind::Gone => offers.remove(&change.item_id),
-                    _ => offers.insert(&change.item_id, ProductOffer::from_change(change)),
-                };
-            }
-            let Some(last) = check.last() else { continue };
-            let offer = ProductOffer::choose(offers.values().cloned(), variant);
-            let step = PriceStep::new(offer.as_ref(), last.at_ms);
-            if check.iter().any(Change::corrects_price) {
-                history.correct(step);
-            } else if offer.is_some() || !(last.values.retired || history.steps.is_empty()) {
-                history.push(step);
-            }
+    /// Gives the offer after a check its effect. Without an offer, the product is gone.
+    pub(super) fn apply(&mut self, offer: Option<&ProductOffer>, check: LoggedCheck) {
+        let step = PriceStep::new(offer, check.at_ms);
+        match check.effect {
+            Effect::Nothing => return,
+            Effect::Corrects => self.remove_misread(&step),
+            Effect::Adds => {}
         }
-        history.restart_target();
-        history
+        if offer.is_some() || !self.steps.is_empty() {
+            self.push(step, check.last_change_id);
+        }
+    }
+
+    /// Returns the number of the steps that rest on no later change than this one.
+    pub(super) fn len_up_to(&self, change_id: i64) -> usize {
+        self.steps.len().saturating_sub(self.change_ids.iter().filter(|id| **id > change_id).count())
+    }
+
+    /// Removes the steps that rest on later changes than this one.
+    pub(super) fn truncate_after(&mut self, change_id: i64) {
+        self.steps.truncate(self.len_up_to(change_id));
+        self.change_ids.retain(|id| *id <= change_id);
     }
 
     /// Adds a step, unless it repeats the last one.
-    pub(super) fn push(&mut self, step: PriceStep) {
+    fn push(&mut self, step: PriceStep, change_id: i64) {
         if self.steps.last().is_some_and(|last| last.kind == step.kind && last.has_price(step.price.as_ref())) {
             return;
         }
@@ -120,21 +117,26 @@ impl History {
             earlier.at_ms = step.at_ms;
         }
         self.steps.push(step);
+        self.change_ids.push(change_id);
 
         if self.steps.len() > STEPS_MAX {
             let is_first_lowest = self.steps.first().is_some_and(|first| first.has_price(self.lowest()));
             self.steps.remove(usize::from(is_first_lowest));
+            if self.change_ids.len() > STEPS_MAX {
+                self.change_ids.remove(usize::from(is_first_lowest));
+            }
             self.before_target = self.before_target.saturating_sub(1);
         }
     }
 
-    /// Adds a step in the place of the latest price, which was misread.
-    pub(super) fn correct(&mut self, step: PriceStep) {
+    /// Removes the latest price, unless the correcting `step` confirms it.
+    fn remove_misread(&mut self, step: &PriceStep) {
         if let Some(misread) = self.price().cloned().filter(|price| !step.has_price(Some(price))) {
-            while self.steps.pop_if(|last| last.price.is_none() || last.has_price(Some(&misread))).is_some() {}
+            while self.steps.pop_if(|last| last.price.is_none() || last.has_price(Some(&misread))).is_some() {
+                self.change_ids.pop();
+            }
             self.before_target = self.before_target.min(self.steps.len());
         }
-        self.push(step);
     }
 
     /// Notes that the target is new, so that no earlier price counts as reported.
@@ -142,14 +144,12 @@ impl History {
         self.before_target = self.steps.len().saturating_sub(1);
     }
 
-    /// Returns the amounts for which the product could be bought, the latest first.
-    pub(super) fn amounts(&self, currency: &str) -> Vec<i64> {
-        amounts(&self.steps, currency)
-    }
-
-    /// Returns those of the [`History::amounts`] that the present target has seen.
-    pub(super) fn amounts_since_target(&self, currency: &str) -> Vec<i64> {
-        amounts(self.steps.get(self.before_target..).unwrap_or_default(), currency)
+    /// Compares the next price with those for which the product could be bought.
+    pub(super) fn move_to(&self, price: &Money) -> PriceMove {
+        let currency = &price.currency;
+        let seen_by_target = amounts(self.steps.get(self.before_target..).unwrap_or_default(), currency).len();
+        PriceMove::new(self.last_offered(currency), Some(price))
+            .with_history(amounts(&self.steps, currency), seen_by_target)
     }
 
     /// Returns the steps without a last one that says that the product is gone.
@@ -207,17 +207,4 @@ impl History {
 
 fn amounts(steps: &[PriceStep], currency: &str) -> Vec<i64> {
     steps.iter().rev().filter_map(|step| step.offered_in(currency)?.micros()).collect()
-}
-
-/// Splits changes into those of each check. A check changes each item once.
-fn checks(changes: &[Change]) -> impl Iterator<Item = &[Change]> {
-    let mut changed = HashSet::new();
-    changes.chunk_by(move |change, next| {
-        changed.insert(change.item_id.clone());
-        let is_same_check = !changed.contains(&next.item_id) && change.at_ms.abs_diff(next.at_ms) <= CHECK_TIME_MAX_MS;
-        if !is_same_check {
-            changed.clear();
-        }
-        is_same_check
-    })
 }

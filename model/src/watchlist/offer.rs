@@ -1,15 +1,15 @@
 //! Chooses the variant whose price is that of the product.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::identity::words;
 use crate::{
-    change::Change,
+    change::{Change, ChangeKind},
     item::{Item, Money},
-    stock::Stock,
+    stock::{self, Stock},
 };
 
 /// Price and stock of one variant.
@@ -17,12 +17,52 @@ use crate::{
 pub struct ProductOffer {
     /// Id of its item.
     pub item_id: String,
-    /// Many shops show none while it is sold out.
+    /// The price. Many shops show none while a variant is sold out.
     pub price: Option<Money>,
-    /// None if the page does not tell it.
+    /// The stock, if the page tells it.
     pub stock: Option<Stock>,
     /// Whether it certainly cannot be bought. A doubted stock must not silence an alert.
     pub is_sold_out: bool,
+}
+
+/// The offers of all variants at one time, by the ids of their items.
+pub(super) struct VariantOffers(BTreeMap<String, ProductOffer>);
+
+impl VariantOffers {
+    /// Returns the offers before the latest `changes`, which have led to the present `items`.
+    pub(super) fn before(changes: &[Change], items: &[Item]) -> Self {
+        let mut offers: BTreeMap<_, _> =
+            items.iter().map(|item| (item.id.clone(), ProductOffer::from_item(item))).collect();
+        for change in changes.iter().rev() {
+            match change.kind {
+                ChangeKind::New | ChangeKind::Back => offers.remove(&change.item_id),
+                ChangeKind::Changed | ChangeKind::Gone => {
+                    offers.insert(change.item_id.clone(), ProductOffer::before(change))
+                }
+            };
+        }
+        Self(offers)
+    }
+
+    pub(super) fn apply(&mut self, changes: &[Change]) {
+        for change in changes {
+            match change.kind {
+                ChangeKind::Gone => self.0.remove(&change.item_id),
+                _ => self.0.insert(change.item_id.clone(), ProductOffer::after(change)),
+            };
+        }
+    }
+
+    /// Removes the offers whose next change is their end.
+    pub(super) fn remove_leaving(&mut self, changes: &[Change]) {
+        let next = |id: &str| changes.iter().find(|change| change.item_id == id).map(|change| change.kind);
+        self.0.retain(|id, _| next(id) != Some(ChangeKind::Gone));
+    }
+
+    /// See [`ProductOffer::choose`].
+    pub(super) fn choose(&self, variant: Option<&str>) -> Option<ProductOffer> {
+        ProductOffer::choose(self.0.values().cloned(), variant)
+    }
 }
 
 impl ProductOffer {
@@ -32,9 +72,28 @@ impl ProductOffer {
         Self { item_id: item.id.clone(), price: item.price().map(|(_, price)| price), stock, is_sold_out }
     }
 
-    pub(super) fn from_change(Change { item_id, values, .. }: &Change) -> Self {
-        let is_sold_out = values.stock == Some(Stock::OutOfStock) && !values.doubts.contains_key("availability");
-        Self { item_id: item_id.clone(), price: values.price.clone(), stock: values.stock, is_sold_out }
+    pub(super) fn after(change: &Change) -> Self {
+        Self::at(change, change.values.price.clone(), change.values.stock)
+    }
+
+    /// Returns what the item has shown before a change. `old_price` and `old_stock` alone may be older than that.
+    fn before(change: &Change) -> Self {
+        let values = &change.values;
+        let had_price = values.fields.get("price").map_or(values.price.is_some(), |field| field.old.is_some());
+        let has_stock = values.stock.is_some() || change.kind == ChangeKind::Gone;
+        let stock_field = stock::FIELDS.iter().find_map(|name| values.fields.get(*name));
+        let had_stock = stock_field.map_or(has_stock, |field| field.old.is_some());
+        Self::at(change, values.old_price.clone().filter(|_| had_price), values.old_stock.filter(|_| had_stock))
+    }
+
+    fn at(change: &Change, price: Option<Money>, stock: Option<Stock>) -> Self {
+        let is_sold_out = stock == Some(Stock::OutOfStock) && !change.values.doubts.contains_key("availability");
+        Self { item_id: change.item_id.clone(), price, stock, is_sold_out }
+    }
+
+    /// Returns whether the price is missing without the excuse that the variant is sold out.
+    pub(super) fn lacks_price(&self) -> bool {
+        self.price.is_none() && self.stock != Some(Stock::OutOfStock)
     }
 
     /// Returns the offer of `variant`. Without one, it is the cheapest that is in stock, or else the cheapest.

@@ -1,8 +1,9 @@
 //! Decides which problems of tracked products are worth a notice. An outage of a shop is one notice, and so is its end.
 
 use super::{
+    failing::Failing,
     problem::ProductProblem,
-    product::{Failing, Product, ProductSummary},
+    product::{Product, ProductSummary},
 };
 use crate::{item::Money, run::product::ProblemCause};
 

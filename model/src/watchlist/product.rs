@@ -6,16 +6,18 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    history::{History, PriceStep},
+    check_log::{CheckLog, LoggedCheck},
+    failing::Failing,
+    history::History,
     identity::Identity,
     offer::ProductOffer,
     site::TrackedSite,
 };
 use crate::{
-    change::{Change, product},
+    change::product,
     gtin,
     item::{Item, Money},
-    run::product::{Failure, ProblemCause, SettingsHashes},
+    run::product::{ProblemCause, SettingsHashes},
     text::fnv,
 };
 
@@ -26,7 +28,7 @@ pub struct Product {
     pub own_title: Option<String>,
     /// What the watchlist shows.
     pub summary: ProductSummary,
-    /// Its prices.
+    /// The prices that the product has had. See [`Product::rebuild`].
     pub history: History,
     /// What the next check is compared with.
     pub baseline: ProductBaseline,
@@ -66,20 +68,6 @@ pub struct ProductSummary {
     pub(super) failing: Option<Failing>,
 }
 
-/// The checks that have failed since the last good one.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Failing {
-    /// That of the latest check.
-    pub(super) failure: Failure,
-    pub(super) last_good_at_ms: Option<i64>,
-    pub(super) is_repeated: bool,
-    pub(super) is_gone: bool,
-    /// Time of the notice that has told of it. The products of one outage share it.
-    pub(super) reported_at_ms: Option<i64>,
-    /// Whether the recipients of this product have had that notice, too.
-    pub(super) is_told: bool,
-}
-
 /// What the next check of a product is compared with.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -89,8 +77,9 @@ pub struct ProductBaseline {
     pub(super) settings: Option<SettingsHashes>,
     /// The changes up to this id are those of a predecessor.
     pub(super) predecessor_change_id: i64,
-    /// The changes up to this id are in the history.
+    /// The last change before the end of the last check that has read the product, or found it gone.
     pub(super) last_change_id: i64,
+    pub(super) log: Option<CheckLog>,
     /// Whether the user or the address has settled the variant.
     pub(super) is_variant_settled: bool,
     pub(super) target: Option<Money>,
@@ -114,23 +103,6 @@ pub struct ExpectedProduct {
 }
 
 impl Product {
-    /// Returns the product of a site that may have been read before. `changes` come the oldest first.
-    pub fn from_history(site: &TrackedSite, items: &[Item], changes: &[Change]) -> Self {
-        let mut product = Self::default();
-        if !items.is_empty() {
-            product.baseline.identity = Some(Identity::from_items(items));
-            product.baseline.settings = Some(site.hashes);
-        }
-        product.replay(items, changes);
-        if let Some(last) = changes.last().filter(|last| items.is_empty() && !last.values.retired) {
-            product.baseline.identity = Some(Identity::from_title(&last.values.title, &last.values.url));
-            product.baseline.settings = Some(site.hashes);
-            product.summary.title.clone_from(&last.values.title);
-            product.summarize(ProductOffer::from_change(last), items);
-        }
-        product
-    }
-
     /// Returns what the next check should find.
     pub fn expected(&self, site: &TrackedSite) -> ExpectedProduct {
         let before = self.baseline.settings.filter(|before| before.address == site.hashes.address);
@@ -157,17 +129,8 @@ impl Product {
         self.baseline.picture_source = None;
         self.summary.picture = None;
         if let Some(failing) = &mut self.summary.failing {
-            failing.reported_at_ms = None;
-            failing.is_told = false;
+            failing.leave_outage();
         }
-    }
-
-    /// Follows another variant, or any. `changes` are all since [`Product::first_change_id`], the oldest first.
-    pub fn choose_variant(&mut self, variant: Option<String>, items: &[Item], changes: &[Change]) {
-        self.baseline.is_variant_settled = true;
-        self.summary.variant = variant;
-        self.summary.failing.take_if(|failing| failing.failure.cause == ProblemCause::VariantGone);
-        self.replay(items, changes);
     }
 
     /// Notes where the picture was sought, and whether it is stored.
@@ -183,7 +146,7 @@ impl Product {
         self.baseline.predecessor_change_id
     }
 
-    /// Returns the id after which no check has seen the changes of its site.
+    /// Returns the id after which the next check needs the changes of its site.
     pub fn last_change_id(&self) -> i64 {
         self.baseline.last_change_id
     }
@@ -219,14 +182,20 @@ impl Product {
         summary.offer = Some(ProductOffer { price: history.price().cloned(), ..offer });
     }
 
-    fn replay(&mut self, items: &[Item], changes: &[Change]) {
-        self.history = History::replay(changes, self.summary.variant.as_deref());
-        self.baseline.last_change_id = changes.last().map_or(self.baseline.last_change_id, |change| change.id);
-        // Retention may have deleted the changes.
-        if let Some(offer) = self.offer_among(items) {
-            let at_ms = items.iter().map(|item| item.scraped_at_ms).max().unwrap_or_default();
-            self.history.push(PriceStep::new(Some(&offer), at_ms));
-            self.summarize(offer, items);
+    /// Returns the log of the checks. For a product of release 0.2.2, the log begins after the stored history.
+    pub(super) fn log(&mut self) -> &mut CheckLog {
+        self.baseline.log.get_or_insert_with(|| CheckLog::after(self.baseline.last_change_id))
+    }
+
+    /// Adds a check to the history and to the log.
+    pub(super) fn record(&mut self, offer: Option<&ProductOffer>, check: LoggedCheck) {
+        let last_step = self.history.steps.last().cloned();
+        self.history.apply(offer, check);
+        if check.last_change_id > self.log().end() {
+            self.log().push(check);
+        } else if self.history.steps.last() != last_step.as_ref() {
+            // A doubt that comes or goes can make a step, but is no change.
+            self.log().keep_history();
         }
     }
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    alert::{Event, Limit, Rule},
+    alert::{Event, Limit, Rule, Scope},
     change::{Change, ChangeKind, ChangedValues},
     item::{Item, Money},
     run::{
@@ -39,7 +39,7 @@ struct Tracked {
 
 impl Tracked {
     fn with(rule: Rule) -> Self {
-        Self { rule: Rule { is_product_alert: true, per_product: true, ..rule }, ..Self::default() }
+        Self { rule: Rule { scope: Scope::Product, ..rule }, ..Self::default() }
     }
 
     fn with_target(target: &str) -> Self {
@@ -48,6 +48,40 @@ impl Tracked {
 
     /// Checks a page with a price for each variant. `!` marks one that is sold out.
     fn sees(&mut self, page: &str) -> Vec<Event> {
+        self.store_page(page);
+        self.check(&self.result(None))
+    }
+
+    /// Stores the items of a check whose result is lost.
+    fn loses(&mut self, page: &str) {
+        self.store_page(page);
+        self.now_ms += DAY_MS;
+    }
+
+    fn facts(&self, deleted_change_id: i64) -> StoredFacts {
+        let changes = self.changes.iter().filter(|change| change.id > deleted_change_id).cloned().collect();
+        StoredFacts { items: self.items.clone(), changes, deleted_change_id }
+    }
+
+    fn prices(&self) -> Vec<&str> {
+        self.product
+            .history
+            .steps
+            .iter()
+            .map(|step| step.price.as_ref().map_or("gone", |it| it.amount.trim_end_matches(".00")))
+            .collect()
+    }
+
+    /// Requires the same product from a rebuild, however many changes retention has deleted.
+    fn assert_rebuilds(&self) {
+        for deleted_change_id in 0..=self.changes.last().unwrap().id {
+            let mut rebuilt = self.product.clone();
+            rebuilt.rebuild(&self.facts(deleted_change_id));
+            assert_eq!(rebuilt, self.product, "without the changes up to {deleted_change_id}");
+        }
+    }
+
+    fn store_page(&mut self, page: &str) {
         let variant = |(id, price): (usize, &str)| {
             let stock = u8::from(!price.starts_with('!'));
             let fields =
@@ -55,7 +89,6 @@ impl Tracked {
             item(&id.to_string(), "u", "Rug", &fields)
         };
         self.store(page.split(' ').enumerate().map(variant).collect());
-        self.check(&self.result(None))
     }
 
     fn fails(&mut self, cause: ProblemCause) -> Vec<Event> {
@@ -71,7 +104,10 @@ impl Tracked {
     }
 
     fn store(&mut self, items: Vec<Item>) {
-        let changed = items.iter().filter(|item| !self.items.contains(item)).map(|item| (ChangeKind::Changed, item));
+        let kind = |item: &Item| {
+            if self.items.iter().any(|old| old.id == item.id) { ChangeKind::Changed } else { ChangeKind::New }
+        };
+        let changed = items.iter().filter(|item| !self.items.contains(item)).map(|item| (kind(item), item));
         for (kind, item) in changed.chain(self.items.iter().skip(items.len()).map(|item| (ChangeKind::Gone, item))) {
             let values = ChangedValues::between(self.items.iter().find(|old| old.id == item.id), item);
             self.changes.push(Change {
@@ -97,6 +133,7 @@ impl Tracked {
         let changes = &self.changes[usize::try_from(self.product.last_change_id()).unwrap()..];
         let check = Check {
             site: &self.site,
+            started_at_ms: self.now_ms + DAY_MS,
             result,
             previous_at_ms: Some(self.now_ms),
             items: &self.items,
@@ -104,9 +141,9 @@ impl Tracked {
             rule: Some(&self.rule),
         };
         self.now_ms += DAY_MS;
-        let Some(alert) = self.product.check(&check) else { return Vec::new() };
-        self.offer_change = alert.offer_change;
-        alert.events
+        let alerts = self.product.check(&check);
+        self.offer_change = alerts.last().and_then(|alert| alert.offer_change.clone());
+        alerts.into_iter().flat_map(|alert| alert.events).collect()
     }
 
     fn view_at(&self, shop: &str, now_ms: i64) -> ProductView {
@@ -158,7 +195,7 @@ fn any_variant_is_the_cheapest_in_stock() {
 fn a_chosen_variant_has_its_own_history_and_may_be_gone() {
     let mut rug = Tracked::with_target("€90");
     rug.reported(&["€50 €95", "€50 €100"]);
-    rug.product.choose_variant(Some("1".into()), &rug.items, &rug.changes);
+    rug.product.choose_variant(Some("1".into()), &rug.facts(0));
     assert_eq!(rug.view().lowest, Some(money("€95")));
     assert_eq!(rug.sees("€40 €100"), []);
     assert_eq!(rug.sees("€40"), [Event::Gone]);
@@ -183,9 +220,66 @@ fn a_correction_is_neither_an_alert_nor_the_lowest_price() {
         rug.is_correction = true;
         assert_eq!(rug.sees(right), []);
         assert_eq!((rug.view().lowest, rug.view().old_price), (Some(money(right)), None));
-        let replayed = Product::from_history(&TrackedSite::default(), &rug.items, &rug.changes);
+        let replayed = Product::from_facts(&TrackedSite::default(), &rug.facts(0));
         assert_eq!(replayed.history.steps, rug.product.history.steps);
     }
+}
+
+#[test]
+fn a_lost_check_is_told_once_although_the_next_one_fails() {
+    let mut rug = Tracked::with_target("€90");
+    rug.sees("€100");
+    rug.loses("€80");
+    assert_eq!(rug.fails(ProblemCause::Blocked), [Event::Target]);
+    assert_eq!(rug.sees("€80"), []);
+    assert_eq!(rug.prices(), ["100", "80"]);
+    rug.assert_rebuilds();
+}
+
+#[test]
+fn a_lost_check_of_a_page_that_drops_its_sold_out_is_one_return() {
+    let mut rug = Tracked::with(Rule { events: vec![Event::BackInStock], ..Rule::default() });
+    let sold_out = json!({"availability": "out_of_stock", (Item::SOURCES): {"availability": "page"}});
+    rug.store(vec![item("0", "u", "Rug", &sold_out)]);
+    rug.check(&rug.result(None));
+
+    rug.store(vec![item("0", "u", "Rug", &json!({"price": money("€50")}))]);
+    rug.now_ms += DAY_MS;
+    assert_eq!(rug.check(&rug.result(None)), [Event::BackInStock]);
+}
+
+#[test]
+fn a_check_that_has_stored_only_some_variants_invents_no_price() {
+    let mut rug = Tracked::default();
+    rug.sees("€100 €110");
+    rug.loses("€120 €110");
+    rug.sees("€120 €130");
+    assert_eq!(rug.prices(), ["100", "120"]);
+    rug.assert_rebuilds();
+}
+
+#[test]
+fn a_rebuild_does_not_repeat_a_correction() {
+    let mut rug = Tracked::default();
+    rug.reported(&["€100", "€5"]);
+    rug.is_correction = true;
+    rug.sees("€95");
+    assert_eq!(rug.prices(), ["100", "95"]);
+    rug.assert_rebuilds();
+}
+
+#[test]
+fn a_history_of_release_0_2_2_stays_whole_without_its_changes() {
+    let mut rug = Tracked::with_target("€90");
+    rug.reported(&["€100", "€70", "€80"]);
+    rug.product.baseline.log = None;
+    rug.product.history =
+        serde_json::from_value(json!({"steps": rug.product.history.steps, "before_target": 0})).unwrap();
+
+    assert_eq!(rug.reported(&["€80", "€75", "€60"]), ["€60"]);
+    rug.product.choose_variant(Some("0".into()), &rug.facts(3));
+    assert_eq!(rug.prices(), ["100", "70", "80", "75", "60"]);
+    rug.assert_rebuilds();
 }
 
 #[test]
@@ -303,6 +397,9 @@ fn a_picked_price_in_doubt_is_a_problem_unless_the_page_confirms_it() {
         rug.store(vec![item("0", "u", "Rug", &fields)]);
         assert_eq!(rug.check(&rug.result(None)), []);
         assert_eq!((rug.view().health, rug.view().lowest), (health, Some(money("€100"))));
+        assert_eq!(rug.sees("€100"), []);
+        assert_eq!(rug.prices(), ["100"]);
+        rug.assert_rebuilds();
     }
 }
 

@@ -7,7 +7,7 @@ use serde::{
     de::{Error, SeqAccess, Visitor},
 };
 use symphony_model::{
-    alert::{Channel, Event, Limit, Rule},
+    alert::{Channel, Event, Limit, Rule, Scope},
     item::Money,
     text::fold,
 };
@@ -31,7 +31,7 @@ pub struct AlertSettings {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     any_fall: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    per_product: bool,
+    pub(crate) per_product: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     back_in_stock: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -78,8 +78,7 @@ impl AlertSettings {
             price_fell: self.price_fell.map(|fall| fall.0),
             target: self.target.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
             price_rose: self.price_rose.map(|rise| rise.0),
-            is_product_alert: false,
-            per_product: self.per_product,
+            scope: Scope::Items,
             cheaper_than: self.cheaper_than.clone(),
             changed: self.changed.clone(),
             events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),

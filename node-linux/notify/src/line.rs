@@ -126,7 +126,7 @@ impl fmt::Display for Line<'_> {
 
 /// Returns the new stock if it differs from the last known one.
 fn new_stock(values: &ChangedValues) -> Option<Stock> {
-    values.stock.filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
+    values.implied_stock().filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
 }
 
 fn price_move(old: &Money, new: &Money) -> String {

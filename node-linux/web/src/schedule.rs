@@ -128,6 +128,14 @@ impl Scheduler {
         Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))
     }
 
+    /// See [`Schedule::make_due`].
+    pub(crate) async fn make_due(&self, token: &Token, site: &str) -> Result<(), DatabaseError> {
+        let mut loaded = self.load(token, false).await?;
+        let now_ms = loaded.now_ms();
+        loaded.schedule.make_due(site, now_ms);
+        Ok(())
+    }
+
     /// Tells how far the runs of some sites have come. It does not wait long for a poll that is being stored.
     pub(crate) async fn add_progress(&self, sites: &mut [DefinitionView]) {
         if sites.iter().any(|site| site.running_since_ms.is_some())

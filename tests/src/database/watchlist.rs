@@ -5,14 +5,14 @@ use std::sync::Arc;
 use serde_json::json;
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
-    alert::{Limit, Rule, Rules, Watch},
+    alert::{Envelope, Event, Limit, Rule, Rules, Scope, Watch},
     run::{
         RunResult,
         product::{ProblemCause, ProductResult},
     },
     watchlist::{Health, ProductAlert, ProductView, TrackedSite},
 };
-use symphony_store::{ProductEdit, ProductRun, ProductSet, RunReport, Store};
+use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, RunReport, Store};
 
 use super::{
     alerts::{mails, rule, text},
@@ -21,6 +21,8 @@ use super::{
 };
 
 promises![
+    a_price_without_a_result_is_in_the_history_also_after_retention,
+    the_events_of_a_change_and_of_its_check_are_one_alert,
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
     a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
@@ -44,8 +46,7 @@ impl Tracked {
             TrackedSite::from_settings("shop", &json!({"start": ["https://a.example/1"], "products_only": true}))
                 .unwrap();
         let target = Limit::from_price(&"€90".parse().unwrap());
-        let alert =
-            Rule { site: Some("shop".into()), target, is_product_alert: true, per_product: true, ..rule("shop", &[]) };
+        let alert = Rule { site: Some("shop".into()), target, scope: Scope::Product, ..rule("shop", &[]) };
 
         let store: Store = database.clone().into();
         assert!(store.expected_products(&token, &[&site]).await.unwrap()[&site.name].identity.is_some());
@@ -54,7 +55,12 @@ impl Tracked {
 
     /// Stores the result of a run twice, and returns the mails that it causes.
     async fn check(&self, at_ms: i64, cause: Option<ProblemCause>) -> Vec<String> {
-        let Self { database, store, token, site, rules } = self;
+        self.end_run(at_ms, cause).await;
+        mails(&self.database, &self.token).await
+    }
+
+    async fn end_run(&self, at_ms: i64, cause: Option<ProblemCause>) {
+        let Self { store, token, site, rules, .. } = self;
         let product = ProductResult { settings: site.hashes, failure: cause.map(Into::into), named_variant: None };
         let result =
             &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
@@ -68,7 +74,6 @@ impl Tracked {
         for summary in store.due_summaries().await.unwrap() {
             store.close_summary(token, &summary, None).await.unwrap();
         }
-        mails(database, token).await
     }
 
     async fn view(&self, set: ProductSet<'_>) -> Option<ProductView> {
@@ -132,4 +137,38 @@ async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
 
     store.edit_products(token, &[(site, ProductEdit::DropWatches)]).await.unwrap();
     assert!(store.usual_watches().await.unwrap().is_empty());
+}
+
+async fn a_price_without_a_result_is_in_the_history_also_after_retention(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { store, token, site, rules, .. } = &tracked;
+    store.store_items(token, &[priced(11, "€80"), priced(21, "€100")], rules).await.unwrap();
+    assert_eq!(tracked.check(20, None).await, ["1"]);
+    let stored = store.product_histories(&["shop"]).await.unwrap();
+    assert_eq!(stored["shop"].steps.len(), 4);
+
+    for (before_ms, deleted) in [(0, 0), (i64::MAX, 4)] {
+        assert_eq!(store.delete_changes(token, before_ms).await.unwrap(), deleted);
+        store.edit_products(token, &[(site, ProductEdit::Variant(None))]).await.unwrap();
+        assert_eq!(store.product_histories(&["shop"]).await.unwrap(), stored);
+    }
+}
+
+async fn the_events_of_a_change_and_of_its_check_are_one_alert(url: String) {
+    let mut tracked = Tracked::open(&url).await;
+    let mut rule = tracked.rules.product_alert("shop").unwrap().clone();
+    rule.channel.webhook = Some("https://hook.example/".into());
+    tracked.rules = Rules::from_iter([Rule { price_fell: Some(1000), changed: vec!["price".into()], ..rule }]);
+
+    let Tracked { store, token, rules, .. } = &tracked;
+    store.store_items(token, &[priced(11, "€70")], rules).await.unwrap();
+    tracked.end_run(10, None).await;
+
+    let word = |_: &_, bundle| {
+        let Bundle::Webhook(alerts) = bundle else { panic!("{bundle:?}") };
+        let events: Vec<_> = alerts.into_iter().map(|alert| alert.events).collect();
+        assert_eq!(events, [[Event::Changed, Event::PriceFell, Event::Target]]);
+        (text(String::new()), Envelope::default())
+    };
+    assert_eq!(store.bundle_alerts(token, &store.due_channels().await.unwrap(), word).await.unwrap().len(), 1);
 }

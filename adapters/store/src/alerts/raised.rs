@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::new_low,
+    alert::{Event, new_low},
     change::{Change, ChangeQuery},
     update::Raised,
 };
@@ -15,6 +15,7 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, First};
 use crate::mails::channels;
+use crate::query::row;
 use crate::query::value::{self, batch_row};
 use crate::sites::runs;
 use crate::write::Write;
@@ -33,6 +34,10 @@ const INSERT: &str = "
         value ->> 3 AS events, value ->> 4 AS held_for, CAST(value ->> 5 AS BIGINT) AS due_at_ms,
         CAST(value ->> 6 AS BIGINT) AS rank, value ->> 7 AS offer_change
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
+
+const WAITING_EVENTS: &str = "SELECT events FROM alerts WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
+
+const SET_EVENTS: &str = "UPDATE alerts SET events = $3 WHERE channel_hash = $1 AND change_id = $2";
 
 batch_row! {
     struct NewAlert<'a> for INSERT {
@@ -75,6 +80,32 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
     if alerts.is_empty() {
         return Ok(());
     }
+    let rows = rows(write, alerts).await?;
+    write.session.run(INSERT, &[&value::rows(&rows)?]).await.map(drop)
+}
+
+/// Works like [`insert`] for changes that were stored earlier. An alert that waits for the same change and receiver gains
+/// the events: a product's rule raises `changed` with the change, and `target` only at the end of the check.
+pub(crate) async fn insert_or_merge(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
+    if alerts.is_empty() {
+        return Ok(());
+    }
+    for alert in rows(write, alerts).await? {
+        let waiting = write.session.run(WAITING_EVENTS, &[&alert.channel_hash, &alert.change_id]).await?;
+        let Some(mut events) = waiting.value::<Vec<Event>>()? else {
+            write.session.run(INSERT, &[&value::rows(&[alert])?]).await?;
+            continue;
+        };
+        let mut added: Vec<Event> = row::parse(&alert.events)?;
+        added.retain(|event| !events.contains(event));
+        events.extend(added);
+        write.session.run(SET_EVENTS, &[&alert.channel_hash, &alert.change_id, &value::json(&events)?]).await?;
+    }
+    Ok(())
+}
+
+/// Returns a row for each alert and receiver.
+async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
     let sites: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.new_on.as_deref()).collect();
     let mut in_first_run = BTreeSet::new();
     for site in sites {
@@ -116,5 +147,5 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
             });
         }
     }
-    write.session.run(INSERT, &[&value::rows(&rows)?]).await.map(drop)
+    Ok(rows)
 }

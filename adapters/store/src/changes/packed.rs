@@ -68,6 +68,8 @@ struct Rest<'a> {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     doubts: &'a BTreeMap<String, Doubt>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
+    no_longer_sold_out: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     reading_changed: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     correction: bool,
@@ -98,6 +100,7 @@ fn pack(
         undercuts,
         undercut_by,
         doubts,
+        no_longer_sold_out,
         reading_changed,
         correction,
         retired,
@@ -122,6 +125,7 @@ fn pack(
         undercuts,
         undercut_by,
         doubts,
+        no_longer_sold_out: *no_longer_sold_out,
         reading_changed: *reading_changed,
         correction: *correction,
         retired: *retired,

@@ -29,7 +29,7 @@ const WATCHES: &str = "
 pub struct ProductRun<'a> {
     /// The message.
     pub message: &'a RunMessage,
-    /// Its result.
+    /// The result in the message.
     pub result: &'a RunResult,
     /// The product.
     pub site: &'a TrackedSite,
@@ -57,22 +57,22 @@ impl ProductRun<'_> {
             update::save(write, update).await?;
         }
         if let Some(variant) = product.variant_to_adopt(self.site, self.result, &items) {
-            let known =
-                row::changes(&mut write.session, name, product.first_change_id(), product.last_change_id()).await?;
-            product.choose_variant(Some(variant.clone()), &[], &known);
+            let facts = row::facts(&mut write.session, name, product.first_change_id()).await?;
+            product.choose_variant(Some(variant.clone()), &facts);
         }
 
-        let changes = row::changes(&mut write.session, name, product.last_change_id(), i64::MAX).await?;
+        let changes = row::changes(&mut write.session, name, product.last_change_id()).await?;
         let rule = self.rules.product_alert(name);
-        let alert = product.check(&Check {
+        let alerts = product.check(&Check {
             site: self.site,
+            started_at_ms: self.message.started_at_ms,
             result: self.result,
             previous_at_ms,
             items: &items,
             changes: &changes,
             rule,
         });
-        raised::insert(write, alert.as_slice()).await?;
+        raised::insert_or_merge(write, &alerts).await?;
         self.report_health(write, &mut product, &before.summary).await?;
 
         let has_changed = product != before;

@@ -92,9 +92,8 @@ async fn apply(write: &mut Write, name: &str, product: &mut Product, edit: &Prod
         ProductEdit::AcceptSuccessor => product.accept_successor(),
         ProductEdit::Title(title) => product.own_title.clone_from(title),
         ProductEdit::Variant(variant) => {
-            let items = row::items(&mut write.session, name).await?;
-            let changes = row::changes(&mut write.session, name, product.first_change_id(), i64::MAX).await?;
-            product.choose_variant(variant.clone(), &items, &changes);
+            let facts = row::facts(&mut write.session, name, product.first_change_id()).await?;
+            product.choose_variant(variant.clone(), &facts);
         }
         ProductEdit::DropWatches => drop(write.session.run(DELETE_USUAL_WATCHES, &[&name]).await?),
     }

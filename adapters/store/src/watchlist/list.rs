@@ -58,6 +58,8 @@ pub enum ProductSet<'a> {
     AtShop(&'a str),
     /// Those of this shop whose last check has shown a problem.
     FailingAtShop(&'a str),
+    /// The products whose latest check has no result.
+    Running,
     /// All that have a problem at this time, and a few others.
     Suspect(i64),
 }
@@ -145,6 +147,7 @@ pub(super) async fn rows(session: &mut Session, set: ProductSet<'_>) -> Result<V
         ProductSet::Named(name) => ("WHERE product.name = $1", Values::new(&[&name])?),
         ProductSet::AtShop(shop) => ("WHERE shop = $1", Values::new(&[&shop])?),
         ProductSet::FailingAtShop(shop) => ("WHERE shop = $1 AND has_problem = 1", Values::new(&[&shop])?),
+        ProductSet::Running => ("WHERE started_at_ms <> COALESCE(result_started_at_ms, 0)", Values::new(&[])?),
         ProductSet::Suspect(now_ms) => (SUSPECT, Values::new(&[&now_ms])?),
     };
     Ok(session.run_composed(format!("{SELECT} {condition}"), values).await?.value()?.unwrap_or_default())

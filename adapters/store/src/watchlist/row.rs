@@ -6,7 +6,7 @@ use symphony_model::{
     alert::Rules,
     change::{Change, ChangeQuery},
     item::Item,
-    watchlist::{Check, Product, TrackedSite, strangers},
+    watchlist::{Check, Product, StoredFacts, TrackedSite, strangers},
 };
 use symphony_protocols::sql::DatabaseError;
 
@@ -54,22 +54,30 @@ pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Res
     if let Some(product) = read(&mut write.session, &site.name).await? {
         return Ok(product);
     }
-    let mut items = items(&mut write.session, &site.name).await?;
-    let mut changes = changes(&mut write.session, &site.name, 0, i64::MAX).await?;
+    let mut facts = facts(&mut write.session, &site.name, 0).await?;
     let result = runs::read(&mut write.session, &site.name).await?.and_then(|runs| runs.result);
 
     let unread = result.as_ref().filter(|result| result.errors == 0).map_or(&[][..], |result| &result.unread);
-    let strangers = strangers(site, &items, &changes, unread);
-    items.retain(|item| !strangers.contains(&item.id));
-    changes.retain(|change| !strangers.contains(&change.item_id));
+    let strangers = strangers(site, &facts.items, &facts.changes, unread);
+    facts.items.retain(|item| !strangers.contains(&item.id));
+    facts.changes.retain(|change| !strangers.contains(&change.item_id));
     Box::pin(retire(write, &site.name, &Vec::from_iter(&strangers))).await?;
 
-    let mut product = Product::from_history(site, &items, &changes);
+    let mut product = Product::from_facts(site, &facts);
+    let items = &facts.items;
     if let Some(result) =
         result.as_ref().filter(|result| !items.is_empty() || !strangers.is_empty() || result.is_broken())
     {
         let previous_at_ms = items.iter().map(|item| item.scraped_at_ms).max();
-        product.check(&Check { site, result, previous_at_ms, items: &items, changes: &[], rule: None });
+        product.check(&Check {
+            site,
+            started_at_ms: result.finished_at_ms,
+            result,
+            previous_at_ms,
+            items,
+            changes: &[],
+            rule: None,
+        });
     }
     save(write, site, &product).await?;
     Ok(product)
@@ -100,6 +108,16 @@ pub(super) async fn retire(write: &mut Write, name: &str, ids: &[&String]) -> Re
     update::save(write, update).await
 }
 
+/// Returns the items of a product, and their changes with ids above `after`.
+pub(super) async fn facts(session: &mut Session, name: &str, after: i64) -> Result<StoredFacts, DatabaseError> {
+    let items = items(session, name).await?;
+    let changes = changes(session, name, after).await?;
+    // Retention may run meanwhile, so its bound is read last.
+    let deleted = history::bounds(session).await?.deleted;
+    let left_out = changes.first().filter(|_| changes.len() >= CHANGES_MAX as usize).map_or(0, |first| first.id - 1);
+    Ok(StoredFacts { items, changes, deleted_change_id: deleted.max(left_out) })
+}
+
 /// Returns the variants of a product that are not gone, by their ids.
 pub(super) async fn items(session: &mut Session, name: &str) -> Result<Vec<Item>, DatabaseError> {
     let mut items: Vec<Item> = session.run(ITEMS, &[&name]).await?.all()?;
@@ -107,15 +125,10 @@ pub(super) async fn items(session: &mut Session, name: &str) -> Result<Vec<Item>
     Ok(items)
 }
 
-/// Returns the changes of a product with ids above `after` and up to `last`, the oldest first.
-pub(super) async fn changes(
-    session: &mut Session,
-    name: &str,
-    after: i64,
-    last: i64,
-) -> Result<Vec<Change>, DatabaseError> {
+/// Returns the changes of a product with ids above `after`, the oldest first.
+pub(super) async fn changes(session: &mut Session, name: &str, after: i64) -> Result<Vec<Change>, DatabaseError> {
     let query = ChangeQuery { site: Some(name.to_owned()), ..ChangeQuery::default() };
-    let mut changes = history::between(session, &query, after, last, First::Latest, CHANGES_MAX).await?;
+    let mut changes = history::between(session, &query, after, i64::MAX, First::Latest, CHANGES_MAX).await?;
     changes.reverse();
     Ok(changes)
 }

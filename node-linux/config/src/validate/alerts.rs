@@ -38,8 +38,8 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
         let message = "needs an event: price_below, price_fell, target, any_fall, price_rose, cheaper_than, back_in_stock, \
                        out_of_stock, new, gone or changed";
         // The alert of a product always reports that the product is gone or back.
-        check.require(rule.has_event() || rule.per_product, &path, message);
-        check.require(!rule.per_product || rule.site.is_some(), &path.key("per_product"), "needs `site` as well");
+        check.require(rule.has_event() || settings.per_product, &path, message);
+        check.require(!settings.per_product || rule.site.is_some(), &path.key("per_product"), "needs `site` as well");
         for (index, address) in settings.to.iter().enumerate() {
             check.accept(text::mail_address(address), &path.key("to").index(index));
         }

@@ -187,11 +187,13 @@ impl Slot {
     /// Describes the run to the leader, at its end.
     pub(super) fn ended(&self) -> Ended {
         let outcome = self.job.outcome.get();
+        // A tracked product gets its price and its alert only with a result.
+        let is_lost_check = self.job.product.is_some() && outcome.is_none();
         Ended {
             started_at_ms: outcome.map(|outcome| outcome.started_at_ms),
             unchanged: outcome.and_then(|outcome| outcome.unchanged.clone()),
             run: self.running(),
-            was_stopped: self.job.stop.is_cancelled(),
+            was_stopped: self.job.stop.is_cancelled() || is_lost_check,
             wanted_at_ms: self.grant.as_ref().map(|grant| grant.wanted_at_ms),
             due_in_ms: self.job.every.map(millis),
             is_large: self.job.budget.is_large(),

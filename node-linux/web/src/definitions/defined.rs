@@ -9,7 +9,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 use symphony_config::{AlertSettings, Site, feed_of, list_link};
 use symphony_model::{
-    alert::{Rule, Rules},
+    alert::{Rule, Rules, Scope},
     definition::{Definition, Kind, State},
     feed::{FeedSettings, link::ListLink},
     reach::Reach,
@@ -271,8 +271,9 @@ impl Defined {
         }
         self.follow_renames(&mut rule);
         let is_for_all_items = rule.words.is_empty() && rule.field.is_none();
-        rule.is_product_alert =
-            is_for_all_items && self.owner(row).is_some_and(|site| self.products.contains_key(site));
+        if is_for_all_items && self.owner(row).is_some_and(|site| self.products.contains_key(site)) {
+            rule.scope = if row.settings.get("per_product").is_some() { Scope::Product } else { Scope::Variants };
+        }
         Ok(rule)
     }
 }

@@ -1,20 +1,23 @@
-//! Gives the products of earlier releases their rows, and reports when the checks of products have stopped.
+//! Gives the products of earlier releases their rows, repeats lost checks, and reports when checks have stopped.
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
 use symphony_model::{alert::Channel, records::Token, watchlist::Health};
-use symphony_store::{DatabaseError, ProductEdit};
+use symphony_store::{DatabaseError, ProductEdit, ProductSet};
 use tokio::time::Instant;
 
 use super::task::LeaderTask;
 use crate::{WebState, watchlist};
 
-/// Time between the task's rounds, and between its searches for overdue products.
+/// Time between the task's rounds, and between its searches for lost and overdue checks.
 const EVERY: Duration = Duration::from_secs(1);
 const SEARCH_EVERY: Duration = Duration::from_secs(60);
 
 /// The preference that is set while a notice about overdue checks holds.
 const OVERDUE_REPORTED: &str = "overdue_reported";
+
+/// The products whose check has begun and has no result, each with the start of the check before.
+type OpenChecks = HashMap<String, Option<i64>>;
 
 /// Runs while this node leads, until dropped.
 pub(crate) async fn run(web: WebState) {
@@ -22,6 +25,7 @@ pub(crate) async fn run(web: WebState) {
     let mut completed_term = None;
     let mut searched_at = Instant::now();
     let mut overdue = 0;
+    let mut open_checks = OpenChecks::new();
     loop {
         let token = task.next().await;
         let round = async {
@@ -32,6 +36,7 @@ pub(crate) async fn run(web: WebState) {
             }
             if searched_at.elapsed() >= SEARCH_EVERY {
                 searched_at = Instant::now();
+                open_checks = repeat_lost_checks(&web, &token, &open_checks).await?;
                 overdue = report_overdue(&web, &token, overdue).await?;
             }
             Ok(())
@@ -50,6 +55,26 @@ async fn create_rows(web: &WebState, token: &Token) -> Result<(), DatabaseError>
     let lacking = defined.products.values().filter(|site| !stored.contains_key(&site.name));
     let edits: Vec<_> = lacking.map(|site| (&**site, ProductEdit::Create)).collect();
     web.database.edit_products(token, &edits).await
+}
+
+/// Repeats the checks that were already open at the search `before`. No scraper learns of a result that the queue has
+/// confirmed and then lost.
+async fn repeat_lost_checks(web: &WebState, token: &Token, before: &OpenChecks) -> Result<OpenChecks, DatabaseError> {
+    let defined = web.definitions.current().await?;
+    let mut open = OpenChecks::new();
+    if !defined.has_products() {
+        return Ok(open);
+    }
+    for row in web.database.product_rows(ProductSet::Running).await? {
+        match defined.product(&row.name) {
+            Some(site) if before.get(&row.name) == Some(&row.last_check_at_ms) => {
+                web.scheduler.make_due(token, &site.id).await?;
+            }
+            Some(site) if !site.is_paused => drop(open.insert(row.name, row.last_check_at_ms)),
+            _ => {}
+        }
+    }
+    Ok(open)
 }
 
 /// Sends one notice unless the overdue products become fewer, as they do after the machine was off. Returns their number.

@@ -1,0 +1,121 @@
+//! Turns an offer before and after into events. Rules, watches and tracked products all ask here.
+
+use std::cmp::Ordering;
+
+use super::{Event, Limit, Rule, new_low};
+use crate::{
+    change::{Change, ChangeKind},
+    item::Money,
+    stock::Stock,
+};
+
+/// An offer before and after a change. The offer is an item, or the variant that counts for a tracked product.
+#[derive(Debug)]
+pub(crate) struct OfferMove {
+    pub(crate) kind: ChangeKind,
+    /// Whether the offer is back only because a user tracks it again.
+    pub(crate) is_resumed: bool,
+    pub(crate) prices: PriceMove,
+    /// The last known stock before the change.
+    pub(crate) old_stock: Option<Stock>,
+    pub(crate) stock: Option<Stock>,
+}
+
+/// A price, and the prices before it. Their numbers are read once for all rules.
+#[derive(Debug, Default)]
+pub(crate) struct PriceMove {
+    price: Option<Limit>,
+    /// The earlier amounts in the currency of `price`, the latest first.
+    earlier: Vec<i64>,
+    /// How many of the earlier amounts the present target has seen.
+    seen_by_target: usize,
+    /// In hundredths of a percent, rounded down.
+    fall: Option<i64>,
+    /// In hundredths of a percent, rounded down.
+    rise: Option<i64>,
+}
+
+impl OfferMove {
+    /// Returns the move of one item.
+    pub(crate) fn from_change(Change { kind, values, .. }: &Change) -> Self {
+        Self {
+            kind: *kind,
+            is_resumed: values.retired,
+            prices: PriceMove::new(values.old_price.as_ref(), values.price.as_ref()),
+            old_stock: values.old_stock,
+            stock: values.implied_stock(),
+        }
+    }
+
+    /// Returns whether an event has happened that the rule asks for.
+    pub(crate) fn raises(&self, event: Event, rule: &Rule) -> bool {
+        let prices = &self.prices;
+        let reaches = |size: Option<i64>, least| size.zip(least).is_some_and(|(size, least)| size >= least);
+        let is_wanted = rule.events.contains(&event);
+        match event {
+            Event::PriceBelow => rule.price_below.as_ref().is_some_and(|limit| prices.crosses(limit)),
+            Event::Target => rule.target.as_ref().is_some_and(|target| prices.meets(target)),
+            Event::PriceFell => reaches(prices.fall, rule.price_fell),
+            Event::PriceRose => reaches(prices.rise, rule.price_rose),
+            Event::AnyFall => is_wanted && prices.is_new_fall(),
+            Event::BackInStock => is_wanted && self.is_back_in_stock(),
+            Event::OutOfStock => is_wanted && self.has_sold_out(),
+            Event::New => is_wanted && self.kind == ChangeKind::New,
+            Event::Gone => is_wanted && self.kind == ChangeKind::Gone,
+            // These are about an item's other fields, and about other offers.
+            Event::Changed | Event::Cheaper => false,
+        }
+    }
+
+    fn is_back_in_stock(&self) -> bool {
+        match (self.old_stock, self.stock) {
+            (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
+            (_, Some(Stock::InStock) | None) => self.kind == ChangeKind::Back && !self.is_resumed,
+            (_, Some(Stock::OutOfStock | Stock::Preorder)) => false,
+        }
+    }
+
+    fn has_sold_out(&self) -> bool {
+        self.kind != ChangeKind::New && self.stock == Some(Stock::OutOfStock) && self.old_stock != self.stock
+    }
+}
+
+impl PriceMove {
+    /// Compares a price with the one before. A price in another currency counts as none.
+    pub(crate) fn new(old: Option<&Money>, new: Option<&Money>) -> Self {
+        let Some(new) = new else { return Self::default() };
+        let old = old.filter(|old| old.currency == new.currency);
+        let size = |direction| new.whole_change_from(old.filter(|old| new.compare(old) == Some(direction))?);
+        Self {
+            price: Limit::from_price(new),
+            earlier: Vec::from_iter(old.and_then(Money::micros)),
+            seen_by_target: usize::MAX,
+            fall: size(Ordering::Less).map(i64::saturating_neg),
+            rise: size(Ordering::Greater),
+        }
+    }
+
+    /// Takes all earlier amounts, the latest first, so that a price which only repeats an alert raises none.
+    pub(crate) fn with_history(self, earlier: Vec<i64>, seen_by_target: usize) -> Self {
+        Self { earlier, seen_by_target, ..self }
+    }
+
+    fn crosses(&self, limit: &Limit) -> bool {
+        let was_below = self.earlier.first().is_some_and(|old| *old < limit.micros);
+        !was_below && self.amount_for(limit).is_some_and(|amount| amount < limit.micros)
+    }
+
+    fn meets(&self, target: &Limit) -> bool {
+        let seen = self.earlier.get(..self.seen_by_target).unwrap_or(&self.earlier);
+        self.amount_for(target).is_some_and(|amount| new_low::meets_target(amount, target.micros, seen))
+    }
+
+    fn is_new_fall(&self) -> bool {
+        self.fall.is_some()
+            && self.price.as_ref().is_some_and(|price| new_low::is_new_fall(price.micros, &self.earlier))
+    }
+
+    fn amount_for(&self, limit: &Limit) -> Option<i64> {
+        self.price.as_ref().filter(|price| price.currency == limit.currency).map(|price| price.micros)
+    }
+}

@@ -1,0 +1,135 @@
+//! The alert about a product's next offer. [`OfferMove`] decides the events, as it does for rules and watches.
+
+use super::{
+    check_log::{Effect, LoggedCheck, split_after},
+    facts::Check,
+    offer::ProductOffer,
+    product::Product,
+};
+use crate::{
+    alert::{Event, OfferMove, Rule, Scope},
+    change::{Change, ChangeKind, ChangedValues},
+    update::Raised,
+};
+
+impl Product {
+    /// Moves the history on to the offer after a check, and returns the alert about that step.
+    pub(super) fn advance(
+        &mut self,
+        offer: Option<&ProductOffer>,
+        mut logged: LoggedCheck,
+        check: &Check<'_>,
+    ) -> Option<Raised> {
+        let (so_far, _) = split_after(check.changes, logged.last_change_id);
+        let (earlier, own) = split_after(so_far, self.log().end());
+        // An earlier check may have stored the offer without trusting it.
+        let cause = self.cause_of(offer, own).or_else(|| self.cause_of(offer, earlier));
+        if offer.is_some() && cause.is_some_and(|change| change.values.correction) {
+            logged.effect = Effect::Corrects;
+        }
+
+        let alert = cause.filter(|_| logged.effect == Effect::Adds).and_then(|cause| self.alert(offer, cause, check));
+        self.record(offer, logged);
+        alert
+    }
+
+    /// Returns the latest of some changes that explains the next offer. That may be a change of the last offer: the price
+    /// also moves when a cheaper variant sells out.
+    fn cause_of<'a>(&self, offer: Option<&ProductOffer>, changes: &'a [Change]) -> Option<&'a Change> {
+        let latest = |offer: &ProductOffer| changes.iter().rfind(|change| change.item_id == offer.item_id);
+        offer.and_then(latest).or_else(|| latest(self.summary.offer.as_ref()?))
+    }
+
+    /// Returns the alert about an offer that is not in the history yet. Without an offer, the product is gone.
+    fn alert(&self, offer: Option<&ProductOffer>, cause: &Change, check: &Check<'_>) -> Option<Raised> {
+        let Some(offer) = offer else {
+            let has_left = cause.kind == ChangeKind::Gone && !cause.values.retired && !self.history.is_gone();
+            return has_left.then(|| raise(check.rule, cause, vec![Event::Gone]));
+        };
+
+        let moved = self.move_to(offer, cause);
+        let rule = check.rule.filter(|rule| rule.scope == Scope::Product);
+        let is_raised = |event: &Event| rule.is_some_and(|rule| moved.raises(*event, rule));
+        let mut events: Vec<_> = Event::PER_PRODUCT.into_iter().filter(is_raised).collect();
+        // Who has heard that the product is gone hears of its return, whatever the rule asks for.
+        if moved.kind == ChangeKind::Back && !moved.is_resumed && !events.contains(&Event::BackInStock) {
+            events.push(Event::BackInStock);
+        }
+        if events.is_empty() {
+            return None;
+        }
+
+        let offer_change = self.offer_change(offer, &moved, cause, check);
+        let alert = raise(check.rule, offer_change.as_ref().unwrap_or(cause), events);
+        Some(Raised { offer_change: offer_change.map(Box::new), ..alert })
+    }
+
+    fn move_to(&self, offer: &ProductOffer, cause: &Change) -> OfferMove {
+        let before = self.summary.offer.as_ref();
+        let kind = match before {
+            None => ChangeKind::New,
+            Some(_) if self.history.is_gone() => ChangeKind::Back,
+            Some(_) => ChangeKind::Changed,
+        };
+
+        // A price counts only while the product can be bought.
+        let price = offer.price.as_ref().filter(|_| !offer.is_sold_out);
+        let prices = price.map(|price| self.history.move_to(price)).unwrap_or_default();
+
+        let own = (cause.item_id == offer.item_id).then_some(&cause.values);
+        let stock = offer.stock.or_else(|| own?.implied_stock());
+        // The item remembers its stock over a time in which the page has named none.
+        let remembered = own.and_then(|values| values.old_stock).filter(|_| offer.stock.is_some());
+        let old_stock =
+            before.and_then(|before| before.stock.or(remembered.filter(|_| before.item_id == offer.item_id)));
+        OfferMove { kind, is_resumed: cause.values.retired, prices, old_stock, stock }
+    }
+
+    /// Returns the change from the last offer to this one, if the change of the item tells something else. That is so if
+    /// another variant has become the cheapest, or the product was removed or sold out in between.
+    fn offer_change(
+        &self,
+        offer: &ProductOffer,
+        moved: &OfferMove,
+        cause: &Change,
+        check: &Check<'_>,
+    ) -> Option<Change> {
+        let OfferMove { kind, old_stock, stock, .. } = *moved;
+        let offered = offer.price.as_ref().and_then(|price| self.history.last_offered(&price.currency));
+        let old_price = offered.or(self.history.price()).cloned();
+
+        let told = &cause.values;
+        let is_own = cause.item_id == offer.item_id;
+        if is_own
+            && cause.kind == kind
+            && told.old_price == old_price
+            && told.old_stock == old_stock
+            && told.stock == stock
+        {
+            return None;
+        }
+
+        let other_variant = check.item(&offer.item_id).filter(|_| !is_own);
+        let ChangedValues { title, url, doubts, .. } =
+            other_variant.map_or_else(|| told.clone(), |item| ChangedValues::between(None, item));
+        let values = ChangedValues {
+            title,
+            url,
+            doubts,
+            price: offer.price.clone(),
+            old_price,
+            stock,
+            old_stock,
+            reading_changed: told.reading_changed,
+            ..ChangedValues::default()
+        };
+        Some(Change { kind, item_id: offer.item_id.clone(), values, ..cause.clone() })
+    }
+}
+
+/// Returns an alert for the product's recipients. A webhook for each variant gets no event that its rule has not asked for.
+fn raise(rule: Option<&Rule>, change: &Change, events: Vec<Event>) -> Raised {
+    let usual = Rule { scope: Scope::Product, ..Rule::default() };
+    let rule = rule.filter(|rule| rule.scope == Scope::Product || rule.channel.webhook.is_none());
+    Raised::new(rule.unwrap_or(&usual), change, events)
+}
