@@ -7,8 +7,9 @@
 //! - `alert`: which rules report a change. `update` applies both to a batch of items.
 //! - `feed`: whether a price list is stored, held or outdated.
 //! - `definition`: how requests and files change sites, feeds and rules.
-//! - `schedule`, `run`: which scraper reads a site next, and the condition of a site after a run.
-//! - `watchlist`: what a check means for a tracked product: its offer, its health and its alert.
+//! - `schedule`, `run`: which scraper reads a site next, and what a message about a run means.
+//! - `health`: whether a site, a feed or a product is up to date.
+//! - `watchlist`: what a check means for a tracked product: its offer, its history and its alert.
 //! - `clock`: whether the wall clock has stepped.
 
 #[doc(hidden)]
@@ -25,6 +26,8 @@ pub mod definition;
 pub mod feed;
 #[doc(hidden)]
 pub mod gtin;
+#[doc(hidden)]
+pub mod health;
 pub mod item;
 #[doc(hidden)]
 pub mod lease;

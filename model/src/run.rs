@@ -8,7 +8,7 @@ mod site;
 use serde::{Deserialize, Serialize};
 
 use self::product::{Failure, ProblemCause, ProductResult};
-pub use self::site::{Condition, SiteRuns};
+pub use self::site::SiteRuns;
 
 /// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -76,6 +76,9 @@ pub struct RunResult {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = RunMessage::GONE_MAX))]
     pub unread: Vec<UnreadItem>,
+    /// The first start pages that the run could not read, if the site has several.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unread_pages: Vec<UnreadPage>,
     /// What was at the address of a tracked product.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub product: Option<ProductResult>,
@@ -88,6 +91,15 @@ pub struct UnreadItem {
     pub id: String,
     /// Whether that page is in the site's `start`, so that somebody tracks this very product.
     pub is_start: bool,
+}
+
+/// A start page that has failed, or shows no product although it should. It may never have had an item.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct UnreadPage {
+    /// The URL after redirects, without user and password.
+    pub url: String,
+    /// Why the page was not read.
+    pub reason: String,
 }
 
 impl RunResult {

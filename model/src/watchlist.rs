@@ -10,7 +10,7 @@
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
 //! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
 //! - `check`: the steps of a check. `outage`: which failures are worth a notice.
-//! - `view`: its health, and its form in the API. `selection`: the filters and the order of the list.
+//! - `view`: its form in the API. `selection`: the filters and the order of the list.
 
 mod alert;
 mod check;
@@ -47,5 +47,6 @@ pub use self::{
     site::TrackedSite,
     strangers::strangers,
     target::parse_target,
-    view::{Health, OtherOffer, ProductAlert, ProductRow, ProductView},
+    view::{OtherOffer, ProductAlert, ProductRow, ProductView},
 };
+pub use crate::health::Health;

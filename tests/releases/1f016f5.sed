@@ -1,2 +1,3 @@
 # Adapts this release's tests of hidden modules and inner crates, which promise nothing.
 s/is_product_alert: true, per_product: true/scope: symphony_model::alert::Scope::Product/
+s/broken_or_overdue_sites(&\[&site\])/suspect_sites(\&[\&site], 0)/

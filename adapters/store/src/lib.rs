@@ -69,6 +69,7 @@ mod definitions {
 
 /// The runs of each site, and the summaries of their changes.
 mod sites {
+    pub(crate) mod health;
     pub(crate) mod listed;
     mod overview;
     pub(crate) mod runs;

@@ -134,7 +134,7 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
                 rows.save(write).await?;
                 effects.has_news |= Box::pin(run.check(write, before.result_started_at_ms)).await?;
             }
-            RunReport::Site(_, Some(notice)) if before.is_broken() != result.is_broken() => {
+            RunReport::Site(_, Some(notice)) if before.turns_with(result) => {
                 outbox::report(write, &format!("site-{site:.100}-{started_at_ms}"), notice, &Channel::default())
                     .await?;
                 effects.has_news = true;

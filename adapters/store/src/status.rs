@@ -1,12 +1,9 @@
-//! Numbers of rows, in constant time, and the sites that need a person.
+//! Numbers of rows, in constant time.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use serde::Deserialize;
-use symphony_model::{
-    records::{Counts, Rates},
-    run::{Condition, RunResult},
-};
+use symphony_model::records::{Counts, Rates};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
@@ -51,11 +48,6 @@ const DEAD: &str = "SELECT
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_files LIMIT $1) AS first) AS files,
     (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'dead' LIMIT $1) AS first) AS mails";
 
-const BROKEN_OR_OVERDUE: &str = "
-    SELECT name, result FROM sites
-    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND (
-        condition = $2 OR overdue_at_ms < (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)))";
-
 const WITHOUT_ITEMS: &str = "
     SELECT value ->> 0 AS site FROM jsonb_array_elements($1::jsonb)
     WHERE NOT EXISTS (SELECT 1 FROM items WHERE gone_at_ms IS NULL AND items.site = value ->> 0)";
@@ -69,12 +61,6 @@ pub struct DeadCounts {
     pub files: u64,
     /// Mails and requests that cannot be sent.
     pub mails: u64,
-}
-
-#[derive(Deserialize)]
-struct LastRunRow {
-    name: String,
-    result: Option<RunResult>,
 }
 
 #[derive(Default, Deserialize)]
@@ -124,17 +110,6 @@ impl Store {
     /// Returns the numbers of dead letters, files and mails, each up to 10,000.
     pub async fn dead_counts(&self) -> Result<DeadCounts, DatabaseError> {
         Ok(self.read(DEAD, &[&COUNTED_MAX]).await?.first()?.unwrap_or_default())
-    }
-
-    /// Returns those of some sites that are broken or overdue, each with its last run.
-    pub async fn broken_or_overdue_sites(
-        &self,
-        names: &[&str],
-    ) -> Result<HashMap<String, Option<RunResult>>, DatabaseError> {
-        let names = value::keys(names.iter())?;
-        let rows: Vec<LastRunRow> =
-            self.read(BROKEN_OR_OVERDUE, &[&names, &(Condition::Broken as i64)]).await?.all()?;
-        Ok(rows.into_iter().map(|row| (row.name, row.result)).collect())
     }
 
     /// Returns those of some sites that have no item on offer.

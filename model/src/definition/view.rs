@@ -4,7 +4,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{Definition, Kind, State};
-use crate::{lease::RunProgress, run::RunResult};
+use crate::{
+    health::{Condition, SourceHealth},
+    lease::RunProgress,
+    run::RunResult,
+};
 
 /// A site, a feed or a rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -33,6 +37,9 @@ pub struct DefinitionView {
     pub progress: Option<RunProgress>,
     /// The result of the latest run that has ended.
     pub last_run: Option<RunResult>,
+    /// The state of the runs, once one has begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<Condition>,
     /// Why the last request for the `url` of a feed has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_error: Option<String>,
@@ -70,6 +77,14 @@ pub struct DefinitionQuery {
 #[serde(transparent)]
 pub struct SettingsRequest(pub Map<String, Value>);
 
+impl DefinitionView {
+    /// Returns the state of the runs, also for the response of a node of release 0.2.2, which names none.
+    pub fn condition_at(&self, now_ms: i64) -> Condition {
+        let by_runs = || SourceHealth::from_runs(self.running_since_ms, self.last_run.as_ref(), now_ms).condition();
+        self.condition.unwrap_or_else(by_runs)
+    }
+}
+
 impl From<Definition> for DefinitionView {
     /// Converts a row, whose secrets the caller must hide.
     fn from(definition: Definition) -> Self {
@@ -94,6 +109,7 @@ impl From<Definition> for DefinitionView {
             running_since_ms: None,
             progress: None,
             last_run: None,
+            condition: None,
             link_error: None,
         }
     }

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, HashMap};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use crate::health::Staleness;
 use crate::{
     definition::{Definition, Kind, State},
+    health::{HealthFacts, SourceHealth},
     item::Item,
-    run::RunResult,
     shop,
-    watchlist::ProductSummary,
 };
 
 /// What a shop or a feed is to the user.
@@ -23,18 +23,6 @@ pub enum SourceRole {
     Competitor,
     /// The user buys from it.
     Supplier,
-}
-
-/// Why a price is only the last known one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Staleness {
-    /// The last run has failed, or could not read the item.
-    Unreadable,
-    /// There was no run for two intervals.
-    Overdue,
-    /// Its site or feed is paused.
-    Paused,
 }
 
 /// A shop or a feed.
@@ -64,9 +52,8 @@ struct SiteFacts {
     shops: Vec<String>,
     is_feed: bool,
     state: Option<State>,
-    /// What the last run means for all its offers.
-    after_run: Option<Staleness>,
-    /// Ids of the items that this run could not read.
+    health: SourceHealth,
+    /// Ids of the items that the last run could not read.
     unread: Vec<String>,
 }
 
@@ -80,29 +67,6 @@ impl SourceRole {
             Self::Mine => "mine",
             Self::Competitor => "competitor",
             Self::Supplier => "supplier",
-        }
-    }
-}
-
-impl Staleness {
-    /// Returns why no offer of a site is current after its last run. `late_at_ms` is the present time, if the site
-    /// [is late](crate::run::Condition::overdue_at_ms) with its next one.
-    pub fn after(run: &RunResult, late_at_ms: Option<i64>) -> Option<Self> {
-        let has_failed = run.is_broken() || (run.errors > 0 && run.items_seen == 0);
-        if run.product.as_ref().map_or(has_failed, |product| product.failure.is_some()) {
-            return Some(Self::Unreadable);
-        }
-        let next_at_ms = run.next_at_ms?;
-        let interval_ms = next_at_ms.saturating_sub(run.finished_at_ms);
-        (late_at_ms? > next_at_ms.saturating_add(interval_ms)).then_some(Self::Overdue)
-    }
-
-    /// Returns the name in JSON and on pages.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Unreadable => "unreadable",
-            Self::Overdue => "overdue",
-            Self::Paused => "paused",
         }
     }
 }
@@ -127,18 +91,11 @@ impl Sources {
         facts.state = Some(definition.state);
     }
 
-    /// Takes the last run of a site or feed. See [`Staleness::after`].
-    pub fn add_run(&mut self, site: &str, run: RunResult, late_at_ms: Option<i64>) {
+    /// Takes the runs of a site or feed. Without them, its offers count.
+    pub fn add_runs(&mut self, site: &str, runs: HealthFacts, now_ms: i64) {
         let Some(facts) = self.sites.get_mut(site) else { return };
-        facts.after_run = Staleness::after(&run, late_at_ms);
-        facts.unread = run.unread.into_iter().map(|item| item.id).collect();
-    }
-
-    /// Takes the state of a tracked product, after its run. A run can succeed although its price is not to be trusted.
-    pub fn add_product(&mut self, site: &str, summary: &ProductSummary) {
-        if let Some(facts) = self.sites.get_mut(site).filter(|_| summary.is_unreadable()) {
-            facts.after_run = Some(Staleness::Unreadable);
-        }
+        facts.health = runs.health(now_ms);
+        facts.unread = runs.result.into_iter().flat_map(|run| run.unread).map(|item| item.id).collect();
     }
 
     /// Returns the names of the sites and feeds.
@@ -182,7 +139,7 @@ impl Sources {
     /// Returns why an offer is not current; none if it is.
     pub fn staleness(&self, site: &str, item_id: &str) -> Option<Staleness> {
         let is_unread = self.sites.get(site)?.unread.iter().any(|id| id == item_id);
-        self.site_staleness(site).or(is_unread.then_some(Staleness::Unreadable))
+        self.health(site)?.for_page(is_unread).staleness()
     }
 
     /// Returns the name of the source of a site's offer. The `shop` of its URL decides if the site starts at several.
@@ -199,8 +156,11 @@ impl Sources {
 
     /// Returns why no offer of a site is current.
     pub(super) fn site_staleness(&self, site: &str) -> Option<Staleness> {
-        let facts = self.sites.get(site)?;
-        if facts.state == Some(State::Paused) { Some(Staleness::Paused) } else { facts.after_run }
+        self.health(site)?.staleness()
+    }
+
+    fn health(&self, site: &str) -> Option<SourceHealth> {
+        self.sites.get(site).map(|facts| facts.health.paused_if(facts.state == Some(State::Paused)))
     }
 
     /// Returns the ids of all items that the last runs could not read.
@@ -210,18 +170,5 @@ impl Sources {
 
     fn shops(&self, site: &str) -> &[String] {
         self.sites.get(site).map_or(&[], |facts| &facts.shops)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn offers_are_overdue_after_two_intervals() {
-        let run = RunResult { finished_at_ms: 1000, next_at_ms: Some(1100), ..RunResult::default() };
-        assert_eq!(Staleness::after(&run, Some(1200)), None);
-        assert_eq!(Staleness::after(&run, Some(1201)), Some(Staleness::Overdue));
-        assert_eq!(Staleness::after(&RunResult { next_at_ms: None, ..run }, Some(9999)), None);
     }
 }

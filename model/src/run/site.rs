@@ -5,50 +5,12 @@ use serde::Deserialize;
 use super::{RunResult, UnreadItem};
 use crate::{
     clock::{follows_step_back, is_ahead, is_far_ahead},
+    health::{Condition, SourceHealth},
     work::Routine,
 };
 
 /// Longest wait for the end of a site's first run. Its scraper may never return.
 const FIRST_RUN_MS: i64 = 24 * 3600 * 1000;
-
-/// Time after which a run that has not begun is overdue. Clocks differ, and its message may wait in the queue.
-const OVERDUE_AFTER_MS: i64 = 5 * 60_000;
-
-/// Time after which a run that has not ended is overdue. A scraper that dies during a run reports no end.
-const RUN_TIME_USUAL_MAX_MS: i64 = 24 * 3_600_000;
-
-/// The state of a site, the worst last. The database stores the numbers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Condition {
-    /// No run has ended.
-    Unknown = 0,
-    /// The last run has read all pages.
-    Works = 1,
-    /// It has missed some.
-    Incomplete = 2,
-    /// A run should have begun or ended by now.
-    Overdue = 3,
-    /// The site cannot be read as it is configured.
-    Broken = 4,
-}
-
-impl Condition {
-    /// Returns the condition after a run.
-    pub fn after(run: Option<&RunResult>) -> Self {
-        match run {
-            None => Self::Unknown,
-            Some(run) if run.is_broken() => Self::Broken,
-            Some(run) if !run.complete || run.errors > 0 => Self::Incomplete,
-            Some(_) => Self::Works,
-        }
-    }
-
-    /// Returns the time after which a site is overdue.
-    pub fn overdue_at_ms(running_since_ms: Option<i64>, last_run: Option<&RunResult>) -> Option<i64> {
-        let next = || Some(last_run?.next_at_ms?.saturating_add(OVERDUE_AFTER_MS));
-        running_since_ms.map(|since_ms| since_ms.saturating_add(RUN_TIME_USUAL_MAX_MS)).or_else(next)
-    }
-}
 
 /// What is known of the runs of a site.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -134,9 +96,10 @@ impl SiteRuns {
         !self.is_known && self.summary_due_at_ms.is_some()
     }
 
-    /// Returns whether the latest result says that the site cannot be read.
-    pub fn is_broken(&self) -> bool {
-        self.result.as_ref().is_some_and(RunResult::is_broken)
+    /// Returns whether the site breaks or recovers with the next result.
+    pub fn turns_with(&self, next: &RunResult) -> bool {
+        let is_broken = |result| SourceHealth::after(result).condition() == Condition::Broken;
+        is_broken(self.result.as_ref()) != is_broken(Some(next))
     }
 
     /// Returns whether the latest run has this start, has ended well, and has seen few enough items for a [`Routine`].
@@ -156,8 +119,12 @@ impl SiteRuns {
 impl RunResult {
     /// Returns whether the run has read all that it should.
     pub fn is_good(&self) -> bool {
-        let has_product = self.product.as_ref().is_none_or(|product| product.failure.is_none());
-        Condition::after(Some(self)) == Condition::Works && self.unread.is_empty() && has_product
+        SourceHealth::after(Some(self)).condition() == Condition::Works && self.unread.is_empty()
+    }
+
+    /// Returns the time from the end of the run to the next one.
+    pub(crate) fn interval_ms(&self) -> Option<i64> {
+        self.next_at_ms.map(|at_ms| at_ms.saturating_sub(self.finished_at_ms))
     }
 
     /// Returns how many changes the run should have caused.

@@ -103,8 +103,7 @@ impl Product {
     }
 
     fn note_interval_and_target(&mut self, check: &Check<'_>) {
-        let RunResult { finished_at_ms, next_at_ms, .. } = *check.result;
-        self.summary.every_ms = next_at_ms.map(|at_ms| at_ms.saturating_sub(finished_at_ms));
+        self.summary.every_ms = check.result.interval_ms();
 
         let target = check.rule.and_then(|rule| rule.target.as_ref()).map(Limit::price);
         if target != self.baseline.target {

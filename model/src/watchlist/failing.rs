@@ -6,12 +6,12 @@ use crate::run::product::{Failure, ProblemCause};
 
 /// A series of failed checks. Release 0.2.2 reads and writes the same JSON.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Failing {
+pub(crate) struct Failing {
     /// The failure of the latest check.
     pub(super) failure: Failure,
     pub(super) last_good_at_ms: Option<i64>,
     pub(super) is_repeated: bool,
-    pub(super) is_gone: bool,
+    pub(crate) is_gone: bool,
     /// Time of the notice about the outage. The products of one outage share it.
     pub(super) reported_at_ms: Option<i64>,
     /// Whether the recipients of this product have had the notice about the outage.

@@ -42,7 +42,7 @@ pub struct ProductSummary {
     pub(super) title: String,
     /// The offer at the last good check, with the last known price.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) offer: Option<ProductOffer>,
+    pub(crate) offer: Option<ProductOffer>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_price_doubted: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,12 +60,12 @@ pub struct ProductSummary {
     pub(super) mpn: Option<String>,
     /// Time between checks.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) every_ms: Option<i64>,
+    pub(crate) every_ms: Option<i64>,
     /// Changes with the picture.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) picture: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) failing: Option<Failing>,
+    pub(crate) failing: Option<Failing>,
 }
 
 /// What the next check of a product is compared with.
@@ -201,11 +201,6 @@ impl Product {
 }
 
 impl ProductSummary {
-    /// Returns whether the last check has failed, and the product is not gone.
-    pub(crate) fn is_unreadable(&self) -> bool {
-        self.failing.as_ref().is_some_and(|failing| !failing.is_gone)
-    }
-
     pub(super) fn cause(&self) -> Option<ProblemCause> {
         self.failing.as_ref().map(|failing| failing.failure.cause)
     }

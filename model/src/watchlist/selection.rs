@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::view::{Health, OtherOffer, ProductView};
-use crate::{change::product::Matching, item::Money, text::fold};
+use super::view::{OtherOffer, ProductView};
+use crate::{change::product::Matching, health::Health, item::Money, text::fold};
 
 /// Least fall that is a deal, in hundredths of a percent, and the time for which it is one.
 const DEAL_FALL_MIN: i64 = 100;

@@ -9,17 +9,12 @@ use super::{problem::ProductProblem, product::ProductSummary, site::TrackedSite}
 use crate::{
     alert::{Event, Limit, Rule, Watch},
     change::product::Numbers,
+    health::{Health, SourceHealth},
     item::Money,
     run::product::{Failure, ProblemCause},
     schedule::SiteSchedule,
     stock::Stock,
 };
-
-/// Least time after which a check is overdue. It may wait for the other products of its shop.
-const OVERDUE_MIN_MS: i64 = 5 * 60_000;
-
-/// Time after which a first check is overdue. An import of 2,000 products from one shop takes an hour.
-const FIRST_CHECK_MS: i64 = 2 * 3_600_000;
 
 /// A check that is due within this time belongs to the shop's present round.
 const ROUND_GAP_MS: i64 = 5_000;
@@ -37,25 +32,6 @@ pub struct ProductRow {
     pub last_check_at_ms: Option<i64>,
     /// Whether a later one has begun.
     pub is_running: bool,
-}
-
-/// Whether the price of a product is up to date.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-#[schemars(rename = "ProductHealth")]
-pub enum Health {
-    /// Its first check has not ended.
-    Waiting,
-    /// The last check has read it.
-    Current,
-    /// The last check has not.
-    Unreadable,
-    /// The shop no longer has it.
-    Gone,
-    /// It has had no check for two intervals.
-    Overdue,
-    /// The user has paused it.
-    Paused,
 }
 
 /// What is reported about a product.
@@ -166,30 +142,13 @@ impl ProductRow {
         // A wish in the future comes from a clock that was ahead.
         !site.is_paused && self.last_check_at_ms < Some(site.wanted_at_ms) && site.wanted_at_ms <= now_ms
     }
-
-    fn is_overdue(&self, site: &TrackedSite, now_ms: i64) -> bool {
-        let asked_ago_ms = now_ms.saturating_sub(site.wanted_at_ms);
-        let Some(last_ms) = self.last_check_at_ms else { return asked_ago_ms > FIRST_CHECK_MS };
-        let limit_ms = self.summary.every_ms.map_or(i64::MAX, |it| it.saturating_add(it.max(OVERDUE_MIN_MS)));
-        now_ms.saturating_sub(last_ms) > limit_ms
-    }
-
-    fn health(&self, site: &TrackedSite, now_ms: i64) -> Health {
-        match &self.summary.failing {
-            _ if site.is_paused => Health::Paused,
-            Some(failing) if failing.is_gone => Health::Gone,
-            Some(_) => Health::Unreadable,
-            None if self.is_overdue(site, now_ms) => Health::Overdue,
-            None if self.summary.offer.is_none() => Health::Waiting,
-            None => Health::Current,
-        }
-    }
 }
 
 impl ProductView {
     /// Puts a product together.
     pub fn new(site: &TrackedSite, row: ProductRow, alert: ProductAlert, now_ms: i64) -> Self {
-        let health = row.health(site, now_ms);
+        let health = SourceHealth::from_product(&row.summary, row.last_check_at_ms, site.wanted_at_ms, now_ms);
+        let health = health.paused_if(site.is_paused).word();
         let is_check_pending = row.is_check_pending(site, now_ms);
         let ProductRow { own_title, summary, last_check_at_ms, .. } = row;
         let problem = match health {

@@ -1,11 +1,12 @@
 //! The one list of everything that needs a person. The Problems page, the menu and `GET /v1/status` show it.
 //!
 //! - `entry`: a problem with its cause and its remedy.
-//! - `sources`, `alerts`, `storage`: find and word the problems of each subject.
+//! - `sites`, `sources`, `alerts`, `storage`: find and word the problems of each subject.
 //! - `summary`: the recent numbers, which every page needs.
 
 mod alerts;
 mod entry;
+mod sites;
 mod sources;
 mod storage;
 mod summary;
@@ -53,7 +54,7 @@ async fn read_stored(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError>
 
     let mut entries = alerts::stuck_notices(web).await?;
     entries.extend(sources::products(web).await?);
-    entries.extend(sources::sites(&web.database, &defined).await?);
+    entries.extend(sites::read(&web.database, &defined).await?);
     entries.extend(sources::links(&web.database).await?);
     entries.extend(sources::lists(&web.database).await?);
     entries.extend(sources::shared_ids(&web.database).await?);

@@ -48,5 +48,5 @@ async fn a_site_with_items_exists(url: String) {
     let site = incoming(1).item.site;
 
     assert_eq!(store.sites_without_items(&[&site, "typo"]).await.unwrap(), ["typo".to_owned()].into());
-    assert!(store.broken_or_overdue_sites(&[&site]).await.unwrap().is_empty());
+    assert!(store.suspect_sites(&[&site], 0).await.unwrap().is_empty());
 }

@@ -6,6 +6,8 @@ use serde_json::json;
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
     alert::{Envelope, Event, Limit, Rule, Rules, Scope, Watch},
+    definition::Definition,
+    health::Condition,
     run::{
         RunResult,
         product::{ProblemCause, ProductResult},
@@ -101,6 +103,8 @@ async fn a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer(u
         tracked.check(at_ms, cause).await;
         let sources = tracked.store.all_sources().await.unwrap();
         assert_eq!(sources.staleness("shop", &item(1).id).is_some(), cause.is_some());
+        let site = tracked.store.with_runs(vec![Definition::undefined("shop")]).await.unwrap().remove(0);
+        assert_eq!(site.condition, Some(if cause.is_some() { Condition::Broken } else { Condition::Works }));
     }
 }
 

@@ -5,13 +5,12 @@ use symphony_model::{
     definition::Definition,
     listing::sources::{SourceRole, Sources},
     records::Token,
-    run::{Condition, RunResult},
-    watchlist::ProductSummary,
 };
 use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 
 use crate::query::session::Session;
 use crate::query::{row, value};
+use crate::sites::health;
 use crate::store::Store;
 
 /// Each role is a preference, whose name is this and the name of the source.
@@ -23,33 +22,10 @@ const DEFINITIONS: &str = "
     SELECT body FROM definitions
     WHERE kind IN ('site', 'feed') AND name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
-/// The last runs of the sites `$1`, except those that are known to have the condition `$2` at the time `$3`.
-const TROUBLED_RUNS: &str = "
-    SELECT name, result, overdue_at_ms FROM sites
-    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND result IS NOT NULL
-    AND (condition <> $2 OR overdue_at_ms < $3 OR judged_at_ms <> stored_at_ms)";
-
-const TROUBLED_PRODUCTS: &str = "
-    SELECT name, summary FROM tracked_products
-    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND has_problem = 1";
-
-#[derive(Deserialize)]
-struct SummaryRow {
-    name: String,
-    summary: ProductSummary,
-}
-
 #[derive(Deserialize)]
 struct RoleRow {
     name: String,
     value: String,
-}
-
-#[derive(Deserialize)]
-struct RunRow {
-    name: String,
-    result: RunResult,
-    overdue_at_ms: Option<i64>,
 }
 
 impl Store {
@@ -91,13 +67,8 @@ pub(crate) async fn read(session: &mut Session, sites: Vec<String>) -> Result<So
     }
 
     let now_ms = now_ms();
-    let runs = session.run(TROUBLED_RUNS, &[&names, &(Condition::Works as i64), &now_ms]).await?.all()?;
-    for RunRow { name, result, overdue_at_ms } in runs {
-        let is_late = overdue_at_ms.is_some_and(|at_ms| at_ms < now_ms);
-        sources.add_run(&name, result, is_late.then_some(now_ms));
-    }
-    for SummaryRow { name, summary } in session.run(TROUBLED_PRODUCTS, &[&names]).await?.all()? {
-        sources.add_product(&name, &summary);
+    for (name, runs) in health::suspects(session, &names, now_ms).await? {
+        sources.add_runs(&name, runs, now_ms);
     }
     Ok(sources)
 }

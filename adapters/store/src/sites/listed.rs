@@ -1,14 +1,11 @@
 //! Lists sites, feeds and rules in pages, with their latest runs.
 
-use std::collections::HashMap;
-
-use serde::Deserialize;
 use symphony_model::{
     definition::{Definition, DefinitionQuery, DefinitionView, Kind},
+    health::Condition,
     records::{Page, Token},
-    run::{RunResult, SiteRuns},
 };
-use symphony_protocols::sql::DatabaseError;
+use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 
 use crate::changes::history;
 use crate::definitions::rows::Row;
@@ -28,15 +25,12 @@ pub(crate) const WITH_ITEMS: &str = "
         WHERE names.site IS NOT NULL)
     SELECT site FROM names WHERE site IS NOT NULL LIMIT $2";
 
-const RUNS: &str = "
-    SELECT name, started_at_ms, result_started_at_ms, result FROM sites
-    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
-
 /// Returns the names of sites and feeds with runs, of defined sites, and the names `$1`, the worst at the time `$2` first.
-/// The numbers are those of `Condition`. A paused site comes last.
+/// The ranks are the stored conditions, `$5` for a late site, and `$6` for a product with a problem. A paused site comes last.
 const WORST_FIRST: &str = "
     SELECT name FROM (
-        SELECT name, CASE WHEN condition < 3 AND overdue_at_ms < $2 THEN 3 ELSE condition END AS rank FROM sites
+        SELECT name, CASE WHEN name IN (SELECT name FROM tracked_products WHERE has_problem = 1) THEN $6
+            WHEN condition < $5 AND overdue_at_ms < $2 THEN $5 ELSE condition END AS rank FROM sites
         UNION ALL SELECT name, 0 FROM definitions WHERE kind = 'site' AND state IN ('active', 'paused')
         AND NOT EXISTS (SELECT 1 FROM sites WHERE sites.name = definitions.name)
         UNION ALL SELECT value ->> 0, 0 FROM jsonb_array_elements($1::jsonb)
@@ -48,14 +42,6 @@ const WORST_FIRST: &str = "
         DESC, name LIMIT $3 OFFSET $4";
 
 const UNJUDGED: &str = "SELECT name FROM sites WHERE judged_at_ms <> stored_at_ms LIMIT 100";
-
-#[derive(Deserialize)]
-struct RunsRow {
-    name: String,
-    started_at_ms: i64,
-    result_started_at_ms: Option<i64>,
-    result: Option<RunResult>,
-}
 
 impl Store {
     /// Returns a page of definitions by name, with their secrets. The sites include those that only items tell of.
@@ -91,7 +77,10 @@ impl Store {
         (skipped, limit): (u32, u32),
     ) -> Result<Vec<DefinitionView>, DatabaseError> {
         let others = value::keys(others.iter())?;
-        let names: Vec<String> = self.read(WORST_FIRST, &[&others, &now_ms, &limit, &skipped]).await?.column()?;
+        let late = Condition::Overdue as i64;
+        let failing = Condition::Broken as i64;
+        let names: Vec<String> =
+            self.read(WORST_FIRST, &[&others, &now_ms, &limit, &skipped, &late, &failing]).await?.column()?;
         let names: Vec<_> = names.iter().map(String::as_str).collect();
         let catalog = self.catalog(Kind::Site, &names).await?;
         let definition = |name: &&str| {
@@ -104,13 +93,14 @@ impl Store {
     /// Adds the latest runs to definitions, and the errors of their links.
     pub async fn with_runs(&self, definitions: Vec<Definition>) -> Result<Vec<DefinitionView>, DatabaseError> {
         let names = value::keys(definitions.iter().filter(|it| it.kind.has_items()).map(|it| &it.name))?;
-        let runs: Vec<RunsRow> = self.read(RUNS, &[&names]).await?.all()?;
-        let mut runs: HashMap<_, _> = runs.into_iter().map(|row| (row.name.clone(), row)).collect();
+        let mut runs = self.health_facts(&names).await?;
         let view = |definition: Definition| match runs.remove(&definition.name) {
-            Some(RunsRow { started_at_ms, result_started_at_ms, result: last_run, .. }) => {
-                let runs = SiteRuns { started_at_ms, result_started_at_ms, ..SiteRuns::default() };
-                DefinitionView { running_since_ms: runs.running_since_ms(), last_run, ..definition.into() }
-            }
+            Some(facts) => DefinitionView {
+                condition: Some(facts.health(now_ms()).condition()),
+                running_since_ms: facts.running_since_ms(),
+                last_run: facts.result,
+                ..definition.into()
+            },
             None => definition.into(),
         };
         let mut views: Vec<_> = definitions.into_iter().map(view).collect();

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use symphony_model::run::{Condition, RunResult, SiteRuns};
+use symphony_model::{
+    health::SourceHealth,
+    run::{RunResult, SiteRuns},
+};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
@@ -119,9 +122,9 @@ pub(crate) async fn judge(write: &mut Write, site: &str, runs: &SiteRuns) -> Res
 }
 
 fn condition(runs: &SiteRuns) -> i64 {
-    Condition::after(runs.result.as_ref()) as i64
+    SourceHealth::after(runs.result.as_ref()).condition() as i64
 }
 
 fn overdue_at_ms(runs: &SiteRuns) -> Option<i64> {
-    Condition::overdue_at_ms(runs.running_since_ms(), runs.result.as_ref())
+    SourceHealth::late_at_ms(runs.running_since_ms(), runs.result.as_ref())
 }

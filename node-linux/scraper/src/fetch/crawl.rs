@@ -6,10 +6,13 @@ mod outcomes;
 use std::{collections::BTreeSet, sync::Arc};
 
 use symphony_config::Site;
-use symphony_model::run::product::{Failure, ProblemCause};
+use symphony_model::run::{
+    UnreadPage,
+    product::{Failure, ProblemCause},
+};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
-use url::Url;
+use url::{Position, Url};
 
 use self::explore::Exploration;
 use super::{
@@ -34,6 +37,9 @@ use crate::{
 
 /// Most concurrent requests, regardless of the configuration.
 const CONCURRENCY_MAX: usize = 64;
+
+/// Most start pages that a result names as unread. It must fit into a message.
+const UNREAD_PAGES_MAX: usize = 50;
 
 /// Limits of one run.
 #[derive(Clone, Copy)]
@@ -70,6 +76,7 @@ pub(crate) struct Crawl<'a> {
     is_cut: bool,
     uses_cache: bool,
     start_failure: Option<String>,
+    pub(crate) unread_pages: Vec<UnreadPage>,
     /// Why the first page that has failed could not be fetched.
     first_error: Option<Failure>,
     /// Whether a start page has answered with something else than HTML.
@@ -106,6 +113,7 @@ impl<'a> Crawl<'a> {
             is_cut: false,
             uses_cache: true,
             start_failure: None,
+            unread_pages: Vec::new(),
             first_error: None,
             starts_at_file: false,
             matched: BTreeSet::new(),
@@ -305,10 +313,19 @@ impl<'a> Crawl<'a> {
             Via::Start => {
                 self.statistics.complete = false;
                 self.findings.warn(format!("a start page cannot be read: {reason}"), &target.url);
+                self.note_unread_start(target, reason);
                 self.start_failure.get_or_insert_with(|| format!("{}: {reason}", target.url));
             }
             Via::Next => self.findings.warn(format!("the next page of a list cannot be read: {reason}"), &target.url),
             Via::Link | Via::Sitemap(_) => {}
+        }
+    }
+
+    fn note_unread_start(&mut self, target: &Target, reason: &str) {
+        // With one start page, the health of the site is that of the page.
+        if self.context.plan.start.len() > 1 && self.unread_pages.len() < UNREAD_PAGES_MAX {
+            let url = target.url.origin().ascii_serialization() + &target.url[Position::BeforePath..];
+            self.unread_pages.push(UnreadPage { url: format!("{url:.300}"), reason: format!("{reason:.100}") });
         }
     }
 

@@ -56,7 +56,9 @@ impl SiteRunner {
         started: StartTime,
         removals: Option<PendingRemovals>,
     ) -> io::Result<(Finished, Notes)> {
-        let Crawled { mut diff, context, history, routes, mut statistics, absent, failure, product, .. } = crawled;
+        let Crawled {
+            mut diff, context, history, routes, mut statistics, absent, failure, unread_pages, product, ..
+        } = crawled;
         let plan = &*self.plan;
         let folder = &self.folder;
         let complete = statistics.complete && failure.is_none();
@@ -109,7 +111,7 @@ impl SiteRunner {
         if !reports.is_empty() {
             self.shared.waiting.add(folder.clone());
         }
-        let end = RunEnd { result: RunResult { reports, unread, product, ..statistics.result() }, gone };
+        let end = RunEnd { result: RunResult { reports, unread, unread_pages, product, ..statistics.result() }, gone };
         Ok((Finished { findings, failure, end, skips_queue: false }, Notes::new(plan, &ledger, stored_routes, reader)))
     }
 

@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
-use symphony_model::run::product::ProductResult;
+use symphony_model::run::{UnreadPage, product::ProductResult};
 use symphony_protocols::task;
 use tokio::sync::mpsc;
 
@@ -46,6 +46,7 @@ pub(super) struct Crawled {
     pub(super) absent: Absent,
     /// Why the run says nothing about the site: no page could be read, or no known item was found.
     pub(super) failure: Option<ScrapeError>,
+    pub(super) unread_pages: Vec<UnreadPage>,
     pub(super) product: Option<ProductResult>,
     /// The URL of a tracked product's picture that the leader lacks.
     pub(super) new_picture: Option<String>,
@@ -116,7 +117,7 @@ impl SiteRunner {
             routes.into_iter().for_each(|(page_id, route)| _ = crawl.frontier.routes.entry(page_id).or_insert(route));
         }
 
-        let Crawl { frontier, statistics, findings, .. } = crawl;
+        let Crawl { frontier, statistics, findings, unread_pages, .. } = crawl;
         let mut diff = differ.diff;
         diff.findings.append(findings);
         let crawled = Crawled {
@@ -127,6 +128,7 @@ impl SiteRunner {
             statistics,
             absent,
             failure,
+            unread_pages,
             product,
             new_picture,
         };

@@ -1,15 +1,11 @@
-//! Products, sites and price lists that are not read, or whose items replace each other.
+//! Products and price lists that are not read, and sites whose items replace each other.
 
-use symphony_model::{feed::ListState, run::RunResult};
+use symphony_model::feed::ListState;
 use symphony_notify::{describe_list_state, encoded, list_page, many, product_page};
 use symphony_store::{DatabaseError, ItemMoves, Store};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
-use crate::{
-    WebState,
-    definitions::{Defined, DefinedSite},
-    watchlist,
-};
+use crate::{WebState, watchlist};
 
 pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
     let entries = watchlist::with_problems(web).await?.into_iter().filter_map(|product| {
@@ -25,15 +21,6 @@ pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, Databa
         })
     });
     Ok(entries.collect())
-}
-
-/// Returns the active sites that are broken or overdue, except those of tracked products.
-pub(super) async fn sites(database: &Store, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
-    let sites: Vec<_> =
-        defined.sites().filter(|site| !site.is_paused && defined.product(&site.name).is_none()).collect();
-    let names: Vec<_> = sites.iter().map(|site| site.name.as_str()).collect();
-    let last_runs = database.broken_or_overdue_sites(&names).await?;
-    Ok(sites.into_iter().filter_map(|site| Some(site_entry(site, last_runs.get(&site.name)?.as_ref()))).collect())
 }
 
 pub(super) async fn links(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {
@@ -85,26 +72,4 @@ pub(super) async fn shared_ids(database: &Store) -> Result<Vec<ProblemEntry>, Da
         detail: Some(ProblemDetail::Moves { from, to }),
     };
     Ok(database.open_item_moves().await?.into_iter().map(entry).collect())
-}
-
-fn site_entry(site: &DefinedSite, last_run: Option<&RunResult>) -> ProblemEntry {
-    let finding = last_run.and_then(|run| run.findings.iter().find(|finding| finding.broken));
-    let (cause, remedy) = match finding {
-        Some(finding) => (
-            format!("The shop cannot be read: {}.", finding.text.trim_end_matches('.')),
-            "Try its address in your browser. Then open the site here, and check it again, edit it or pause it.",
-        ),
-        None => ("Its check is overdue.".to_owned(), "Look under Pipeline whether the scraper and the queue work."),
-    };
-    // The name of a site from the pages may be a generated one.
-    let host = site.hosts.first().filter(|_| site.declared_by.is_empty());
-    ProblemEntry {
-        kind: ProblemKind::Site,
-        title: host.unwrap_or(&site.name).clone(),
-        cause,
-        remedy: remedy.to_owned(),
-        page: format!("/app/sites/{}", encoded(&site.name)),
-        count: 1,
-        detail: None,
-    }
 }

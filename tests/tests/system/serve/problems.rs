@@ -1,5 +1,6 @@
 //! The Problems page, the menu and `symphony status` tell of the same problems.
 
+use axum::{http::StatusCode, response::IntoResponse as _};
 use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -13,7 +14,10 @@ use symphony_tests::{
 use super::{Serve, run};
 
 pub(super) fn trials() -> Vec<Trial> {
-    vec![trial("serve::problems_are_shown_everywhere_until_they_are_settled", &[], || block_on(problems()))]
+    vec![
+        trial("serve::problems_are_shown_everywhere_until_they_are_settled", &[], || block_on(problems())),
+        trial("serve::each_start_page_that_is_not_read_is_a_problem", &[], || block_on(start_pages())),
+    ]
 }
 
 async fn problems() {
@@ -47,6 +51,25 @@ async fn problems() {
         serve.send(Method::POST, path, &json!({})).await;
     }
     until_kinds(&serve, &["notices"]).await;
+}
+
+async fn start_pages() {
+    let folder = tempfile::tempdir().unwrap();
+    let serve = Serve::start(folder.path(), &[]);
+    let shop = Shop::start(1).await;
+    shop.lock().hook =
+        Some(Box::new(|_, request| request.path.contains("typo").then(|| StatusCode::NOT_FOUND.into_response())));
+
+    let urls = ["typo-a", "typo-b", "shop"].map(|path| format!("{}/{path}/1", shop.url));
+    let mut site = shop.site("shop");
+    site["start"] = json!(urls);
+    serve.send(Method::PUT, "/v1/sites/shop", &site).await;
+    for (entry, url) in until_kinds(&serve, &["site", "site"]).await.iter().zip(&urls) {
+        assert!(entry["cause"].as_str().unwrap().contains(url), "{entry}");
+    }
+
+    serve.send(Method::PUT, "/v1/sites/shop", &shop.site("shop")).await;
+    until_kinds(&serve, &[]).await;
 }
 
 /// Waits until the status has problems of just these kinds, and returns them.

@@ -4,7 +4,7 @@ use serde_json::Value;
 use symphony_cluster::operate::format_span;
 use symphony_model::{
     definition::{DefinitionView, Kind, State},
-    run::Condition,
+    health::Condition,
     secret::PLACEHOLDER,
 };
 use symphony_protocols::unix_time::now_ms;
@@ -96,16 +96,15 @@ pub(super) fn table(definition: &DefinitionView) -> String {
 }
 
 fn state(definition: &DefinitionView) -> Cell {
-    let DefinitionView { kind, state, running_since_ms, last_run, .. } = definition;
-    let is_overdue = Condition::overdue_at_ms(*running_since_ms, last_run.as_ref()).is_some_and(|at| at < now_ms());
-    match Condition::after(last_run.as_ref()) {
+    let DefinitionView { kind, state, running_since_ms, .. } = definition;
+    match definition.condition_at(now_ms()) {
         _ if *state == State::Paused => Cell::styled("paused", WARNING),
         _ if *kind == Kind::Rule => Cell::plain("active"),
         _ if definition.link_error.is_some() => Cell::styled("link fails", BAD),
         Condition::Broken => Cell::styled("broken", BAD),
-        _ if is_overdue => Cell::styled("overdue", WARNING),
+        Condition::Overdue => Cell::styled("overdue", WARNING),
         _ if running_since_ms.is_some() => Cell::plain("running"),
-        Condition::Incomplete | Condition::Overdue => Cell::styled("incomplete", WARNING),
+        Condition::Incomplete => Cell::styled("incomplete", WARNING),
         Condition::Works => Cell::plain("works"),
         Condition::Unknown if *state == State::Undefined => Cell::plain("unknown"),
         Condition::Unknown => Cell::plain("waiting"),

@@ -120,6 +120,9 @@ impl Crawl<'_> {
 
         let leads_on = has_links || content.items.iter().any(|found| found.placement != Placement::Page);
         let has_items = !content.items.is_empty();
+        if target.via == Via::Start && self.context.plan.products_only && !has_items && !has_links {
+            self.note_unread_start(target, "it shows no product");
+        }
         self.frontier.record(target.page_id, PageStatus::Read { has_items, leads_on, keyless: content.keyless });
 
         let items = self.limit_items(content.items);

@@ -12,11 +12,11 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
+    health::Staleness,
     item::Item,
     listing::{ItemSelection, ItemSort, ListedItem},
     records::Page as Rows,
     stock::{self, Stock},
-    watchlist::Health,
 };
 use symphony_pipeline::access::session::Session;
 
@@ -34,7 +34,7 @@ use crate::{
             time, value,
         },
     },
-    watchlist::{self, labels::Labels},
+    watchlist::labels::Labels,
 };
 
 /// Most fields shown below a title.
@@ -84,12 +84,16 @@ pub(crate) async fn page(
     }
 }
 
-/// Keeps a tracked product that cannot be read from showing as in stock.
+/// Keeps an item that cannot be read from showing as in stock.
 async fn hide_stale_stock(web: &WebState, rows: &mut [ListedItem]) {
-    let products = watchlist::with_problems(web).await.unwrap_or_default();
-    let is_stale =
-        |site: &str| products.iter().any(|product| product.name == site && product.health != Health::Current);
-    rows.iter_mut().filter(|row| is_stale(&row.stored.item.site)).for_each(|row| row.stock = None);
+    let sites = rows.iter().map(|row| row.stored.item.site.clone()).collect();
+    let sources = web.database.sources_of(sites).await.unwrap_or_default();
+    for row in rows {
+        let item = &row.stored.item;
+        if matches!(sources.staleness(&item.site, &item.id), Some(Staleness::Unreadable | Staleness::Overdue)) {
+            row.stock = None;
+        }
+    }
 }
 
 /// Returns whether the user is logged in, and nothing is tracked yet.

@@ -4,9 +4,10 @@ use maud::{Markup, html};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
     definition::{self, DefinitionView, Kind},
+    health::Condition,
     lease::RunProgress,
     listing::ItemSelection,
-    run::{Condition, RunResult},
+    run::RunResult,
 };
 use symphony_notify::{encoded, many};
 
@@ -33,9 +34,8 @@ pub(crate) fn url(name: &str) -> String {
 }
 
 pub(crate) fn card(site: &DefinitionView, place: Place, now_ms: i64) -> Markup {
-    let overdue = if is_overdue(site, now_ms) { Condition::Overdue } else { Condition::Unknown };
     let is_defined = site.state != definition::State::Undefined;
-    let (tone, word) = match Condition::after(site.last_run.as_ref()).max(overdue) {
+    let (tone, word) = match site.condition_at(now_ms) {
         _ if is_paused(site) => ("plain", "paused"),
         Condition::Unknown if site.running_since_ms.is_some() => ("plain", "first run"),
         Condition::Unknown if is_defined => ("plain", "no run yet"),
@@ -96,8 +96,7 @@ fn is_paused(site: &DefinitionView) -> bool {
 }
 
 fn is_overdue(site: &DefinitionView, now_ms: i64) -> bool {
-    let overdue_at_ms = Condition::overdue_at_ms(site.running_since_ms, site.last_run.as_ref());
-    !is_paused(site) && overdue_at_ms.is_some_and(|at_ms| now_ms > at_ms)
+    !is_paused(site) && site.condition_at(now_ms) == Condition::Overdue
 }
 
 fn last_run(site: &DefinitionView, run: &RunResult, now_ms: i64) -> Markup {
@@ -116,7 +115,7 @@ fn last_run(site: &DefinitionView, run: &RunResult, now_ms: i64) -> Markup {
                     @match (site.running_since_ms, run.next_at_ms) {
                         _ if is_paused(site) => "when it is resumed",
                         (Some(since_ms), _) => { "began " (time::ago(since_ms, now_ms)) }
-                        (None, Some(at_ms)) if is_overdue(site, now_ms) => { "due " (time::ago(at_ms, now_ms)) }
+                        (None, Some(at_ms)) if at_ms < now_ms && site.condition_at(now_ms) >= Condition::Overdue => { "due " (time::ago(at_ms, now_ms)) }
                         (None, Some(at_ms)) => (time::ahead(at_ms, now_ms)),
                         (None, None) => "not planned",
                     }

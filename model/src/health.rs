@@ -1,0 +1,180 @@
+//! Decides whether what is stored about a source is up to date.
+//!
+//! [`SourceHealth`] is the one value. The words of the watchlist, of Compare and of the sites are derived from it.
+
+mod words;
+
+use serde::Deserialize;
+
+pub use self::words::{Condition, Health, Staleness};
+use crate::{
+    run::{RunResult, SiteRuns},
+    watchlist::ProductSummary,
+};
+
+/// Time after which a run that has not begun is late. Clocks differ, and a run may wait for the other sites of its shop.
+const LATE_AFTER_MS: i64 = 5 * 60_000;
+
+/// Time after which a run that has not ended is late. A scraper that dies during a run reports no end.
+const RUN_TIME_USUAL_MAX_MS: i64 = 24 * 3_600_000;
+
+/// Time after which a product's first check is overdue. An import of 2,000 products from one shop takes an hour.
+const FIRST_CHECK_MS: i64 = 2 * 3_600_000;
+
+/// The health of a site, a feed, a tracked product, or one of their pages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SourceHealth {
+    coverage: Coverage,
+    delay: Delay,
+    is_paused: bool,
+}
+
+/// How much the last run has read, the worst last.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Coverage {
+    #[default]
+    NoRun,
+    All,
+    /// Some pages have failed, or a limit has ended the run.
+    Part,
+    /// Pages have failed, and no item was seen.
+    Nothing,
+    /// The source cannot be read as it is configured.
+    Broken,
+    /// The shop no longer has the tracked product.
+    Gone,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Delay {
+    #[default]
+    OnTime,
+    /// A run should have begun or ended. That concerns the operator, but the prices still count.
+    Late,
+    /// There was no run for two intervals.
+    Overdue,
+}
+
+/// What the database holds about the runs of a source.
+#[derive(Clone, Debug, Default, Deserialize)]
+pub struct HealthFacts {
+    /// Start of the latest run.
+    pub started_at_ms: i64,
+    /// Start of the latest run that has ended.
+    pub result_started_at_ms: Option<i64>,
+    /// The result of the latest run that has ended.
+    pub result: Option<RunResult>,
+    /// What the checks have found, if the source is or was a tracked product.
+    pub summary: Option<ProductSummary>,
+}
+
+impl HealthFacts {
+    /// Returns the health of the source, unless it is [paused](SourceHealth::paused_if).
+    pub fn health(&self, now_ms: i64) -> SourceHealth {
+        let by_runs = SourceHealth::from_runs(self.running_since_ms(), self.result.as_ref(), now_ms);
+        // The summary outlives a product whose site has got a second URL.
+        let is_product = self.result.as_ref().is_some_and(|result| result.product.is_some());
+        let Some(summary) = self.summary.as_ref().filter(|_| is_product) else { return by_runs };
+
+        let product = SourceHealth::from_product(summary, self.result_started_at_ms, self.started_at_ms, now_ms);
+        // The product decides whether its price counts. The run only adds what concerns the operator.
+        SourceHealth {
+            coverage: product.coverage.max(by_runs.coverage.min(Coverage::Part)),
+            delay: product.delay.max(by_runs.delay.min(Delay::Late)),
+            is_paused: false,
+        }
+    }
+
+    /// Returns the start of the run that is in progress.
+    pub fn running_since_ms(&self) -> Option<i64> {
+        let Self { started_at_ms, result_started_at_ms, .. } = *self;
+        SiteRuns { started_at_ms, result_started_at_ms, ..SiteRuns::default() }.running_since_ms()
+    }
+}
+
+impl SourceHealth {
+    /// Returns the health at the end of a run.
+    pub fn after(run: Option<&RunResult>) -> Self {
+        let coverage = match run {
+            None => Coverage::NoRun,
+            Some(run) if run.is_broken() || run.product_failure().is_some() => Coverage::Broken,
+            Some(run) if run.errors > 0 && run.items_seen == 0 => Coverage::Nothing,
+            Some(run) if !run.complete || run.errors > 0 || !run.unread_pages.is_empty() => Coverage::Part,
+            Some(_) => Coverage::All,
+        };
+        Self { coverage, ..Self::default() }
+    }
+
+    /// Returns the health of a source of which only the runs are known.
+    pub fn from_runs(running_since_ms: Option<i64>, last_run: Option<&RunResult>, now_ms: i64) -> Self {
+        let is_late = Self::late_at_ms(running_since_ms, last_run).is_some_and(|at_ms| at_ms < now_ms);
+        let delay = match last_run {
+            _ if !is_late => Delay::OnTime,
+            Some(run) if has_missed_a_run(run.finished_at_ms, run.interval_ms(), now_ms) => Delay::Overdue,
+            _ => Delay::Late,
+        };
+        Self { delay, ..Self::after(last_run) }
+    }
+
+    /// Returns the health of a tracked product. Before its first check, the time counts from `wanted_at_ms`.
+    pub(crate) fn from_product(
+        summary: &ProductSummary,
+        last_check_at_ms: Option<i64>,
+        wanted_at_ms: i64,
+        now_ms: i64,
+    ) -> Self {
+        let coverage = match &summary.failing {
+            Some(failing) if failing.is_gone => Coverage::Gone,
+            Some(_) => Coverage::Broken,
+            None if summary.offer.is_none() => Coverage::NoRun,
+            None => Coverage::All,
+        };
+        let is_overdue = match last_check_at_ms {
+            Some(at_ms) => has_missed_a_run(at_ms, summary.every_ms, now_ms),
+            None => now_ms.saturating_sub(wanted_at_ms) > FIRST_CHECK_MS,
+        };
+        Self { coverage, delay: if is_overdue { Delay::Overdue } else { Delay::OnTime }, is_paused: false }
+    }
+
+    /// Returns the time after which a source is late. The database stores it, to find such sources by an index.
+    pub fn late_at_ms(running_since_ms: Option<i64>, last_run: Option<&RunResult>) -> Option<i64> {
+        let next = || Some(last_run?.next_at_ms?.saturating_add(LATE_AFTER_MS));
+        running_since_ms.map(|since_ms| since_ms.saturating_add(RUN_TIME_USUAL_MAX_MS)).or_else(next)
+    }
+
+    /// Adds whether the user has paused the source.
+    #[must_use]
+    pub fn paused_if(self, is_paused: bool) -> Self {
+        Self { is_paused, ..self }
+    }
+
+    /// Returns the health of one page of the source.
+    pub(crate) fn for_page(self, is_unread: bool) -> Self {
+        if is_unread { Self { coverage: self.coverage.max(Coverage::Nothing), ..self } } else { self }
+    }
+}
+
+fn has_missed_a_run(last_at_ms: i64, interval_ms: Option<i64>, now_ms: i64) -> bool {
+    interval_ms.is_some_and(|it| now_ms.saturating_sub(last_at_ms) > it.saturating_add(it.max(LATE_AFTER_MS)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR_MS: i64 = 3_600_000;
+
+    #[test]
+    fn a_late_site_is_overdue_for_its_operator_before_its_offers_are() {
+        let run = RunResult { complete: true, next_at_ms: Some(HOUR_MS), ..RunResult::default() };
+        for (now_ms, condition, staleness) in [
+            (HOUR_MS + LATE_AFTER_MS, Condition::Works, None),
+            (2 * HOUR_MS, Condition::Overdue, None),
+            (2 * HOUR_MS + 1, Condition::Overdue, Some(Staleness::Overdue)),
+        ] {
+            let health = SourceHealth::from_runs(None, Some(&run), now_ms);
+            assert_eq!(health.condition(), condition, "{now_ms}");
+            assert_eq!(health.staleness(), staleness, "{now_ms}");
+        }
+    }
+}
