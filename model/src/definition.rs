@@ -3,7 +3,9 @@
 mod catalog;
 mod declare;
 mod names;
+mod ownership;
 mod source;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -14,7 +16,9 @@ use serde_json::Value;
 pub use self::{
     catalog::{Catalog, Expected, Refusal},
     names::Names,
+    ownership::Claim,
     source::{Entry, Source},
+    tables::{FeedTable, RuleTable, SiteTable},
     view::{DeclaredBy, DefinitionQuery, DefinitionView, SettingsRequest},
 };
 
@@ -56,7 +60,7 @@ pub struct Definition {
     pub name: String,
     /// Where it stands.
     pub state: State,
-    /// The table of a configuration file. Null for a site that is known only by its items.
+    /// A [`SiteTable`], [`FeedTable`] or [`RuleTable`] as it is stored. Null for a site that is known only by its items.
     pub settings: Value,
     /// Rises with each change of the settings or the name.
     pub version: u64,
@@ -67,6 +71,9 @@ pub struct Definition {
     /// The earlier names of a site, the latest last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_names: Vec<String>,
+    /// Id of the tracked product's site that owns this rule, once their names no longer tell it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
     /// A former name that items or changes may still have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving_from: Option<String>,
@@ -185,6 +192,11 @@ impl Definition {
         let name = &self.name;
         (!parts.is_empty()).then(|| format!("{kind} {name:?} {}; that of {counting} counts", parts.join(" and ")))
     }
+}
+
+/// Returns the name in the settings of any kind. Only a rule of a file may lack one.
+pub fn name_in(settings: &Value) -> Option<&str> {
+    settings.get("name")?.as_str()
 }
 
 /// Returns the key of all definitions that have or had this name or id, or one that is the same as a file name.

@@ -1,4 +1,4 @@
-//! Tracked products. Each is a site from the API with one address and `products_only`, and the rule of the same name.
+//! Tracked products. Each owns a site from the API with one address and `products_only`, and one rule.
 //!
 //! A module uses only those above it:
 //!
@@ -11,6 +11,7 @@
 //! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
 //! - `check`: the steps of a check. `outage`: which failures are worth a notice.
 //! - `view`: its form in the API. `selection`: the filters and the order of the list.
+//! - `tracked`: changes its site and its rule together.
 
 mod alert;
 mod check;
@@ -33,6 +34,7 @@ mod strangers;
 mod target;
 #[cfg(test)]
 mod tests;
+mod tracked;
 mod view;
 
 pub use self::{
@@ -46,7 +48,8 @@ pub use self::{
     selection::{Show, WatchlistFilter, best_offers, sort},
     site::TrackedSite,
     strangers::strangers,
-    target::parse_target,
+    target::{parse_target, target_text},
+    tracked::TrackedProduct,
     view::{OtherOffer, ProductAlert, ProductRow, ProductView},
 };
 pub use crate::health::Health;

@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::{Value, json};
 
-use super::{Definition, Kind, State, file_name, fingerprint, name_key};
+use super::{Definition, Kind, State, file_name, fingerprint, name_in, name_key};
 
 /// Most former names that are remembered for a site.
 const FORMER_NAMES_MAX: usize = 16;
@@ -114,6 +114,7 @@ impl Definition {
         self.is_retiring = self.kind.has_items();
         self.want(now_ms);
         self.declarations.clear();
+        self.owner = None;
         // A removed row keeps no secret.
         if !self.settings.is_null() {
             self.settings = json!({});
@@ -155,13 +156,14 @@ impl Catalog {
 
     /// Adds or replaces the definition `name` with checked settings. If they have another name, it is renamed.
     pub fn put(&mut self, kind: Kind, name: &str, settings: Value, expected: Expected) -> Result<Definition, Refusal> {
-        let new_name = settings.get("name").and_then(Value::as_str).unwrap_or(name).to_owned();
+        let new_name = name_in(&settings).unwrap_or(name).to_owned();
         let found = self.get(kind, name);
         expected.check(kind, name, found)?;
         found.map_or(Ok(()), |found| found.check_own("edit"))?;
         let place = self.existing(kind, name);
         if new_name != name {
             self.check_rename(kind, name, &new_name)?;
+            self.link_rules();
         }
         if place.is_none() || new_name != name {
             self.check_free(kind, &new_name, place)?;
@@ -170,6 +172,7 @@ impl Catalog {
         let now_ms = self.now_ms;
         let place = place.unwrap_or_else(|| self.vacancy(kind, name));
         self.rows.get_mut(place).filter(|_| is_new).into_iter().for_each(|row| row.place = now_ms);
+        self.unlink_if_moved(place, &settings);
         self.set(place, &new_name, settings)?;
         self.rows.get(place).cloned().ok_or_else(|| missing(kind, name))
     }
@@ -388,6 +391,7 @@ fn blank(kind: Kind, name: &str, id: String) -> Definition {
         place: 0,
         former_names: Vec::new(),
         moving_from: None,
+        owner: None,
         is_retiring: false,
         declarations: Vec::new(),
         contents: Vec::new(),

@@ -5,9 +5,11 @@
 
 use std::collections::{HashMap, HashSet};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::{Catalog, Declaration, Definition, Entry, Kind, Refusal, Source, fingerprint, source::is_named};
+use super::{
+    Catalog, Declaration, Definition, Entry, Kind, Refusal, RuleTable, SiteTable, Source, fingerprint, source::is_named,
+};
 use crate::secret::PLACEHOLDER;
 
 /// Most contents that are remembered for a definition.
@@ -180,14 +182,9 @@ impl Catalog {
         else {
             return Ok(());
         };
-        // A rule that was printed as TOML has the placeholder, and keeps its webhook and its channels.
-        if let Some(webhook) = settings.get_mut("webhook").filter(|webhook| *webhook == PLACEHOLDER)
-            && let Some(kept) = row.settings.get("webhook")
-        {
-            webhook.clone_from(kept);
-        }
-        if let Some(urls) = settings.get_mut("notify") {
-            crate::alert::destination::reveal(urls, row.settings.get("notify"));
+        if row.kind == Kind::Rule {
+            settings = with_kept_secrets(&settings, &row.settings);
+            row.owner = None;
         }
         row.place = order;
         row.contents.retain(|known| *known != content);
@@ -213,14 +210,24 @@ fn entries(source: &Source) -> impl Iterator<Item = Declared<'_>> {
     })
 }
 
+/// Returns the settings of a rule with the secrets of the `stored` ones. A rule that was printed as TOML has placeholders.
+fn with_kept_secrets(settings: &Value, stored: &Value) -> Value {
+    let mut rule = RuleTable::from(settings);
+    let stored = RuleTable::from(stored);
+    if rule.webhook.as_deref() == Some(PLACEHOLDER) {
+        rule.webhook = stored.webhook.or(rule.webhook);
+    }
+    if let Some(urls) = &mut rule.notify {
+        crate::alert::destination::reveal(urls, stored.notify.as_ref());
+    }
+    json!(rule)
+}
+
 fn without_name(settings: &Value) -> u64 {
-    let mut settings = settings.clone();
-    settings.as_object_mut().map(|keys| keys.remove("name"));
-    fingerprint(&settings)
+    fingerprint(&json!(SiteTable { name: None, ..settings.into() }))
 }
 
 /// Returns the fingerprint of the start addresses, in any order.
 fn start(settings: &Value) -> u64 {
-    let addresses = settings.get("start").and_then(Value::as_array).into_iter().flatten();
-    addresses.map(fingerprint).fold(0, u64::wrapping_add)
+    SiteTable::from(settings).urls().iter().map(|url| fingerprint(&json!(url))).fold(0, u64::wrapping_add)
 }

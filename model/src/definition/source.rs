@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Kind, fingerprint, name_key, source_key};
+use super::{Kind, fingerprint, name_in, name_key, source_key};
 
 /// Limits of a scraper's declaration. A configuration file has at most 1 MiB.
 const ENTRIES_MAX: usize = 50_000;
@@ -78,7 +78,7 @@ impl Source {
             size += own_size;
             if *kind != Kind::Site {
                 return Err("a scraper declares only sites".into());
-            } else if !is_plain(name) || settings.get("name").and_then(Value::as_str) != Some(name) {
+            } else if !is_plain(name) || name_in(settings) != Some(name) {
                 return Err(format!("a site needs a name of up to {TEXT_SIZE_MAX} bytes, also in its settings"));
             } else if !names.insert(name) {
                 return Err(format!("the site {name:?} is declared twice"));
@@ -107,5 +107,5 @@ impl Source {
 }
 
 pub(super) fn is_named(settings: &Value) -> bool {
-    settings.get("name").is_some()
+    name_in(settings).is_some()
 }

@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 pub use crate::health::Staleness;
 use crate::{
-    definition::{Definition, Kind, State},
+    definition::{Definition, Kind, SiteTable, State},
     health::{HealthFacts, SourceHealth},
     item::Item,
     shop,
@@ -84,8 +83,8 @@ impl Sources {
         if facts.state.is_some() && definition.state == State::Removed {
             return;
         }
-        let start = definition.settings.get("start").and_then(Value::as_array).into_iter().flatten();
-        facts.shops = start.filter_map(Value::as_str).map(shop::name).filter(|name| !name.is_empty()).collect();
+        let table = SiteTable::from(&definition.settings);
+        facts.shops = table.urls().iter().map(|url| shop::name(url)).filter(|name| !name.is_empty()).collect();
         facts.shops.dedup();
         facts.is_feed = definition.kind == Kind::Feed;
         facts.state = Some(definition.state);

@@ -1,19 +1,14 @@
 //! The site of a tracked product.
 
-use serde::Deserialize as _;
 use serde_json::{Value, json};
-use url::Url;
 
 use crate::{
-    definition::{Definition, Kind, State},
+    definition::{Definition, Kind, SiteTable, State},
     page_url,
     run::product::SettingsHashes,
     shop,
     text::fnv,
 };
-
-/// The settings that decide which amount of a page is the price.
-const PRICE_SETTINGS: [&str; 5] = ["/price_hint", "/fields/price", "/currency", "/decimal", "/browser"];
 
 /// The settings of a tracked product.
 #[derive(Clone, Debug, Default)]
@@ -57,29 +52,24 @@ impl TrackedSite {
 
     /// Returns the product of a site that is about to be added.
     pub fn from_settings(name: &str, settings: &Value) -> Option<Self> {
-        let url = Self::address(settings)?;
+        let table = SiteTable::from(settings);
+        let url = table.product_url()?;
         let url_key = page_url::key(&url);
 
-        let price_settings = json!(PRICE_SETTINGS.map(|pointer| settings.pointer(pointer)));
+        // These decide which amount is the price. Their hash is stored, so another order would look like a new pick.
+        let price_settings =
+            json!([table.price_hint, table.price_field(), table.currency, table.decimal, table.browser]);
         let hash = |text: &str| fnv(text.as_bytes()) as u32;
         Some(Self {
             name: name.to_owned(),
             shop: shop::name(url.as_str()),
-            tags: settings.get("tags").and_then(|tags| Vec::deserialize(tags).ok()).unwrap_or_default(),
-            every: settings.get("every").and_then(Value::as_str).map(str::to_owned),
             hashes: SettingsHashes { address: hash(&url_key), price: hash(&price_settings.to_string()) },
-            is_picked: settings.get("price_hint").or(settings.pointer("/fields/price")).is_some(),
+            is_picked: table.price_hint.is_some() || table.price_field().is_some(),
+            tags: table.tags.unwrap_or_default(),
+            every: table.every,
             url: url.into(),
             url_key,
             ..Self::default()
         })
-    }
-
-    /// Returns the address in the settings of a site, if they read one product and nothing else.
-    fn address(settings: &Value) -> Option<Url> {
-        let [address] = settings.get("start")?.as_array()?.as_slice() else { return None };
-        let reads_more = ["follow", "next", "item"].iter().any(|key| settings.get(key).is_some());
-        let is_product = settings.get("products_only") == Some(&Value::Bool(true)) && !reads_more;
-        address.as_str().filter(|_| is_product)?.parse().ok()
     }
 }

@@ -49,6 +49,13 @@ pub fn parse_target(text: &str, currency: Option<&str>) -> Result<Money, String>
     }
 }
 
+/// Returns a target as a rule and a form have it.
+pub fn target_text(target: &Money) -> String {
+    // Three decimals would be taken for thousands.
+    let has_three_decimals = target.amount.split_once('.').is_some_and(|(_, decimals)| decimals.len() == 3);
+    format!("{}{} {}", target.amount, if has_three_decimals { "0" } else { "" }, target.currency)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

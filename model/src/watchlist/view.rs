@@ -50,7 +50,7 @@ pub struct ProductAlert {
 /// A tracked product.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ProductView {
-    /// Name of its site and of its rule.
+    /// Name of its site.
     pub name: String,
     /// Its address.
     pub url: String,

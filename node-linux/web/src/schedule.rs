@@ -172,7 +172,7 @@ impl Scheduler {
         let mut products = self.database.expected_products(token, &tracked).await?;
 
         for grant in grants {
-            grant.settings = api_site(defined, grant).map(|site| site.settings.clone());
+            grant.settings = api_site(defined, grant).map(|site| serde_json::json!(site.settings));
             grant.product = products.remove(&grant.site.name);
             // Only a sole writer has no successor that must know the schedule.
             let may_skip_queue = self.database.is_sole_writer() && grant.product.is_some();

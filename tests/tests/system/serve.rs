@@ -5,6 +5,7 @@ mod backup;
 mod clock;
 mod data;
 mod mail;
+mod ownership;
 mod problems;
 mod retention;
 mod routine;
@@ -37,6 +38,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         clock::trials(),
         data::trials(),
         mail::trials(),
+        ownership::trials(),
         problems::trials(),
         retention::trials(),
         routine::trials(),

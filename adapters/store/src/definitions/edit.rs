@@ -85,8 +85,22 @@ impl Store {
         names: &[&str],
         decide: impl FnOnce(&mut Catalog) -> Result<T, Refusal>,
     ) -> Result<Result<T, Refusal>, DatabaseError> {
+        self.edit_catalog(token, keys(kind, names), names, decide).await
+    }
+
+    /// Works like [`Store::edit_definitions`] for definitions of any kind, by their keys. `names` are those of their sites.
+    pub async fn edit_catalog<T>(
+        &self,
+        token: &Token,
+        mut keys: Vec<String>,
+        names: &[&str],
+        decide: impl FnOnce(&mut Catalog) -> Result<T, Refusal>,
+    ) -> Result<Result<T, Refusal>, DatabaseError> {
         let mut write = self.write(token).await?;
-        let (before, mut catalog) = read(&mut write, &keys(kind, names), names).await?;
+        // A new name must not part a product's site from its rule, so the catalog needs both.
+        let named = rows::with_keys(&mut write.session, &keys).await?;
+        keys.extend(named.iter().flat_map(|row| row.body.partner_keys()));
+        let (before, mut catalog) = read(&mut write, &keys, names).await?;
         let decision = decide(&mut catalog);
         if decision.is_ok() && !rows::changed(&before, &catalog.rows).is_empty() {
             save(&mut write, &before, &catalog).await?;

@@ -9,10 +9,13 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use serde_json::Value;
+use serde_json::json;
 use symphony_config::definition::{checked, hide_secrets};
 use symphony_model::{
-    definition::{Catalog, Definition, DefinitionQuery, DefinitionView, Expected, Kind, Refusal, SettingsRequest},
+    definition::{
+        Catalog, Definition, DefinitionQuery, DefinitionView, Expected, Kind, Refusal, RuleTable, SettingsRequest,
+        name_in,
+    },
     records::Page,
     secret::PLACEHOLDER,
 };
@@ -172,7 +175,7 @@ async fn put(
     let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
     let settings = settings.map_err(|_| Problem::unprocessable("the settings cannot be read"))?;
     let settings = settings.map_err(Problem::unprocessable)?;
-    let new_name = settings.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
+    let new_name = name_in(&settings).unwrap_or_default().to_owned();
     let response = change(&web, kind, &[&name, &new_name], |it| it.put(kind, &name, settings, expected)).await?;
     let status = if expected == Expected::Absent { StatusCode::CREATED } else { StatusCode::OK };
     Ok((status, response).into_response())
@@ -229,8 +232,11 @@ async fn respond(web: &WebState, definition: Definition, has_api_token: bool) ->
 /// Hides secrets from everybody, and mail addresses from those without the token.
 fn hide(view: &mut DefinitionView, has_api_token: bool) {
     hide_secrets(&mut view.settings);
-    let recipients = view.settings.get_mut("to").and_then(Value::as_array_mut).filter(|_| !has_api_token);
-    recipients.into_iter().flatten().for_each(|address| *address = PLACEHOLDER.into());
+    if view.kind == Kind::Rule && !has_api_token {
+        let mut rule = RuleTable::from(&view.settings);
+        rule.to.iter_mut().flatten().for_each(|address| *address = PLACEHOLDER.into());
+        view.settings = json!(rule);
+    }
 }
 
 fn has_api_token(web: &WebState, headers: &HeaderMap) -> bool {

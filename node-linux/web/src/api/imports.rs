@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use symphony_config::{Config, definition::checked};
 use symphony_model::{
-    definition::{Catalog, Expected, Kind},
+    definition::{Catalog, Expected, Kind, RuleTable, SiteTable},
     page_url::without_tracking,
     records::Token,
     watchlist::TrackedSite,
@@ -32,12 +32,7 @@ use symphony_store::{DatabaseError, ProductEdit};
 use url::Url;
 
 use self::names::SiteNames;
-use super::{
-    authority, failure,
-    files::UPLOADS,
-    uploads,
-    watchlist::{alert, edit::own_title},
-};
+use super::{authority, failure, files::UPLOADS, uploads, watchlist::edit::own_title};
 use crate::WebState;
 
 /// Most sites in one import.
@@ -54,9 +49,11 @@ pub(crate) struct Import {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct WantedSite {
     /// The keys of the site. Without `name`, it is named after its first address.
-    pub(crate) site: Map<String, Value>,
+    #[schemars(with = "Map<String, Value>")]
+    pub(crate) site: SiteTable,
     /// The keys of a rule for it alone, which gets its name.
-    pub(crate) rule: Option<Map<String, Value>>,
+    #[schemars(with = "Option<Map<String, Value>>")]
+    pub(crate) rule: Option<RuleTable>,
     /// Whether it is added paused.
     #[serde(default)]
     pub(crate) paused: bool,
@@ -111,13 +108,12 @@ struct NewSite {
 impl WantedSite {
     /// Returns the site of one product.
     pub(crate) fn for_product(url: &Url) -> Self {
-        let site =
-            [("start".into(), vec![without_tracking(url).as_str()].into()), ("products_only".into(), true.into())];
-        Self { site: Map::from_iter(site), ..Self::default() }
+        let start = Some(vec![without_tracking(url).to_string()]);
+        Self { site: SiteTable { start, products_only: Some(true), ..SiteTable::default() }, ..Self::default() }
     }
 
     fn url(&self) -> &str {
-        self.site.get("start").and_then(|start| start.get(0)?.as_str()).unwrap_or_default()
+        self.site.urls().first().map_or("", String::as_str)
     }
 }
 
@@ -165,9 +161,9 @@ async fn import_file(
     let read = task::blocking(read).await.map_err(|error| error.to_string()).flatten();
     let urls::Found { mut sites, left_out } = read.map_err(Problem::unprocessable)?;
     for wanted in &mut sites {
-        wanted.site.entry("every").or_insert_with(|| every.clone().into());
+        wanted.site.every = wanted.site.every.take().or_else(|| every.clone());
         if per_product {
-            alert::make_per_product(wanted.rule.get_or_insert_default());
+            wanted.rule.get_or_insert_default().make_per_product();
         }
     }
     add(&web, sites, left_out).await.map(Json)
@@ -196,19 +192,18 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
 
     // The sites come last, so that none runs without its product and its rule.
     Box::pin(store_products(web, &fence, &sites)).await.map_err(failed)?;
-    let left_behind = defined.own_rules();
     for kind in [Kind::Rule, Kind::Site] {
-        let names: Vec<_> = sites.iter().map(|new| new.name.clone()).collect();
+        // A removed site may have left its rule behind, also under another name.
+        let left_behind = |site: &str| defined.own_rule(site).filter(|_| kind == Kind::Rule).map(|rule| &rule.name);
+        let names: Vec<_> =
+            sites.iter().flat_map(|new| [Some(&new.name), left_behind(&new.name)]).flatten().cloned().collect();
         let put_all = |catalog: &mut Catalog| {
             sites.retain(|NewSite { name, site, rule, paused, .. }| {
                 let Some(settings) = (if kind == Kind::Site { Some(site) } else { rule.as_ref() }) else { return true };
-                let replaces = kind == Kind::Rule && left_behind.contains_key(name.as_str());
-                let put = catalog.put(
-                    kind,
-                    name,
-                    settings.clone(),
-                    if replaces { Expected::Anything } else { Expected::Absent },
-                );
+                let put = match left_behind(name) {
+                    Some(former) => catalog.put(kind, former, settings.clone(), Expected::Anything),
+                    None => catalog.put(kind, name, settings.clone(), Expected::Absent),
+                };
                 let put = put.and_then(|_| catalog.set_paused(kind, name, *paused && kind == Kind::Site));
                 put.map_err(|refusal| left_out.push(Omission::new(name, refusal.to_string()))).is_ok()
             });
@@ -237,20 +232,21 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
     let omit = |reason: String| Omission::new(&shown_url, reason);
     let url = names::page(wanted.url()).ok_or_else(|| omit("start: expected a list of addresses".into()))?;
     let WantedSite { mut site, rule, paused, title } = wanted;
-    let is_product = site.get("products_only") == Some(&Value::Bool(true));
+    let is_product = site.has_only_products();
 
     // Who names a site may mean another spelling to be another site.
-    let same_product = names.product_at(&url).filter(|_| is_product && !site.contains_key("name"));
+    let same_product = names.product_at(&url).filter(|_| is_product && site.name.is_none());
     if let Some(name) = names.site_at(&url).or(same_product) {
         return Err(Omission { tracked_by: Some(name.clone()), ..omit(format!("the site {name} tracks it already")) });
     }
 
-    let name = site.entry("name").or_insert_with(|| names.suggest(&url, is_product).into());
-    let name = name.as_str().unwrap_or_default().to_owned();
-    let site = checked(Kind::Site, site, &Value::Null, config).map_err(omit)?;
+    site.name = site.name.or_else(|| names.suggest(&url, is_product));
+    let name = site.name.clone().unwrap_or_default();
+    let site = checked(Kind::Site, site.into(), &Value::Null, config).map_err(omit)?;
     let rule = rule.map(|mut rule| {
-        rule.extend(["name", "site"].map(|key| (key.to_owned(), name.as_str().into())));
-        checked(Kind::Rule, rule, &Value::Null, config)
+        rule.name = Some(name.clone());
+        rule.site = Some(name.clone());
+        checked(Kind::Rule, rule.into(), &Value::Null, config)
     });
     let rule = rule.transpose().map_err(omit)?;
     if !names.take(&name, url, is_product) {

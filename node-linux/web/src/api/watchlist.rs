@@ -1,7 +1,6 @@
 //! `/v1/watchlist`: the tracked products. Every node answers reads. `edit` changes one product, and `actions` several.
 
 pub(crate) mod actions;
-pub(crate) mod alert;
 pub(crate) mod edit;
 mod writer;
 

@@ -6,15 +6,14 @@ use std::{
 };
 
 use serde::Deserialize as _;
-use serde_json::Value;
 use symphony_config::{AlertSettings, Site, feed_of, list_link};
 use symphony_model::{
     alert::{Rule, Rules, Scope},
-    definition::{Definition, Kind, State},
+    definition::{Definition, Kind, RuleTable, SiteTable, State},
     feed::{FeedSettings, link::ListLink},
     reach::Reach,
     secret::PLACEHOLDER,
-    watchlist::TrackedSite,
+    watchlist::{TrackedProduct, TrackedSite},
 };
 
 /// The sites, feeds and rules that are not removed.
@@ -31,6 +30,10 @@ pub(crate) struct Defined {
     sites: BTreeMap<Arc<str>, Arc<DefinedSite>>,
     /// The rows of feeds and rules, and of sites whose files differ.
     rows: BTreeMap<(Kind, String), Arc<Definition>>,
+    /// The settings of the rules, by their ids.
+    rule_tables: HashMap<String, Arc<RuleTable>>,
+    /// The id of the rule that each site owns, by the present name of the site, which may be removed.
+    own_rules: Arc<HashMap<String, String>>,
     /// The present name and the former ones of each renamed site, by its id.
     renamed: BTreeMap<String, Arc<(String, Vec<String>)>>,
     /// Present names by former ones.
@@ -49,8 +52,8 @@ pub(crate) struct DefinedSite {
     /// See [`Site::hosts`].
     pub(crate) hosts: Vec<String>,
     pub(crate) tags: Vec<String>,
-    /// Those of a site from the API have their secrets.
-    pub(crate) settings: Value,
+    /// The settings. A site from the API has its secrets here.
+    pub(crate) settings: SiteTable,
     pub(crate) is_paused: bool,
     /// Whether its items are still getting a new name.
     pub(crate) is_busy: bool,
@@ -118,9 +121,22 @@ impl Defined {
         !self.products.is_empty()
     }
 
-    /// Returns the rules that were added with a site, by the present name of that site, which may be removed.
-    pub(crate) fn own_rules(&self) -> HashMap<&str, &Definition> {
-        self.rows_of(Kind::Rule).filter_map(|rule| Some((self.owner(rule)?, rule))).collect()
+    /// Returns the tracked product with this name, with the definitions that it owns.
+    pub(crate) fn tracked(&self, name: &str) -> Option<TrackedProduct<'_>> {
+        let site = self.product(name)?;
+        let DefinedSite { settings, version, .. } = self.site(&site.id)?;
+        Some(TrackedProduct { site, settings, version: *version, rule: self.own_rule(name) })
+    }
+
+    /// Returns the rule that was added with a site, which may be removed.
+    pub(crate) fn own_rule(&self, site: &str) -> Option<&Definition> {
+        self.rows.get(&(Kind::Rule, self.own_rules.get(site)?.clone())).map(Arc::as_ref)
+    }
+
+    /// Returns the present names of the sites that a rule needs.
+    pub(crate) fn sites_in(&self, rule: &Definition) -> impl Iterator<Item = &str> {
+        let rival = self.rule_tables.get(&rule.id).and_then(|table| table.cheaper_than.as_ref());
+        self.site_of(rule).into_iter().chain(rival.map(|name| self.present_name(name)))
     }
 
     /// Returns the present name of a site that may have been renamed.
@@ -142,8 +158,7 @@ impl Defined {
 
     /// Returns the rules that choose only the items of this site.
     pub(crate) fn rules_of<'a>(&'a self, site: &'a str) -> impl Iterator<Item = &'a Definition> {
-        let chosen = move |row: &Definition| Some(self.present_name(row.settings.get("site")?.as_str()?) == site);
-        self.rows_of(Kind::Rule).filter(move |row| chosen(row) == Some(true))
+        self.rows_of(Kind::Rule).filter(move |rule| self.site_of(rule) == Some(site))
     }
 
     /// Returns whether there is a rule, even a paused one.
@@ -171,6 +186,10 @@ impl Defined {
         } else {
             self.stale.insert(row.kind);
         }
+        if row.kind == Kind::Rule {
+            self.rule_tables.remove(&row.id);
+            self.rule_tables.extend(row.exists().then(|| (row.id.clone(), Arc::new((&row.settings).into()))));
+        }
         let key = (row.kind, row.id.clone());
         if row.exists() && (!is_site || row.disagreement(&[], &[]).is_some()) {
             self.rows.insert(key, Arc::new(row));
@@ -190,6 +209,7 @@ impl Defined {
             self.present_names = Arc::new(pairs.collect());
         }
         if stale.contains(&Kind::Site) || stale.contains(&Kind::Rule) {
+            self.own_rules = Arc::new(self.find_own_rules());
             let rows = self.rows_of(Kind::Rule).filter(|row| row.state == State::Active);
             let (rules, faults) = compile(rows, |row| self.rule(row));
             self.rules = Arc::new(Rules::from_iter(rules));
@@ -219,14 +239,13 @@ impl Defined {
             self.sites.remove(row.id.as_str());
             return;
         }
-        // A scraper of a later release may have keys that this node does not know.
-        let start = row.settings.get("start").and_then(|start| Vec::deserialize(start).ok()).unwrap_or_default();
+        let settings = SiteTable::from(&row.settings);
         let site = DefinedSite {
             id: row.id.clone(),
             name: row.name.clone(),
-            hosts: Site::new(String::new(), start).hosts(),
-            tags: row.settings.get("tags").and_then(|tags| Vec::deserialize(tags).ok()).unwrap_or_default(),
-            settings: row.settings.clone(),
+            hosts: Site::new(String::new(), settings.urls().to_vec()).hosts(),
+            tags: settings.tags.clone().unwrap_or_default(),
+            settings,
             is_paused: row.state == State::Paused,
             is_busy: row.is_busy(),
             wanted_at_ms: row.wanted_at_ms,
@@ -249,10 +268,25 @@ impl Defined {
         self.products.extend(product.map(|product| (row.name.clone(), Arc::new(product))));
     }
 
-    /// Returns the site that a rule was added with. The rule has the name that the site had then.
-    fn owner<'a>(&'a self, rule: &'a Definition) -> Option<&'a str> {
-        let site = self.present_name(rule.settings.get("site")?.as_str()?);
-        (rule.declarations.is_empty() && self.present_name(&rule.name) == site).then_some(site)
+    /// Returns the present name of the only site whose items a rule chooses.
+    fn site_of(&self, rule: &Definition) -> Option<&str> {
+        // Another site may have taken the name that the settings have for the owner.
+        match rule.owner.as_ref().and_then(|id| self.site(id)) {
+            Some(owner) => Some(&owner.name),
+            None => Some(self.present_name(self.rule_tables.get(&rule.id)?.site.as_ref()?)),
+        }
+    }
+
+    fn find_own_rules(&self) -> HashMap<String, String> {
+        let mut claims = Vec::new();
+        for rule in self.rows_of(Kind::Rule) {
+            let Some((site, table)) = self.site_of(rule).zip(self.rule_tables.get(&rule.id)) else { continue };
+            let claim = rule.claim(table, |name| self.present_name(name) == site);
+            claims.extend(claim.map(|claim| (claim, site, &rule.id)));
+        }
+        // The last entry of a site stays in the map.
+        claims.sort_unstable();
+        claims.into_iter().map(|(_, site, id)| (site.to_owned(), id.clone())).collect()
     }
 
     pub(crate) fn rows_of(&self, kind: Kind) -> impl Iterator<Item = &Definition> {
@@ -266,13 +300,17 @@ impl Defined {
         } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
             return Err(format!("a channel is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
         }
-        if row.settings.get("name").is_none() {
+        let table = self.rule_tables.get(&row.id).cloned().unwrap_or_default();
+        if table.name.is_none() {
             rule.channel.rule.clone_from(&row.name);
         }
         self.follow_renames(&mut rule);
+        rule.site = self.site_of(row).map(str::to_owned);
+
+        let is_owner = |site: &String| self.products.contains_key(site) && self.own_rules.get(site) == Some(&row.id);
         let is_for_all_items = rule.words.is_empty() && rule.field.is_none();
-        if is_for_all_items && self.owner(row).is_some_and(|site| self.products.contains_key(site)) {
-            rule.scope = if row.settings.get("per_product").is_some() { Scope::Product } else { Scope::Variants };
+        if is_for_all_items && rule.site.as_ref().is_some_and(is_owner) {
+            rule.scope = if table.is_per_product() { Scope::Product } else { Scope::Variants };
         }
         Ok(rule)
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use symphony_model::definition::{Definition, Kind, State};
+use symphony_model::definition::{Kind, State};
 use symphony_notify::{encoded, many};
 use symphony_pipeline::preferences::MailServer;
 use symphony_store::{DatabaseError, Store, StuckNotices};
@@ -31,7 +31,7 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
     let sources: HashSet<_> = defined.sites().map(|site| site.name.as_str()).chain(feeds).collect();
     let rules = || defined.rows_of(Kind::Rule).filter(|rule| rule.state == State::Active);
     let undefined: Vec<_> =
-        rules().flat_map(|rule| sites_in(rule, defined)).filter(|site| !sources.contains(site)).collect();
+        rules().flat_map(|rule| defined.sites_in(rule)).filter(|site| !sources.contains(site)).collect();
     // Another program may send items of a site that nobody has defined.
     let unknown = database.sites_without_items(&undefined).await?;
 
@@ -45,9 +45,9 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
         detail: None,
     };
     let for_no_site = rules().filter_map(|rule| {
-        let site = sites_in(rule, defined).find(|site| unknown.contains(*site))?;
+        let site = defined.sites_in(rule).find(|site| unknown.contains(*site))?;
         let page = format!("/app/rules/{}", encoded(&rule.name));
-        if rule.name == site {
+        if defined.own_rule(site).is_some_and(|own| own.id == rule.id) {
             let cause = "It can never fire, because the product or site that it was added with is removed.";
             return Some(entry("An alert that is left over".to_owned(), cause.to_owned(), page));
         }
@@ -96,10 +96,4 @@ fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_ser
         count: 1,
         detail: error.map(ProblemDetail::Error),
     }
-}
-
-/// Returns the present names of the sites that a rule needs.
-fn sites_in<'a>(rule: &'a Definition, defined: &'a Defined) -> impl Iterator<Item = &'a str> {
-    let names = ["site", "cheaper_than"].into_iter().filter_map(|key| rule.settings.get(key)?.as_str());
-    names.map(|name| defined.present_name(name))
 }

@@ -9,10 +9,9 @@ use std::{
     process,
 };
 
-use serde_json::Value;
 use symphony_client::DefinitionAction;
 use symphony_config::{Site, page_url};
-use symphony_model::definition::{DefinitionView, Expected, Kind, SettingsRequest, State};
+use symphony_model::definition::{DefinitionView, Expected, Kind, SettingsRequest, SiteTable, State};
 use symphony_protocols::unix_time::now_ms;
 use url::Url;
 
@@ -102,13 +101,13 @@ async fn add_shop(changes: &Changes, shop: &Shop, name: Option<&str>, given: &Gi
     let (name, site) = find_site(&changes.remote, name, &shop.host, &shop.urls).await?;
     let mut merged = site.as_ref().map(stored_keys).unwrap_or_default();
     merged.extend(given.tables.iter().flatten().flatten().map(|(key, value)| (key.clone(), value.clone())));
-    let mut merged = given.apply_to(merged);
+    let mut table = SiteTable::from(given.apply_to(merged));
 
-    let mut start = merged.remove("start").and_then(|start| start.as_array().cloned()).unwrap_or_default();
-    let known: Vec<_> = start.iter().filter_map(|address| Url::parse(address.as_str()?).ok()).collect();
+    let start = table.start.get_or_insert_default();
+    let known: Vec<_> = start.iter().filter_map(|address| Url::parse(address).ok()).collect();
     let new: Vec<_> = shop.urls.iter().filter(|url| !known.contains(url)).map(Url::as_str).collect();
-    start.extend(new.iter().copied().map(Value::from));
-    merged.extend([("start".to_owned(), start.into()), ("name".to_owned(), name.clone().into())]);
+    start.extend(new.iter().copied().map(str::to_owned));
+    let merged = Keys::from(SiteTable { name: Some(name.clone()), ..table });
 
     match site {
         None => changes.add_one(merged).await?,

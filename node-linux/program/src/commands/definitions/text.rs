@@ -3,7 +3,7 @@
 use serde_json::Value;
 use symphony_cluster::operate::format_span;
 use symphony_model::{
-    definition::{DefinitionView, Kind, State},
+    definition::{DefinitionView, FeedTable, Kind, SiteTable, State},
     health::Condition,
     secret::PLACEHOLDER,
 };
@@ -126,13 +126,14 @@ fn owners(definition: &DefinitionView) -> String {
 fn summary(DefinitionView { kind, settings, .. }: &DefinitionView) -> Option<String> {
     let (text, more) = match kind {
         Kind::Site => {
-            let (first, more) = settings.get("start")?.as_array()?.split_first()?;
-            (
-                first.as_str()?.to_owned(),
-                if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) },
-            )
+            let site = SiteTable::from(settings);
+            let (first, more) = site.urls().split_first()?;
+            (first.clone(), if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) })
         }
-        Kind::Feed => (settings.get("url").or(settings.get("path"))?.as_str()?.to_owned(), String::new()),
+        Kind::Feed => {
+            let feed = FeedTable::from(settings);
+            (feed.url.or(feed.path)?, String::new())
+        }
         Kind::Rule => {
             let keys = settings.as_object()?.iter().filter(|(key, _)| *key != "name");
             (keys.map(|(key, value)| format!("{key}={}", toml(value))).collect::<Vec<_>>().join(" "), String::new())

@@ -8,7 +8,8 @@ use std::{
     io::{Cursor, Read as _},
 };
 
-use serde_json::{Map, Value, json};
+use serde_json::Value;
+use symphony_model::definition::RuleTable;
 use zip::ZipArchive;
 
 use super::{
@@ -148,12 +149,10 @@ impl Backup {
             own_interval.and_then(interval).or_else(|| interval(at(&self.settings, "/requests/time_between_check")));
         let backend = Some(at(watch, "/fetch_backend")).filter(|backend| *backend != "system");
         let backend = backend.unwrap_or(at(&self.settings, "/application/fetch_backend")).as_str();
-        wanted.site.extend([
-            ("tags".to_owned(), titles.collect()),
-            ("headers".to_owned(), at(watch, "/headers").clone()),
-            ("browser".to_owned(), backend.is_some_and(|backend| backend != "html_requests").into()),
-        ]);
-        wanted.site.extend(every.map(|every| ("every".to_owned(), every)));
+        wanted.site.tags = Some(titles.map(str::to_owned).collect());
+        wanted.site.headers = watch.get("headers").cloned();
+        wanted.site.browser = Some(backend.is_some_and(|backend| backend != "html_requests"));
+        wanted.site.every = every;
         wanted.title = at(watch, "/title").as_str().map(str::to_owned);
         wanted.paused = at(watch, "/paused") == true;
 
@@ -167,7 +166,8 @@ impl Backup {
         let is_used = |key: &str| [watch, restock].iter().any(|keys| keys.get(key).is_some_and(is_set));
         omitted.extend(UNKNOWN_KEYS.into_iter().filter(|(key, _)| is_used(key)).map(|(_, name)| name));
         if at(watch, "/notification_muted") != true {
-            wanted.rule = Some(rule(restock, at(watch, "/restock/currency"), omitted)).filter(|rule| !rule.is_empty());
+            wanted.rule = Some(rule(restock, at(watch, "/restock/currency"), omitted))
+                .filter(|rule| *rule != RuleTable::default());
         }
         Ok(wanted)
     }
@@ -177,36 +177,34 @@ impl Backup {
     }
 }
 
-fn rule(restock: &Value, currency: &Value, omitted: &mut Vec<&str>) -> Map<String, Value> {
+fn rule(restock: &Value, currency: &Value, omitted: &mut Vec<&str>) -> RuleTable {
     let mut rule = urls::usual_rule();
     let number = |key| {
         Some(at(restock, key)).filter(|it| is_set(it)).map(|it| it.as_str().map_or(it.to_string(), str::to_owned))
     };
     let currency =
         currency.as_str().filter(|code| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase()));
-    rule.extend(number("/price_change_threshold_percent").map(|percent| ("price_fell".into(), percent.into())));
+    rule.price_fell = number("/price_change_threshold_percent").map(Value::from).or(rule.price_fell);
     match (number("/price_change_min"), currency) {
-        _ if at(restock, "/follow_price_changes") == false => drop(rule.remove("price_fell")),
+        _ if at(restock, "/follow_price_changes") == false => rule.price_fell = None,
         (Some(limit), Some(currency)) => {
-            rule.remove("price_fell");
-            rule.insert("price_below".into(), json!(format!("{limit} {currency}")));
+            rule.price_fell = None;
+            rule.price_below = Some(format!("{limit} {currency}"));
         }
         (Some(_), None) => omitted.push("price limit, whose currency is unknown (any fall is reported)"),
         (None, _) => {}
     }
     match at(restock, "/in_stock_processing").as_str() {
-        Some("off") => drop(rule.remove("back_in_stock")),
-        Some("all_changes") => drop(rule.insert("out_of_stock".into(), true.into())),
+        Some("off") => rule.back_in_stock = None,
+        Some("all_changes") => rule.out_of_stock = Some(true),
         _ => {}
     }
     rule
 }
 
-fn interval(parts: &Value) -> Option<Value> {
+fn interval(parts: &Value) -> Option<String> {
     let seconds = SECONDS.into_iter().filter_map(|(unit, seconds)| parts.get(unit)?.as_u64()?.checked_mul(seconds));
-    Some(seconds.fold(0, u64::saturating_add))
-        .filter(|seconds| *seconds > 0)
-        .map(|seconds| format!("{seconds}s").into())
+    Some(seconds.fold(0, u64::saturating_add)).filter(|seconds| *seconds > 0).map(|seconds| format!("{seconds}s"))
 }
 
 fn at<'a>(value: &'a Value, pointer: &str) -> &'a Value {
@@ -228,6 +226,7 @@ fn is_set(value: &Value) -> bool {
 mod tests {
     use std::io::Write as _;
 
+    use serde_json::json;
     use zip::{ZipWriter, write::SimpleFileOptions};
 
     use super::*;

@@ -2,7 +2,6 @@
 
 use std::collections::{HashMap, HashSet};
 
-use serde_json::Value;
 use symphony_config::Site;
 use symphony_model::{definition::file_name, page_url, text::fold};
 use symphony_store::ProductLabel;
@@ -30,15 +29,13 @@ impl SiteNames {
     pub(super) fn new(defined: &Defined, stored: HashMap<String, ProductLabel>) -> Self {
         let mut by_page = HashMap::new();
         for site in defined.sites() {
-            let start = site.settings.get("start").and_then(Value::as_array).into_iter().flatten();
-            by_page.extend(start.filter_map(|url| Some((page(url.as_str()?)?, site.name.clone()))));
+            by_page.extend(site.settings.urls().iter().filter_map(|url| Some((page(url)?, site.name.clone()))));
         }
 
         // The rule that a removed site has left behind does not keep that site from returning.
         let sites: HashSet<_> = defined.sites().map(|site| site.name.as_str()).collect();
-        let own_rules = defined.own_rules();
         let is_left_behind =
-            |name: &&str| own_rules.contains_key(name) && !sites.contains(name) && !defined.feeds.has(name);
+            |name: &&str| defined.own_rule(name).is_some() && !sites.contains(name) && !defined.feeds.has(name);
         let removed = stored.into_values().filter(|product| !sites.contains(product.name.as_str()));
         let removed: HashMap<_, _> = removed.map(|product| (product.url_key, product.name)).collect();
         Self {

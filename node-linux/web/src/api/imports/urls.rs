@@ -2,8 +2,9 @@
 
 use csv::StringRecord;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
-use serde_json::{Map, Value, json};
+use serde_json::json;
 use symphony_config::page_url;
+use symphony_model::definition::RuleTable;
 use url::Url;
 
 use super::{IMPORTED_MAX, Omission, WantedSite};
@@ -88,8 +89,8 @@ pub(super) fn without_credentials(address: &str) -> String {
 }
 
 /// Returns the rule for any fall of the price, and for the return to stock.
-pub(super) fn usual_rule() -> Map<String, Value> {
-    Map::from_iter([("price_fell".into(), json!(0)), ("back_in_stock".into(), json!(true))])
+pub(super) fn usual_rule() -> RuleTable {
+    RuleTable { price_fell: Some(json!(0)), back_in_stock: Some(true), ..RuleTable::default() }
 }
 
 /// Reads a table with a column of URLs, or else a URL on each line. Words after a URL are its tags.
@@ -111,7 +112,7 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
             Ok(address) => {
                 let mut wanted = WantedSite { rule: has_alerts.then(usual_rule), ..WantedSite::for_product(&address) };
                 let tags = tags.split([',', ';']).map(str::trim).filter(|tag| !tag.is_empty());
-                wanted.site.insert("tags".into(), tags.collect());
+                wanted.site.tags = Some(tags.map(str::to_owned).collect());
                 wanted.title = Some(title).filter(|title| !title.is_empty());
                 sites.push(wanted);
             }
@@ -224,7 +225,7 @@ mod tests {
     /// Returns each URL with its tags, and what is left out.
     fn found(content: impl AsRef<[u8]>) -> (Vec<String>, Vec<String>) {
         let Found { sites, left_out } = read(content.as_ref(), false).unwrap();
-        let sites = sites.iter().map(|it| format!("{} {}", it.url(), it.site["tags"])).collect();
+        let sites = sites.iter().map(|it| format!("{} {}", it.url(), json!(it.site.tags))).collect();
         (sites, left_out.into_iter().map(|it| it.what).collect())
     }
 

@@ -1,14 +1,13 @@
 //! `POST /v1/watchlist/actions`: does one thing to several tracked products.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use axum::{Json, extract::State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, json};
 use symphony_model::{
-    definition::{Expected, Kind},
-    watchlist::TrackedSite,
+    definition::{Kind, SiteTable},
+    watchlist::{TrackedProduct, TrackedSite},
 };
 use symphony_protocols::http::Problem;
 use symphony_service::format::request::JsonBody;
@@ -71,62 +70,62 @@ pub(super) async fn run(
     if !(1..=PRODUCTS_MAX).contains(&products.len()) {
         return Err(Problem::unprocessable(format!("choose 1 to {PRODUCTS_MAX} products")));
     }
-    let mut sites =
-        BTreeSet::from_iter(products).iter().map(|name| writer.site(name)).collect::<Result<Vec<_>, _>>()?;
-    sites.retain(|site| !site.is_paused || !matches!(action, ProductAction::Check | ProductAction::Accept));
-    let names: Vec<_> = sites.iter().map(|site| site.name.as_str()).collect();
+    let mut products =
+        BTreeSet::from_iter(products).iter().map(|name| writer.tracked(name)).collect::<Result<Vec<_>, _>>()?;
+    products.retain(|it| !it.site.is_paused || !matches!(action, ProductAction::Check | ProductAction::Accept));
 
     match action {
-        ProductAction::Check => check(&writer, &names).await?,
+        ProductAction::Check => check(&writer, &products).await?,
         ProductAction::Accept => {
-            writer.edit(&for_each(&sites, &ProductEdit::AcceptSuccessor)).await?;
-            check(&writer, &names).await?;
+            writer.edit(&for_each(&products, &ProductEdit::AcceptSuccessor)).await?;
+            check(&writer, &products).await?;
         }
         ProductAction::Pause | ProductAction::Resume => {
             let is_paused = action == ProductAction::Pause;
             writer
-                .change(Kind::Site, &names, &|catalog, name| catalog.set_paused(Kind::Site, name, is_paused).map(drop))
+                .change(&products, &|it, catalog| catalog.set_paused(Kind::Site, &it.site.name, is_paused).map(drop))
                 .await?;
         }
         ProductAction::Tag | ProductAction::Untag => {
             let tag = tag.as_deref().map(str::trim).filter(|tag| !tag.is_empty());
             let tag = tag.ok_or_else(|| Problem::unprocessable("tag: give the tag"))?;
-            set_tag(&writer, &sites, tag, action == ProductAction::Tag).await?;
+            set_tag(&writer, &products, tag, action == ProductAction::Tag).await?;
         }
         ProductAction::Remove => {
-            writer.edit(&for_each(&sites, &ProductEdit::DropWatches)).await?;
-            remove(&writer, &names).await?;
+            writer.edit(&for_each(&products, &ProductEdit::DropWatches)).await?;
+            writer.change(&products, &|product, catalog| product.remove(catalog)).await?;
         }
     }
-    Ok(Json(ActionReport { products: names.into_iter().map(str::to_owned).collect() }))
+    Ok(Json(ActionReport { products: products.iter().map(|product| product.site.name.clone()).collect() }))
 }
 
-fn for_each<'a>(sites: &[&'a TrackedSite], edit: &ProductEdit) -> Vec<(&'a TrackedSite, ProductEdit)> {
-    sites.iter().map(|site| (*site, edit.clone())).collect()
+fn for_each<'a>(products: &[TrackedProduct<'a>], edit: &ProductEdit) -> Vec<(&'a TrackedSite, ProductEdit)> {
+    products.iter().map(|product| (product.site, edit.clone())).collect()
 }
 
-async fn check(writer: &Writer<'_>, names: &[&str]) -> Result<(), Problem> {
-    writer.change(Kind::Site, names, &|catalog, name| catalog.check_now(name).map(drop)).await
+async fn check(writer: &Writer<'_>, products: &[TrackedProduct<'_>]) -> Result<(), Problem> {
+    writer.change(products, &|product, catalog| catalog.check_now(&product.site.name).map(drop)).await
 }
 
-async fn set_tag(writer: &Writer<'_>, sites: &[&TrackedSite], tag: &str, is_wanted: bool) -> Result<(), Problem> {
-    let mut changed = Vec::new();
-    for site in sites.iter().filter(|site| site.tags.iter().any(|own| own == tag) != is_wanted) {
-        let others = site.tags.iter().map(String::as_str).filter(|own| *own != tag);
-        let tags: Vec<_> = others.chain(is_wanted.then_some(tag)).collect();
-        changed.push(writer.site_with(site, Map::from_iter([("tags".to_owned(), json!(tags))]))?);
+async fn set_tag(
+    writer: &Writer<'_>,
+    products: &[TrackedProduct<'_>],
+    tag: &str,
+    is_wanted: bool,
+) -> Result<(), Problem> {
+    let mut changed = HashMap::new();
+    for product in products.iter().filter(|product| product.site.tags.iter().any(|own| own == tag) != is_wanted) {
+        let others = product.site.tags.iter().filter(|own| *own != tag).cloned();
+        let tags = Some(others.chain(is_wanted.then(|| tag.to_owned())).collect());
+        changed.insert(
+            product.site.id.as_str(),
+            writer.check(Kind::Site, SiteTable { tags, ..product.settings.clone() })?,
+        );
     }
-    writer.put(Kind::Site, &changed).await
-}
-
-/// Removes the sites first, so that none runs without its alert.
-async fn remove(writer: &Writer<'_>, names: &[&str]) -> Result<(), Problem> {
-    let own_rules = writer.defined.own_rules();
-    let rules: Vec<_> = names.iter().filter_map(|name| Some(own_rules.get(name)?.name.as_str())).collect();
-    for (kind, names) in [(Kind::Site, names), (Kind::Rule, &rules)] {
-        writer
-            .change(kind, names, &|catalog, name| catalog.remove(kind, name, Expected::Anything, &[]).map(drop))
-            .await?;
-    }
-    Ok(())
+    writer
+        .change(products, &|product, catalog| match changed.get(product.site.id.as_str()) {
+            Some(settings) => product.put_site(catalog, settings.clone()),
+            None => Ok(()),
+        })
+        .await
 }

@@ -6,20 +6,16 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, json};
 use symphony_model::{
-    definition::{Expected, Kind},
-    watchlist::{ProductAlert, ProductView, parse_target},
+    definition::{Catalog, Kind},
+    watchlist::{ProductAlert, ProductView, TrackedProduct, parse_target, target_text},
 };
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
 use symphony_service::format::request::JsonBody;
 use symphony_store::ProductEdit;
 
-use super::{
-    alert::{self, AlertRequest},
-    writer::{self, NewSettings, Writer},
-};
+use super::writer::{self, Writer};
 use crate::WebState;
 
 /// Longest title, in characters.
@@ -41,6 +37,20 @@ pub(crate) struct ProductPatch {
     pub(crate) alert: Option<AlertRequest>,
 }
 
+/// The conditions of an alert. Those that are left out are off.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct AlertRequest {
+    /// A price such as `50`, `€50` or `50 EUR`. It reports the crossing, and each new low below it.
+    pub(crate) target: Option<String>,
+    /// Reports any fall, but not a flapping cent.
+    pub(crate) falls: bool,
+    /// Reports any rise.
+    pub(crate) rises: bool,
+    /// Reports the return to stock.
+    pub(crate) back_in_stock: bool,
+}
+
 /// Returns a user's title on one line; none if it is empty.
 pub(crate) fn own_title(text: &str) -> Option<String> {
     let words: Vec<_> = text.split_whitespace().collect();
@@ -54,55 +64,43 @@ pub(super) async fn patch(
     JsonBody(patch): JsonBody<ProductPatch>,
 ) -> Result<Json<ProductView>, Problem> {
     let writer = Writer::new(&web).await?;
-    let site = writer.site(&name)?;
+    let tracked = writer.tracked(&name)?;
+    let site = tracked.site;
     let product = writer::product(&web, &name).await?;
 
-    let mut values = Map::new();
-    values.extend(patch.every.map(|every| ("every".to_owned(), json!((!every.is_empty()).then_some(every)))));
-    values.extend(patch.tags.map(|tags| ("tags".to_owned(), json!(tags))));
-    let new_site = (!values.is_empty()).then(|| writer.site_with(site, values)).transpose()?;
-    let new_rule = patch.alert.map(|request| rule(&writer, &product, &request)).transpose()?;
+    let mut settings = tracked.settings.clone();
+    settings.every = patch.every.or(settings.every).filter(|every| !every.is_empty());
+    settings.tags = patch.tags.or(settings.tags);
+    let new_site = (settings != *tracked.settings).then(|| writer.check(Kind::Site, settings)).transpose()?;
+    let alert = patch.alert.map(|request| conditions(&product, &request)).transpose()?;
+    let new_rule = alert.map(|alert| writer.check(Kind::Rule, tracked.rule_with(&alert))).transpose()?;
 
     let mut edits = Vec::from_iter(patch.title.map(|title| (site, ProductEdit::Title(own_title(&title)))));
     if let Some(variant) = patch.variant.filter(|id| id != product.variant.as_deref().unwrap_or_default()) {
         edits.push((site, ProductEdit::Variant(known_variant(&web, &name, variant).await?)));
     }
+    edits.extend(new_rule.is_some().then_some((site, ProductEdit::DropWatches)));
 
-    if let Some(rule) = &new_rule {
-        writer.put(Kind::Rule, new_rule.as_slice()).await?;
-        writer
-            .change(Kind::Rule, &[&rule.name], &|catalog, name| catalog.set_paused(Kind::Rule, name, false).map(drop))
-            .await?;
-        edits.push((site, ProductEdit::DropWatches));
-    }
+    let put = |tracked: &TrackedProduct<'_>, catalog: &mut Catalog| {
+        new_rule.iter().try_for_each(|rule| tracked.put_rule(catalog, rule.clone()))?;
+        new_site.iter().try_for_each(|site| tracked.put_site(catalog, site.clone()))
+    };
+    writer.change(&[tracked], &put).await?;
     writer.edit(&edits).await?;
-    writer.put(Kind::Site, new_site.as_slice()).await?;
     writer::product(&web, &name).await.map(Json)
 }
 
-/// Returns the rule of a product with other conditions.
-fn rule(writer: &Writer<'_>, product: &ProductView, request: &AlertRequest) -> Result<NewSettings, Problem> {
+/// Reads the conditions of a request in the currency of the product.
+fn conditions(product: &ProductView, request: &AlertRequest) -> Result<ProductAlert, Problem> {
     let currency = product.price.as_ref().map(|price| price.currency.as_str());
     let target = match request.target.as_deref().map(str::trim).filter(|text| !text.is_empty()) {
         // The shop may return to the currency of this target.
-        text if text == product.alert.target.as_ref().map(alert::target_text).as_deref() => {
-            Ok(product.alert.target.clone())
-        }
+        text if text == product.alert.target.as_ref().map(target_text).as_deref() => Ok(product.alert.target.clone()),
         text => text.map(|text| parse_target(text, currency)).transpose(),
     };
     let target = target.map_err(|reason| Problem::unprocessable(format!("target: {reason}")))?;
     let AlertRequest { falls, rises, back_in_stock, .. } = *request;
-
-    let before = writer.defined.own_rules().remove(product.name.as_str());
-    let name = before.map_or(&product.name, |rule| &rule.name).clone();
-    let mut keys = before.and_then(|rule| rule.settings.as_object().cloned()).unwrap_or_default();
-    keys.insert("name".into(), json!(name));
-    keys.insert("site".into(), json!(product.name));
-    alert::set_conditions(&mut keys, &ProductAlert { target, falls, rises, back_in_stock });
-    alert::make_per_product(&mut keys);
-
-    let expected = before.map_or(Expected::Absent, |rule| Expected::Version(rule.version));
-    Ok(NewSettings { name, settings: writer.check(Kind::Rule, keys)?, expected })
+    Ok(ProductAlert { target, falls, rises, back_in_stock })
 }
 
 async fn known_variant(web: &WebState, name: &str, id: String) -> Result<Option<String>, Problem> {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use serde_json::{Map, Value};
 use symphony_config::definition::checked;
 use symphony_model::{
-    definition::{Catalog, Expected, Kind, Refusal},
+    definition::{Catalog, Kind, Refusal},
     records::Token,
-    watchlist::{ProductView, TrackedSite},
+    watchlist::{ProductView, TrackedProduct, TrackedSite},
 };
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
@@ -24,15 +24,10 @@ use crate::{
 pub(super) struct Writer<'a> {
     web: &'a WebState,
     fence: Token,
-    pub(super) defined: Arc<Defined>,
+    defined: Arc<Defined>,
 }
 
-/// Checked settings that replace a certain version of a definition.
-pub(super) struct NewSettings {
-    pub(super) name: String,
-    pub(super) settings: Value,
-    pub(super) expected: Expected,
-}
+type ProductChange<'a> = dyn Fn(&TrackedProduct<'_>, &mut Catalog) -> Result<(), Refusal> + Sync + 'a;
 
 /// Returns a tracked product, or 404.
 pub(super) async fn product(web: &WebState, name: &str) -> Result<ProductView, Problem> {
@@ -46,45 +41,23 @@ impl<'a> Writer<'a> {
         Ok(Self { web, fence, defined })
     }
 
-    pub(super) fn site(&self, name: &str) -> Result<&TrackedSite, Problem> {
-        self.defined.product(name).ok_or_else(|| not_tracked(name))
+    pub(super) fn tracked(&self, name: &str) -> Result<TrackedProduct<'_>, Problem> {
+        self.defined.tracked(name).ok_or_else(|| not_tracked(name))
     }
 
-    /// Returns the settings of a product's site with some other values. Null removes a key.
-    pub(super) fn site_with(&self, product: &TrackedSite, values: Map<String, Value>) -> Result<NewSettings, Problem> {
-        let site = self.defined.site(&product.id).ok_or_else(|| not_tracked(&product.name))?;
-        let mut keys = site.settings.as_object().cloned().unwrap_or_default();
-        keys.extend(values);
-        let settings = self.check(Kind::Site, keys)?;
-        Ok(NewSettings { name: site.name.clone(), settings, expected: Expected::Version(site.version) })
+    pub(super) fn check(&self, kind: Kind, table: impl Into<Map<String, Value>>) -> Result<Value, Problem> {
+        checked(kind, table.into(), &Value::Null, &self.web.config).map_err(Problem::unprocessable)
     }
 
-    pub(super) fn check(&self, kind: Kind, keys: Map<String, Value>) -> Result<Value, Problem> {
-        checked(kind, keys, &Value::Null, &self.web.config).map_err(Problem::unprocessable)
-    }
-
-    /// Stores settings in one transaction.
-    pub(super) async fn put(&self, kind: Kind, all: &[NewSettings]) -> Result<(), Problem> {
-        let names: Vec<_> = all.iter().map(|new| new.name.as_str()).collect();
-        let put = |catalog: &mut Catalog, name: &str| match all.iter().find(|new| new.name == name) {
-            Some(new) => catalog.put(kind, name, new.settings.clone(), new.expected).map(drop),
-            None => Ok(()),
-        };
-        self.change(kind, &names, &put).await
-    }
-
-    /// Changes each of some definitions in one transaction. After a refusal, none has changed.
+    /// Changes the definitions of each product in one transaction. After a refusal, none has changed.
     pub(super) async fn change(
         &self,
-        kind: Kind,
-        names: &[&str],
-        change: &(dyn Fn(&mut Catalog, &str) -> Result<(), Refusal> + Sync),
+        products: &[TrackedProduct<'_>],
+        change: &ProductChange<'_>,
     ) -> Result<(), Problem> {
-        if names.is_empty() {
-            return Ok(());
-        }
-        let change_all = |catalog: &mut Catalog| names.iter().try_for_each(|name| change(catalog, name));
-        let decision = Box::pin(self.web.database.edit_definitions(&self.fence, kind, names, change_all)).await;
+        let keys = products.iter().flat_map(TrackedProduct::keys).collect();
+        let change_all = |catalog: &mut Catalog| products.iter().try_for_each(|product| change(product, catalog));
+        let decision = Box::pin(self.web.database.edit_catalog(&self.fence, keys, &[], change_all)).await;
         decision.map_err(|error| failure::write_failed(self.web, &self.fence, &error))?.map_err(|refusal| match refusal
         {
             Refusal::Changed(text) => refused(Refusal::Conflict(text)),

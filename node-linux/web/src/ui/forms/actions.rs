@@ -173,9 +173,9 @@ async fn execute(operator: &Operator, action: Action, kind: Kind, name: &str) ->
     match action {
         Action::Check if kind != Kind::Site => Err(Problem::unprocessable("only a site can be checked")),
         Action::Remove => {
-            let rules = own_rules(operator, kind, name).await;
+            let rule = own_rule(operator, kind, name).await;
             operator.request::<IgnoredAny>(Method::DELETE, &path).await?;
-            for rule in rules {
+            if let Some(rule) = rule {
                 operator.request::<IgnoredAny>(Method::DELETE, &definition_path(Kind::Rule, &rule)).await?;
             }
             Ok(())
@@ -184,10 +184,10 @@ async fn execute(operator: &Operator, action: Action, kind: Kind, name: &str) ->
     }
 }
 
-/// Returns the rules that were added with a site. They have the name that it had then.
-async fn own_rules(operator: &Operator, kind: Kind, name: &str) -> Vec<String> {
-    let (Kind::Site, Ok(defined)) = (kind, operator.console.web.definitions.current().await) else { return Vec::new() };
-    defined.own_rules().get(name).map(|rule| rule.name.clone()).into_iter().collect()
+/// Returns the name of the rule that a site owns.
+async fn own_rule(operator: &Operator, kind: Kind, name: &str) -> Option<String> {
+    let (Kind::Site, Ok(defined)) = (kind, operator.console.web.definitions.current().await) else { return None };
+    defined.own_rule(name).map(|rule| rule.name.clone())
 }
 
 fn question(operator: &Operator, data: &FormData, chosen: &[(Kind, &str)]) -> Markup {

@@ -11,9 +11,9 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
-use serde_json::{Map, Value};
+use serde_json::json;
 use symphony_model::{
-    definition::SettingsRequest,
+    definition::{RuleTable, SiteTable},
     item::Item,
     page_url,
     preview::SitePreview,
@@ -27,10 +27,7 @@ use url::Url;
 pub(crate) use self::one::{correct, correction};
 use super::{import, site};
 use crate::{
-    api::{
-        imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
-        watchlist::alert,
-    },
+    api::imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
     ui::{
         account::settings,
         forms::{
@@ -118,8 +115,8 @@ async fn first_step(operator: &Operator, data: &FormData, refusal: Option<&Probl
     operator.page(Section::Watchlist, "Add a product", main, refusal).await
 }
 
-async fn preview(operator: &Operator, site: &Map<String, Value>) -> Result<SitePreview, Problem> {
-    operator.send(Method::POST, "/v1/previews/site", &SettingsRequest(site.clone())).await
+async fn preview(operator: &Operator, site: &SiteTable) -> Result<SitePreview, Problem> {
+    operator.send(Method::POST, "/v1/previews/site", site).await
 }
 
 /// Adds the user's choices to a site. A target is in `currency`.
@@ -130,14 +127,14 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
     let falls = target.is_none() && data.has(FALLS.key);
     let conditions = ProductAlert { target, falls, rises: data.has(RISES.key), back_in_stock: data.has(BACK.key) };
 
-    let mut rule = Map::new();
-    alert::set_conditions(&mut rule, &conditions);
-    let is_product = wanted.site.contains_key("products_only");
+    let mut rule = RuleTable::default();
+    rule.set_conditions(&conditions);
+    let is_product = wanted.site.has_only_products();
     if is_product {
-        alert::make_per_product(&mut rule);
+        rule.make_per_product();
     }
     Ok(WantedSite {
-        site: data.apply_to(&wanted.site.into(), &SITE),
+        site: data.apply_to(&json!(wanted.site), &SITE).into(),
         rule: (is_product || conditions != ProductAlert::default()).then_some(rule),
         ..WantedSite::default()
     })
@@ -145,7 +142,7 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
 
 /// Adds sites. Leads to the page of a single one, and else tells what became of each.
 async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, Problem> {
-    let are_products = sites.iter().all(|wanted| wanted.site.contains_key("products_only"));
+    let are_products = sites.iter().all(|wanted| wanted.site.has_only_products());
     let report: ImportReport = operator.send(Method::POST, "/v1/imports", &Import { sites }).await?;
     match (report.added.as_slice(), report.left_out.as_slice()) {
         ([name], []) if are_products => Ok(Done::Added.redirect(&product_page(name))),

@@ -5,14 +5,13 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
-use serde_json::Value;
+use serde_json::json;
 use symphony_model::{
-    definition::{DefinitionView, Kind, SettingsRequest, State},
+    definition::{Kind, SettingsRequest, SiteTable, State},
     listing::ItemSelection,
 };
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
-use url::Url;
 
 use super::site_card;
 pub(crate) use super::site_card::url;
@@ -63,12 +62,6 @@ fn breadcrumb(name: &str) -> Markup {
     html! { nav.path aria-label="Breadcrumb" { a href="/app/sites" { "Sites" } " / " a href=(url(name)) { (name) } } }
 }
 
-/// Returns the URL of a site that is one product.
-pub(crate) fn only_product(site: &DefinitionView) -> Option<Url> {
-    let [address] = site.settings.get("start")?.as_array()?.as_slice() else { return None };
-    address.as_str().filter(|_| site.settings.get("products_only") == Some(&Value::Bool(true)))?.parse().ok()
-}
-
 /// `GET /app/sites/{name}`. It loads itself again while a run is expected or under way.
 pub(crate) async fn page(operator: Operator, Path(name): Path<String>, Query(done): Query<Done>) -> Page {
     match Box::pin(content(&operator, &name, &done)).await {
@@ -90,10 +83,11 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
     let is_expected = !is_served && now_ms < asked_at_ms.saturating_add(WAIT_MAX_MS);
     let reloads = site.state == State::Active && (is_expected || site.running_since_ms.is_some());
     let is_own = site.declared_by.is_empty() && site.state != State::Undefined;
+    let table = SiteTable::from(&site.settings);
     let links = html! {
         @if defined.product(name).is_some() { a.button.small href=(symphony_notify::product_page(name)) { "Product page" } }
         @if is_own { a.button.small href={ (url(name)) "/edit" } { "Edit" } }
-        @if is_own && only_product(&site).is_some() { a.button.small href={ (url(name)) "/price" } { "Pick the price" } }
+        @if is_own && table.product_url().is_some() { a.button.small href={ (url(name)) "/price" } { "Pick the price" } }
     };
     let rules: Vec<_> = defined.rules_of(name).collect();
     let main = html! {
@@ -111,7 +105,7 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
             @if rules.is_empty() { p.muted { "No rule is for this site alone." } } @else { (settings::missing_mail_server(operator).await) }
             p.action { a.button.small href=(list::url("/app/rule", [("site", name)])) { "Add a rule" } }
         }
-        @if let Some(start) = site.settings.get("start") { section.part { h2 { "Addresses" } (value::full(start)) } }
+        @if let Some(start) = &table.start { section.part { h2 { "Addresses" } (value::full(&json!(start))) } }
     };
     Ok((main, reloads))
 }

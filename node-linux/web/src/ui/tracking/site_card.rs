@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
-    definition::{self, DefinitionView, Kind},
+    definition::{self, DefinitionView, Kind, SiteTable},
     health::Condition,
     lease::RunProgress,
     listing::ItemSelection,
@@ -83,8 +83,8 @@ pub(crate) fn card(site: &DefinitionView, place: Place, now_ms: i64) -> Markup {
             footer {
                 a href=(items::url(&ItemSelection { site: name(), ..items::present() })) aria-label={ "Items of " (site.name) } { "Items" }
                 a href=(changes::url(&ChangeQuery { site: name(), ..ChangeQuery::default() })) aria-label={ "Changes of " (site.name) } { "Changes" }
-                @for tag in site.settings.get("tags").and_then(|tags| tags.as_array()).into_iter().flatten().filter_map(|tag| tag.as_str()) {
-                    a.badge.plain href=(list::url("/app/sites", [("tag", tag)])) { (tag) }
+                @for tag in SiteTable::from(&site.settings).tags.unwrap_or_default() {
+                    a.badge.plain href=(list::url("/app/sites", [("tag", tag.as_str())])) { (tag) }
                 }
             }
         }

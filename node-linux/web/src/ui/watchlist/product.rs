@@ -9,7 +9,7 @@ use axum::{
 use maud::{Markup, html};
 use serde::de::IgnoredAny;
 use symphony_model::{
-    definition::{Definition, State},
+    definition::{Definition, RuleTable, State},
     listing::ListedItem,
     watchlist::{Health, ProductView},
 };
@@ -199,7 +199,7 @@ impl<'a> ProductPage<'a> {
         }
 
         let defined = web.definitions.current().await?;
-        let recipients = defined.own_rules().get(self.name).map(|rule| recipients(rule)).unwrap_or_default();
+        let recipients = defined.own_rule(self.name).map(recipients).unwrap_or_default();
         let has_channel = web.database.usual_channels().await?.iter().any(|channel| channel.alerts);
         let reaches_nobody = !has_channel && problems::lacks_mail_server(web).await?;
         let recipients = html! { (recipients) @if reaches_nobody { (account::settings::no_recipient()) } };
@@ -230,15 +230,15 @@ fn heading(product: &ProductView, now_ms: i64) -> Markup {
 
 /// Says who gets the alert, and where the rule differs from what the form shows.
 fn recipients(rule: &Definition) -> Markup {
-    let has_own = ["to", "notify", "webhook"].iter().any(|key| rule.settings.get(key).is_some());
+    let table = RuleTable::from(&rule.settings);
     html! {
         @if rule.state == State::Paused {
             p.remark { "This alert is paused. Saving the form switches it on." }
-        } @else if rule.settings.get("per_product").is_none() {
+        } @else if !table.is_per_product() {
             p.remark { "At present, for each variant: " (rule_summary::events(&rule.settings)) " Saving the form replaces that." }
         }
         p.hint {
-            @if has_own { "It has recipients of its own. " } @else { "It goes to the " a href="/app/settings" { "usual recipients" } ". " }
+            @if table.has_recipients() { "It has recipients of its own. " } @else { "It goes to the " a href="/app/settings" { "usual recipients" } ". " }
             a href=(rule_summary::url(&rule.name)) { "Choose others" }
         }
     }

@@ -2,14 +2,15 @@
 
 use maud::{Markup, html};
 use serde_json::json;
-use symphony_model::{item::Item, stock::Stock, watchlist::ProductView};
+use symphony_model::{
+    item::Item,
+    stock::Stock,
+    watchlist::{ProductView, target_text},
+};
 use symphony_notify::product_page;
 
 use crate::{
-    api::watchlist::{
-        alert::{AlertRequest, target_text},
-        edit::ProductPatch,
-    },
+    api::watchlist::edit::{AlertRequest, ProductPatch},
     ui::forms::form::{Control, FormData, INTERVALS, Input},
 };
 

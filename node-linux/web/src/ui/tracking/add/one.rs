@@ -5,9 +5,8 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
-use serde_json::{Map, Value, json};
 use symphony_model::{
-    definition::{DefinitionView, Kind, SettingsRequest},
+    definition::{DefinitionView, Kind, SiteTable},
     item::{Item, Source},
     preview::SitePreview,
 };
@@ -74,16 +73,14 @@ pub(super) async fn respond(operator: &Operator, data: FormData, url: &Url) -> R
 }
 
 /// Returns the settings with which the URL is read as a product.
-fn product_settings(data: &FormData, url: &Url) -> Map<String, Value> {
-    let mut site = WantedSite::for_product(url).site;
-    site.extend(data.has("browser").then(|| ("browser".to_owned(), true.into())));
-    site
+fn product_settings(data: &FormData, url: &Url) -> SiteTable {
+    SiteTable { browser: data.has("browser").then_some(true), ..WantedSite::for_product(url).site }
 }
 
 async fn read(operator: &Operator, data: &FormData, url: &Url) -> Result<Reading, Problem> {
     let mut site = product_settings(data, url);
     let product = preview(operator, &site).await?;
-    site.remove("products_only");
+    site.products_only = None;
     let shop = if product.items.is_empty() { Some(preview(operator, &site).await?) } else { None };
     match &shop {
         Some(shop) if shop.is_file && shop.items.is_empty() => {
@@ -103,7 +100,7 @@ async fn wanted(operator: &Operator, data: &FormData, url: &Url) -> Result<Wante
     let mut currency = data.get("shown_currency").to_owned();
     if let Some(code) = data.filled(CURRENCY.key) {
         currency = code.to_uppercase();
-        site.insert("currency".into(), currency.clone().into());
+        site.currency = Some(currency.clone());
     }
     match (data.get("scope"), data.filled("price")) {
         ("product", None) if data.has("needs_price") => {
@@ -117,24 +114,17 @@ async fn wanted(operator: &Operator, data: &FormData, url: &Url) -> Result<Wante
             ));
         }
         (scope, None) => {
-            site.remove("products_only");
+            site.products_only = None;
             let home = url.join("/").ok().filter(|_| scope == "shop");
-            site.insert("start".into(), json!([home.as_ref().unwrap_or(url)]));
+            site.start = Some(vec![home.as_ref().unwrap_or(url).to_string()]);
         }
     }
     with_choices(WantedSite { site, ..WantedSite::default() }, data, &currency)
 }
 
 /// Gives a site the hint for its price, and tries that. Returns the currency.
-async fn pick(operator: &Operator, site: &mut Map<String, Value>, selector: &str) -> Result<String, Problem> {
-    // A site with selectors of its own takes no hint.
-    match site.get_mut("fields").and_then(Value::as_object_mut) {
-        Some(fields) => {
-            fields.insert("price".into(), json!({"selector": selector, "type": "money"}));
-            site.insert("auto".into(), true.into());
-        }
-        None => drop(site.insert("price_hint".into(), selector.into())),
-    }
+async fn pick(operator: &Operator, site: &mut SiteTable, selector: &str) -> Result<String, Problem> {
+    site.set_pick(selector);
     let items = preview(operator, site).await?.items;
     let picked = items.first().filter(|item| item.source("price") == Some(Source::Selector));
     let refusal = "this amount is crossed out or belongs to another product, or the page has changed; pick another";
@@ -267,7 +257,7 @@ pub(crate) async fn correct(Path(name): Path<String>, Submitted(operator, data):
         if let Some(selector) = data.filled("price") {
             pick(&operator, &mut keys, selector).await?;
         }
-        operator.save(Kind::Site, &name, Some(data.get("version")), &SettingsRequest(keys)).await
+        operator.save(Kind::Site, &name, Some(data.get("version")), &keys.into()).await
     };
     match Box::pin(saved).await {
         Ok(_) => Done::Check.redirect(&product_page(&name)),
@@ -285,8 +275,8 @@ async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>
         Err(problem) => return operator.failure(&problem).await,
     };
     let mut data = data.unwrap_or_else(|| {
-        let selector = site.settings.get("price_hint").or(site.settings.pointer("/fields/price/selector"));
-        let selector = selector.and_then(Value::as_str).unwrap_or_default();
+        let table = SiteTable::from(&site.settings);
+        let selector = table.pick().unwrap_or_default();
         FormData(vec![("price".to_owned(), selector.to_owned())])
     });
     data.set("version", site.version.to_string());
@@ -309,14 +299,10 @@ async fn show_correction(operator: &Operator, name: &str, data: Option<FormData>
     Page { shows_pictures: true, ..operator.page(Section::Watchlist, "Pick the price", main, refusal).await }
 }
 
-/// Returns the settings of a product's site without a picked price. Release 0.2.1 has stored that as a field.
-fn without_pick(site: &DefinitionView) -> Result<Map<String, Value>, Problem> {
-    site::only_product(site).ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
-    let mut keys = site.settings.as_object().cloned().unwrap_or_default();
-    let fields = keys.get_mut("fields").and_then(Value::as_object_mut);
-    if fields.is_some_and(|fields| fields.remove("price").is_some() && fields.is_empty()) {
-        keys.retain(|key, _| !matches!(key.as_str(), "fields" | "auto" | "title"));
-    }
-    keys.remove("price_hint");
-    Ok(keys)
+/// Returns the settings of a product's site without a picked price.
+fn without_pick(site: &DefinitionView) -> Result<SiteTable, Problem> {
+    let mut table = SiteTable::from(&site.settings);
+    table.product_url().ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
+    table.remove_pick();
+    Ok(table)
 }

@@ -6,9 +6,9 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
-use serde_json::{Map, Value};
+use serde_json::Value;
 use symphony_model::{
-    definition::{DefinitionView, Kind, SettingsRequest},
+    definition::{DefinitionView, FeedTable, Kind},
     feed::{ColumnRole, ListColumn, ListReport},
 };
 use symphony_notify::{list_page, many};
@@ -92,8 +92,9 @@ pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(don
     };
     let mut data = FormData::from_settings(&feed.settings, &all_inputs());
     data.set("version", feed.version.to_string());
+    let columns = FeedTable::from(&feed.settings).columns.unwrap_or_default();
     for (role, _) in ROLES {
-        if let Some(Value::String(column)) = feed.settings.get("columns").and_then(|columns| columns.get(role.name())) {
+        if let Some(column) = columns.get(role.name()) {
             data.set(&field(role), if column.is_empty() { NO_COLUMN } else { column });
         }
     }
@@ -124,7 +125,7 @@ async fn save(operator: &Operator, data: &FormData, stored: Option<&DefinitionVi
     if stored.is_none() && report(operator, data, None).await?.refusal.is_some() {
         return Err(Problem::unprocessable("nothing is saved, because the list cannot be read like this"));
     }
-    operator.save(Kind::Feed, name, data.filled("version"), &SettingsRequest(keys)).await?;
+    operator.save(Kind::Feed, name, data.filled("version"), &keys.into()).await?;
     // The manager fetches a link, and a feed with new settings reads its last list again.
     if stored.is_some() || data.has("url") {
         return Ok(Action::Save.redirect("/app/lists"));
@@ -134,25 +135,25 @@ async fn save(operator: &Operator, data: &FormData, stored: Option<&DefinitionVi
     Ok(Redirect::to(&list_page(&sha256)).into_response())
 }
 
-fn keys(data: &FormData, stored: Option<&DefinitionView>) -> Map<String, Value> {
-    let mut keys = data.apply_to(stored.map_or(&Value::Null, |feed| &feed.settings), &all_inputs());
-    let mut columns = keys.remove("columns").and_then(|columns| columns.as_object().cloned()).unwrap_or_default();
+fn keys(data: &FormData, stored: Option<&DefinitionView>) -> FeedTable {
+    let mut keys = FeedTable::from(data.apply_to(stored.map_or(&Value::Null, |feed| &feed.settings), &all_inputs()));
+    let columns = keys.columns.get_or_insert_default();
     for (role, _) in ROLES {
         columns.remove(role.name());
         let chosen = data.filled(&field(role)).map(|column| if column == NO_COLUMN { "" } else { column });
         columns.extend(chosen.map(|column| (role.name().to_owned(), column.into())));
     }
-    keys.insert("columns".into(), columns.into());
     if !data.has("url") {
-        keys.retain(|key, _| !matches!(key.as_str(), "every" | "user" | "password"));
-        let has_path = keys.contains_key("path");
-        keys.insert("upload".into(), (!has_path).into());
+        keys.every = None;
+        keys.user = None;
+        keys.password = None;
+        keys.upload = Some(keys.path.is_none());
     }
     keys
 }
 
 async fn report(operator: &Operator, data: &FormData, stored: Option<&DefinitionView>) -> Result<ListReport, Problem> {
-    let request = ListRequest { sha256: data.get("sha256").to_owned(), settings: SettingsRequest(keys(data, stored)) };
+    let request = ListRequest { sha256: data.get("sha256").to_owned(), settings: keys(data, stored).into() };
     operator.send(Method::POST, "/v1/previews/list", &request).await
 }
 
