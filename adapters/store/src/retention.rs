@@ -14,6 +14,7 @@ use symphony_model::records::{Deleted, Expired, Retention, Token};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::lists::queue::FetchedFile;
+use crate::mails::outbox::is_asked_for;
 use crate::query::session::Parameters;
 use crate::query::value::{self, Values};
 use crate::store::Store;
@@ -51,7 +52,8 @@ const UNREAD: &str = "
 // changed a row since.
 
 /// A file may have 64 MB, and SQLite reads all pages that it frees. A feed's last list stays while it has a date ahead.
-const FILES: &str = "
+/// Its headings may have a NUL, and PostgreSQL reads no JSON with one.
+const FILES: &str = r"
     DELETE FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
     AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
     AND sha256 IN (
@@ -59,7 +61,8 @@ const FILES: &str = "
         AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
         AND sha256 NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))
         AND NOT EXISTS (
-            SELECT 1 FROM last_lists WHERE list LIKE '%\"valid_until_ms\":%' AND list LIKE '%' || files.sha256 || '%'
+            SELECT 1 FROM (SELECT feed, CAST(replace(list, '\u0000', '\ufffd') AS JSON) AS list FROM last_lists) AS latest
+            WHERE list ->> 'sha256' = files.sha256 AND list -> 'reading' ->> 'valid_until_ms' IS NOT NULL
             AND feed IN (SELECT name FROM definitions WHERE kind = 'feed' AND state <> 'removed'))
         ORDER BY stored_at_ms LIMIT 4)";
 
@@ -93,24 +96,34 @@ const DEAD_MAILS: &str = "
 
 /// Without a mail server, mails are never tried. Those that nobody has asked for, such as one about a new leader, expire
 /// like those that were given up.
-const UNTRIED_MAILS: &str = "
+const UNTRIED_MAILS: &str = concat!(
+    "
     DELETE FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
     AND due_at_ms >= $1 AND due_at_ms < $2 AND id IN (
         SELECT id FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
         AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1
-        AND key NOT LIKE 'alert-%' AND recipients IS NULL AND webhook IS NULL ORDER BY due_at_ms LIMIT 500)";
+        AND NOT ",
+    is_asked_for!(),
+    " ORDER BY due_at_ms LIMIT 500)"
+);
 
 /// The others wait. Those beyond the latest `$3` are given up, so that a person sees them before they expire.
-const SURPLUS_MAILS: &str = "
+const SURPLUS_MAILS: &str = concat!(
+    "
     UPDATE mails SET state = 'dead', settled_at_ms = $4,
         last_error = 'it was never tried, and too many mails wait: name a mail server, or check the channel'
     WHERE state = 'waiting' AND claimed_until_ms = 0 AND id IN (
         SELECT id FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
         AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1
-        AND (key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL) AND id <= (
+        AND ",
+    is_asked_for!(),
+    " AND id <= (
             SELECT id FROM mails WHERE state = 'waiting'
-            AND (key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL) ORDER BY id DESC LIMIT 1 OFFSET $3)
-        ORDER BY due_at_ms LIMIT 500)";
+            AND ",
+    is_asked_for!(),
+    " ORDER BY id DESC LIMIT 1 OFFSET $3)
+        ORDER BY due_at_ms LIMIT 500)"
+);
 
 /// A file that comes again and again never expires. Its earlier lists go with their entries in the ledger.
 const REPEATED_LISTS: &str = "

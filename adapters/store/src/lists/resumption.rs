@@ -2,26 +2,28 @@
 //! deleted the earlier lists.
 
 use serde::Deserialize;
-use symphony_model::{alert::Rules, feed::FeedSettings, records::Token};
+use symphony_model::{alert::Rules, definition::FeedTable, feed::FeedSettings, records::Token};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::names;
 use crate::items::update;
-use crate::query::value;
+use crate::query::{row, value};
 use crate::store::Store;
 
-/// Returns a row if the feed has been removed since its last list: a removal appends a space to the settings. The row has
-/// the time from which retired items count. Those that a whole list has not brought back were no longer on offer.
-const REMOVED_SINCE: &str = r#"
-    SELECT CASE WHEN settings LIKE '%"changes_only":true%' THEN 0 ELSE started_at_ms END FROM price_lists
-    WHERE settings LIKE '% ' AND id = (
-        SELECT id FROM price_lists WHERE feed = $1 AND started_at_ms > 0 AND state IN ('stored', 'storing', 'waiting')
-        ORDER BY started_at_ms DESC LIMIT 1)"#;
+const LAST_LIST: &str = "
+    SELECT settings, started_at_ms FROM price_lists
+    WHERE feed = $1 AND started_at_ms > 0 AND state IN ('stored', 'storing', 'waiting') ORDER BY started_at_ms DESC LIMIT 1";
 
 const RETIRED: &str = "
     SELECT id, stored_at_ms FROM items
     WHERE site = $1 AND retired_at_ms = gone_at_ms AND retired_at_ms >= $2 AND (stored_at_ms, id) > ($3, $4)
     ORDER BY stored_at_ms, id LIMIT 500";
+
+#[derive(Deserialize)]
+struct ListRow {
+    settings: String,
+    started_at_ms: i64,
+}
 
 #[derive(Clone, Deserialize)]
 struct RetiredRow {
@@ -36,7 +38,12 @@ impl Store {
             return Ok(());
         }
         let name = feed.name.as_str();
-        let Some(since_ms) = self.read(REMOVED_SINCE, &[&name]).await?.value::<i64>()? else { return Ok(()) };
+        let last: Option<ListRow> = self.read(LAST_LIST, &[&name]).await?.first()?;
+        // A removal appends a space to the settings of the feed's lists.
+        let Some(last) = last.filter(|last| last.settings.ends_with(' ')) else { return Ok(()) };
+        // The retired items that a whole list has not brought back were no longer on offer.
+        let settings: FeedTable = row::parse(&last.settings)?;
+        let since_ms = if settings.changes_only == Some(true) { 0 } else { last.started_at_ms };
 
         let rules = Rules::default();
         let mut after = RetiredRow { id: String::new(), stored_at_ms: i64::MIN };

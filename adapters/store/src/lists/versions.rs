@@ -14,12 +14,12 @@ use crate::write::Write;
 /// Most lists that one transaction deletes.
 const FORGOTTEN_MAX: usize = 100;
 
-/// The latest come first, so that the search for a newer one ends soon.
-const VERSIONS: &str = "
+/// The latest come first, so that the search for a newer one ends soon. PostgreSQL reads no JSON with a NUL.
+const VERSIONS: &str = r"
     SELECT id, state, modified_at_ms, arrived_at_ms, COALESCE(arrival_order, arrived_at_ms) AS arrival_order,
         MIN(id) OVER (PARTITION BY path) AS path_id,
         EXISTS (SELECT 1 FROM files WHERE files.sha256 = price_lists.sha256) AS has_file,
-        settings LIKE '%\"changes_only\":true%' AS changes_only
+        COALESCE(CAST(CAST(replace(settings, '\u0000', '\ufffd') AS JSON) -> 'changes_only' AS TEXT), '') = 'true' AS changes_only
     FROM price_lists WHERE feed = $1 ORDER BY id DESC";
 
 const FEEDS_WITHOUT_FILES: &str = "

@@ -22,7 +22,7 @@ const CLAIM: &str = "
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
 /// Claims up to `$3` requests, of receivers that are not paused. A webhook has up to 8 at once, and a service one. The
-/// stored [`HttpTarget`] of a service is a JSON object.
+/// stored [`HttpTarget`] of a webhook is its URL.
 ///
 /// Two processes choose the same rows. The last line gives each to one of them.
 const CLAIM_REQUESTS: &str = "
@@ -32,7 +32,7 @@ const CLAIM_REQUESTS: &str = "
                 ROW_NUMBER() OVER (PARTITION BY webhook ORDER BY claimed_until_ms <= $1, due_at_ms, id) AS place
             FROM mails WHERE state = 'waiting' AND due_at_ms <= $1 AND webhook IS NOT NULL
             AND webhook NOT IN (SELECT webhook FROM mails WHERE paused_until_ms > $1)
-        ) AS ranked WHERE claimed_until_ms <= $1 AND place <= CASE WHEN webhook LIKE '{%' THEN 1 ELSE 8 END
+        ) AS ranked WHERE claimed_until_ms <= $1 AND place <= CASE WHEN lower(webhook) LIKE 'http%' THEN 8 ELSE 1 END
         ORDER BY place, id LIMIT $3)
     UPDATE mails SET claimed_until_ms = $2 WHERE id IN (SELECT id FROM due)
     AND claimed_until_ms <= $1 AND due_at_ms <= $1 AND state = 'waiting'

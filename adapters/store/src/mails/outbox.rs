@@ -13,6 +13,14 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
+/// The condition for a row of `mails` that a user has asked for: an alert, or a notice with a recipient of its own.
+macro_rules! is_asked_for {
+    () => {
+        "(key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL)"
+    };
+}
+pub(crate) use is_asked_for;
+
 const INSERT: &str = "
     INSERT INTO mails (key, subject, body, due_at_ms, created_at_ms, term, recipients, html, webhook)
     VALUES ($1, $2, $3, $4, $4, $5, NULLIF($6, ''), NULLIF($7, ''), NULLIF($8, '')) ON CONFLICT (key) DO NOTHING";

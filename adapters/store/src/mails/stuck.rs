@@ -5,18 +5,23 @@ use std::time::Duration;
 use serde::Deserialize;
 use symphony_protocols::sql::DatabaseError;
 
+use crate::mails::outbox::is_asked_for;
 use crate::store::Store;
 
 /// Counts the rows that have failed, and the alerts that nobody has tried for `$1` milliseconds. Other untried mails,
 /// such as one about a new leader, are usual without a mail server.
-const STUCK: &str = "
+const STUCK: &str = concat!(
+    "
     SELECT CAST(CASE WHEN webhook IS NULL THEN 1 ELSE 0 END AS BIGINT) AS is_mail, COUNT(*) AS total,
         MAX(last_error) AS error
     FROM mails, (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms) AS clock
     WHERE state = 'waiting' AND (attempts > 0 OR (
         due_at_ms <= now_ms - $1 AND claimed_until_ms <= now_ms
-        AND (key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL)))
-    GROUP BY 1 ORDER BY 1 DESC";
+        AND ",
+    is_asked_for!(),
+    "))
+    GROUP BY 1 ORDER BY 1 DESC"
+);
 
 /// Notices that should have been sent by now.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

@@ -36,9 +36,11 @@ const FIRST_REPORTED: &str = "
     ORDER BY site, id LIMIT $5";
 
 /// Putting the JSON of each change together is slow, so this tells whether that is needed.
+/// A packed change has a title, and its `detail` has the members that have no column, each after a comma.
 const ANY_CORRECTION: &str = r#"
-    SELECT id FROM changes_packed
-    WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail LIKE '%"correction":true%' LIMIT 1"#;
+    SELECT id FROM changes_packed WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail <> ''
+    AND CAST(CASE WHEN title IS NULL THEN detail ELSE '{"":0' || detail || '}' END AS JSON) ->> 'correction' IS NOT NULL
+    LIMIT 1"#;
 
 const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
