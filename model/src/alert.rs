@@ -130,16 +130,11 @@ pub enum Event {
 }
 
 impl Event {
-    /// The events of price and stock, in the order in which a product's webhook has them. See [`Scope::Product`].
-    pub const PER_PRODUCT: [Self; 7] = [
-        Self::PriceBelow,
-        Self::PriceFell,
-        Self::Target,
-        Self::AnyFall,
-        Self::PriceRose,
-        Self::BackInStock,
-        Self::OutOfStock,
-    ];
+    /// The events that the check of a product decides, in the order in which its webhook has them. See [`Scope::Product`].
+    pub const PER_PRODUCT: [Self; 4] = [Self::Target, Self::AnyFall, Self::PriceRose, Self::BackInStock];
+
+    /// The events that the change of an item decides, and that a product reports only for its chosen variant, if it has one.
+    pub(crate) const PER_VARIANT: [Self; 3] = [Self::PriceBelow, Self::PriceFell, Self::OutOfStock];
 }
 
 /// A change that a rule reports.
@@ -379,9 +374,11 @@ mod tests {
     }
 
     #[test]
-    fn a_stock_that_vanishes_is_a_return_only_if_the_words_of_the_page_have_told_it() {
+    fn a_sold_out_that_vanishes_is_a_return_unless_a_selector_has_read_it() {
         let rule = Rule { events: vec![Event::BackInStock], ..Rule::default() };
-        for (source, expected) in [("page", &[Event::BackInStock][..]), ("selector", &[])] {
+        for (source, expected) in
+            [("page", &[Event::BackInStock][..]), ("json-ld", &[Event::BackInStock]), ("selector", &[])]
+        {
             let sold_out = json!({"availability": "out_of_stock", (Item::SOURCES): {"availability": source}});
             assert_eq!(events(&rule, ChangeKind::Changed, sold_out, priced("€5")), expected, "{source}");
         }

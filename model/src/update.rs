@@ -74,6 +74,8 @@ pub struct Raised {
     pub new_on: Option<String>,
     /// The tracked product. Its alert waits for the other checks of its shop, so that a sale is one message.
     pub product: Option<String>,
+    /// The tracked product whose chosen variant [limits the events](crate::watchlist::Product::drop_other_variants).
+    pub variant_of: Option<String>,
     /// See [`Rule::target`].
     pub target: Option<Limit>,
     /// The change of a tracked product's offer, which is reported in place of that of the item.
@@ -83,6 +85,7 @@ pub struct Raised {
 impl Raised {
     /// Returns the alert of a rule about a change.
     pub(crate) fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
+        let follows_variant = rule.scope == Scope::Product && events.iter().any(|it| Event::PER_VARIANT.contains(it));
         Self {
             change_id: change.id,
             channel: rule.alert_channel(),
@@ -91,6 +94,7 @@ impl Raised {
             events,
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
             product: (rule.is_product_alert() && rule.channel.webhook.is_none()).then(|| change.site.clone()),
+            variant_of: follows_variant.then(|| change.site.clone()),
             target: rule.target.clone(),
             offer_change: None,
         }

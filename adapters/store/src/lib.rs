@@ -123,7 +123,7 @@ mod watchlist {
     pub(crate) mod edit;
     pub(crate) mod list;
     mod pictures;
-    mod row;
+    pub(crate) mod row;
 }
 
 /// Files from the FTP server.

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     alert::Rules,
-    item::{Item, Money},
+    item::{Item, Money, Source},
     listing::sources::{SourceRole, Sources, Staleness},
 };
 
@@ -29,6 +29,8 @@ pub struct Offers {
     non_competing: HashSet<String>,
     /// The shop or feed of each offer, by the id of its item.
     sellers: HashMap<String, String>,
+    /// The URL of each offer, by the id of its item.
+    urls: HashMap<String, String>,
 }
 
 /// A present item that may match another.
@@ -40,6 +42,8 @@ pub struct Candidate {
     pub site: String,
     /// The [shop](crate::shop::name) of its URL.
     pub shop: String,
+    /// Its URL.
+    pub url: String,
     /// Its price.
     pub price: Option<Money>,
     /// The numbers that identify its product.
@@ -80,6 +84,7 @@ impl Offers {
 
         let seller = |it: &Candidate| (it.item_id.clone(), sources.of_offer(&it.site, &it.shop).to_owned());
         let sellers = stored.iter().chain(coming).map(seller).collect();
+        let urls = stored.iter().chain(coming).map(|it| (it.item_id.clone(), it.url.clone())).collect();
 
         let matching: Matching = stored.iter().chain(coming).map(Candidate::marks).collect();
         let mut by_product: HashMap<_, _> =
@@ -89,7 +94,7 @@ impl Offers {
             let Candidate { item_id, site, price, .. } = candidate;
             by_product.entry(product).or_default().extend(price.map(|price| Offer { site, item_id, price }));
         }
-        Self { by_product, matching, joined, non_competing, sellers }
+        Self { by_product, matching, joined, non_competing, sellers, urls }
     }
 
     /// Notes in a change which offers of other shops it passes, and takes its price. `item` is the state after it.
@@ -109,7 +114,10 @@ impl Offers {
                 || rules.compare_with(&other.site)
                 || rules.compare_with(&item.site)
         };
-        for other in offers.iter().filter(|other| other.site != item.site).filter(is_rival) {
+        // A page has one price of its own. Selectors and posted items may tell those of several sellers at one URL.
+        let is_price_of_page = item.source("price").is_some_and(|source| source != Source::Selector);
+        let is_same_offer = |other: &Offer| is_price_of_page && self.urls.get(&other.item_id) == Some(&item.url);
+        for other in offers.iter().filter(|other| other.site != item.site && !is_same_offer(other)).filter(is_rival) {
             let order = price.compare(&other.price);
             match order.filter(|_| order != before.as_ref().and_then(|before| before.compare(&other.price))) {
                 Some(Ordering::Less) if competes(&item.id) => values.undercuts.push(other.clone()),
@@ -118,5 +126,38 @@ impl Offers {
             }
         }
         offers.push(Offer { site: item.site.clone(), item_id: item.id.clone(), price });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{alert::Rule, change::MessageKind, update::Update};
+
+    #[test]
+    fn a_page_does_not_undercut_itself_although_a_rule_names_its_other_site() {
+        let price: Money = "€80".parse().unwrap();
+        let fields = json!({"price": price, "gtin": "4006381333931", (Item::SOURCES): {"price": "json-ld"}});
+        let item = json!({"id": "one", "site": "one", "url": "/a", "title": "", "fields": fields, "scraped_at_ms": 1});
+        let item: Item = serde_json::from_value(item).unwrap();
+        let candidate = |site: &str, url: &str| Candidate {
+            item_id: site.into(),
+            site: site.into(),
+            shop: "shop".into(),
+            url: url.into(),
+            price: "€100".parse().ok(),
+            numbers: Numbers::from_item(&item, None),
+        };
+        let rules = Rules::from_iter([Rule { cheaper_than: Some("whole".into()), ..Rule::default() }]);
+
+        for (url, alerts) in [("/a", 0), ("/b", 1)] {
+            let mut update = Update::new(Vec::new(), &[], &rules, 0, 1);
+            let stored = vec![candidate("whole", url)];
+            update.offers = Offers::new(stored, &[candidate("one", "/a")], HashMap::new(), &Sources::default());
+            update.apply(item.clone(), MessageKind::New);
+            assert_eq!(update.alerts.len(), alerts, "{url}");
+        }
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! A rule that is added with a site has its name. Before either gets another name, the rule notes the id of its site.
 
+use std::collections::HashMap;
+
 use serde_json::Value;
 
 use super::{Catalog, Definition, Kind, RuleTable, SiteTable, name_key};
@@ -11,10 +13,10 @@ use super::{Catalog, Definition, Kind, RuleTable, SiteTable, name_key};
 pub enum Claim {
     /// The rule is a product's alert, and release 0.2.2 has renamed it. Its id is its first name.
     FirstName,
-    /// The rule has noted the id of the site.
-    Id,
     /// The rule has a name of the site.
     Name,
+    /// The rule has noted the id of the site.
+    Id,
 }
 
 impl Definition {
@@ -22,10 +24,10 @@ impl Definition {
     pub fn claim(&self, table: &RuleTable, is_site: impl Fn(&str) -> bool) -> Option<Claim> {
         if !self.declarations.is_empty() {
             None
-        } else if is_site(&self.name) {
-            Some(Claim::Name)
         } else if self.owner.is_some() {
             Some(Claim::Id)
+        } else if is_site(&self.name) {
+            Some(Claim::Name)
         } else {
             (table.is_per_product() && is_site(&self.id)).then_some(Claim::FirstName)
         }
@@ -50,10 +52,16 @@ impl Definition {
 impl Catalog {
     /// Lets the rules of tracked products note the ids of their sites.
     pub(super) fn link_rules(&mut self) {
-        let owners: Vec<_> =
-            self.rows.iter().map(|row| row.owner.clone().or_else(|| self.owner_by_name(row))).collect();
-        for (row, owner) in self.rows.iter_mut().zip(owners) {
-            row.owner = owner;
+        let claims = self.rows.iter().enumerate().filter_map(|(place, row)| Some((self.claim_to(row)?, place)));
+        let mut claims: Vec<_> = claims.collect();
+        claims.sort_unstable();
+
+        // The strongest claim of a site stays in the map.
+        let places: HashMap<_, _> = claims.into_iter().map(|((_, site_id), place)| (site_id, place)).collect();
+        for (site_id, place) in places {
+            if let Some(rule) = self.rows.get_mut(place) {
+                rule.owner = Some(site_id);
+            }
         }
     }
 
@@ -68,11 +76,15 @@ impl Catalog {
         }
     }
 
-    fn owner_by_name(&self, rule: &Definition) -> Option<String> {
+    /// Returns the claim of a tracked product to a rule, and the id of its site.
+    fn claim_to(&self, rule: &Definition) -> Option<(Claim, String)> {
+        if let Some(owner) = &rule.owner {
+            return Some((Claim::Id, owner.clone()));
+        }
         let table = (rule.kind == Kind::Rule).then(|| RuleTable::from(&rule.settings))?;
         let name = table.site.as_ref()?;
         let site = self.rows.get(self.find(Kind::Site, name, |row| row.exists() && row.is_called(name))?)?;
         SiteTable::from(&site.settings).product_url()?;
-        rule.claim(&table, |name| site.is_called(name)).map(|_| site.id.clone())
+        rule.claim(&table, |name| site.is_called(name)).map(|claim| (claim, site.id.clone()))
     }
 }

@@ -215,3 +215,17 @@ fn a_scraper_declares_only_sites_and_each_once() {
     }
     assert!(check("node-1", &[shop(1)]).is_err() && check("other", &[]).is_err());
 }
+
+#[test]
+fn a_renamed_rule_stays_with_its_product_when_another_takes_its_name() {
+    let mut catalog = Catalog::default();
+    let product = json!({"start": ["https://a.example/rug"], "products_only": true});
+    catalog.put(Kind::Site, "rug", product, Expected::Absent).unwrap();
+    let mut claim = |name: &str| {
+        let rule = catalog.put(Kind::Rule, "rug", json!({"name": name, "site": "rug"}), Expected::Anything).unwrap();
+        rule.claim(&RuleTable::from(&rule.settings), |name| name == "rug")
+    };
+
+    let [_, own, namesake, renamed_namesake] = ["rug", "cheap", "rug", "other"].map(&mut claim);
+    assert!(own > namesake && own > renamed_namesake);
+}

@@ -3,6 +3,7 @@
 use super::{
     check_log::{Effect, LoggedCheck, split_after},
     facts::Check,
+    identity::is_same_title,
     offer::ProductOffer,
     product::Product,
 };
@@ -13,6 +14,21 @@ use crate::{
 };
 
 impl Product {
+    /// Removes the events of price and stock that the rule of the product `name` has raised for variants other than the chosen one.
+    pub fn drop_other_variants(&self, name: &str, alerts: &mut Vec<Raised>, changes: &[Change]) {
+        let Some(variant) = &self.summary.variant else { return };
+        // Until its check ends, a renumbered variant is known only by its title.
+        let is_other =
+            |change: &Change| change.item_id != *variant && !is_same_title(&self.summary.title, &change.values.title);
+
+        for alert in alerts.iter_mut().filter(|alert| alert.variant_of.as_deref() == Some(name)) {
+            if changes.iter().find(|change| change.id == alert.change_id).is_some_and(is_other) {
+                alert.events.retain(|event| !Event::PER_VARIANT.contains(event));
+            }
+        }
+        alerts.retain(|alert| !alert.events.is_empty());
+    }
+
     /// Moves the history on to the offer after a check, and returns the alert about that step.
     pub(super) fn advance(
         &mut self,
@@ -29,6 +45,10 @@ impl Product {
         }
 
         let alert = cause.filter(|_| logged.effect == Effect::Adds).and_then(|cause| self.alert(offer, cause, check));
+        let is_other_item = offer.zip(self.summary.offer.as_ref()).is_some_and(|(new, old)| new.item_id != old.item_id);
+        if is_other_item && self.summary.variant.is_none() {
+            self.log().mixes_variants = true;
+        }
         self.record(offer, logged);
         alert
     }
@@ -50,9 +70,16 @@ impl Product {
         let moved = self.move_to(offer, cause);
         let rule = check.rule.filter(|rule| rule.scope == Scope::Product);
         let is_raised = |event: &Event| rule.is_some_and(|rule| moved.raises(*event, rule));
-        let mut events: Vec<_> = Event::PER_PRODUCT.into_iter().filter(is_raised).collect();
-        // Who has heard that the product is gone hears of its return, whatever the rule asks for.
-        if moved.kind == ChangeKind::Back && !moved.is_resumed && !events.contains(&Event::BackInStock) {
+        let mut events = Vec::new();
+        if cause.kind == ChangeKind::New && self.summary.variant.is_some() {
+            // The item of a renumbered variant has no earlier state to compare with.
+            events.extend([Event::PriceFell, Event::OutOfStock].into_iter().filter(is_raised));
+        }
+        events.extend(Event::PER_PRODUCT.into_iter().filter(is_raised));
+
+        // Who has heard that the product is gone hears of its return: as `out_of_stock`, or else whatever the rule asks for.
+        let is_told = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);
+        if moved.kind == ChangeKind::Back && !moved.is_resumed && !is_told {
             events.push(Event::BackInStock);
         }
         if events.is_empty() {

@@ -22,6 +22,8 @@ pub(super) struct CheckLog {
     pub(super) kept_change_id: i64,
     /// The oldest first.
     pub(super) checks: Vec<LoggedCheck>,
+    /// Whether the history may have prices of several variants. After retention, no change tells that.
+    pub(super) mixes_variants: bool,
     renumberings: Vec<Renumbering>,
 }
 
@@ -74,6 +76,21 @@ impl CheckLog {
     /// Notes that the history so far rests on more than the changes and the present variant.
     pub(super) fn keep_history(&mut self) {
         self.kept_change_id = self.end();
+    }
+
+    /// Lets the checks that have failed for the former variant count for this one, unless its own changes speak against that.
+    pub(super) fn reconsider(&mut self, variant: Option<&str>, changes: &[Change]) {
+        let is_own = |change: &&Change| variant.is_none_or(|id| id == change.item_id);
+        let is_trusted = |change: &Change| !change.values.retired && !change.values.doubts.contains_key("price");
+
+        let (_, mut rest) = split_after(changes, self.after_change_id);
+        for check in &mut self.checks {
+            let (changes, later) = split_after(rest, check.last_change_id);
+            rest = later;
+            if check.effect == Effect::Nothing && changes.iter().filter(is_own).all(is_trusted) {
+                check.effect = Effect::Adds;
+            }
+        }
     }
 
     pub(super) fn renumber(&mut self, renumbering: Renumbering) {

@@ -1,5 +1,7 @@
 //! Derives the history of a product from its stored changes, the log of its checks, and the user's variant.
 
+use std::collections::HashSet;
+
 use super::{
     check_log::{CheckLog, Effect, LoggedCheck, split_after, split_into_checks},
     facts::StoredFacts,
@@ -36,12 +38,17 @@ impl Product {
         let mut ids = facts.items.iter().map(|item| &item.id).chain(facts.changes.iter().map(|change| &change.item_id));
         let has_same_offers = variant == self.summary.variant || ids.all(is_only_item);
 
+        let counted = self.counted_offers(facts);
         self.baseline.is_variant_settled = true;
-        self.summary.variant = variant;
-        if has_same_offers {
+        self.summary.variant.clone_from(&variant);
+        let has_always_counted = !self.log().mixes_variants && counted == self.counted_offers(facts);
+        let may_lack_changes = facts.deleted_change_id > 0 && !self.history.steps.is_empty();
+
+        if has_same_offers || (has_always_counted && may_lack_changes) {
             self.rebuild(facts);
         } else {
             self.summary.failing.take_if(|failing| failing.failure.cause == ProblemCause::VariantGone);
+            self.log().reconsider(variant.as_deref(), &facts.changes);
             self.derive_anew(facts);
         }
     }
@@ -60,8 +67,26 @@ impl Product {
         }
     }
 
+    /// Returns the offer that has counted before the stored changes, and those after each of their checks.
+    fn counted_offers(
+        &self,
+        StoredFacts { items, changes, deleted_change_id }: &StoredFacts,
+    ) -> Vec<Option<ProductOffer>> {
+        let mut offers = VariantOffers::before(changes, items);
+        let mut counted = vec![self.offer_at(&offers, *deleted_change_id)];
+        for changes in split_into_checks(changes) {
+            offers.apply(changes);
+            counted.extend(changes.last().map(|last| self.offer_at(&offers, last.id)));
+        }
+        counted
+    }
+
     /// Replaces the history by what the stored changes tell.
-    fn derive_anew(&mut self, StoredFacts { items, changes, .. }: &StoredFacts) {
+    fn derive_anew(&mut self, facts: &StoredFacts) {
+        let StoredFacts { items, changes, .. } = facts;
+        let counted: HashSet<_> = self.counted_offers(facts).into_iter().flatten().map(|offer| offer.item_id).collect();
+        self.log().mixes_variants = self.summary.variant.is_none() && counted.len() > 1;
+
         let log = self.log().clone();
         self.history = History::default();
         self.replay(&log, items, changes);

@@ -4,13 +4,14 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::{
-    alert::{Event, Limit, Rule, Scope},
-    change::{Change, ChangeKind, ChangedValues},
+    alert::{Event, Limit, Rule, Rules, Scope},
+    change::{Change, ChangeKind, ChangedValues, MessageKind},
     item::{Item, Money},
     run::{
         RunResult,
         product::{ProblemCause, ProductResult},
     },
+    update::Update,
 };
 
 const DAY_MS: i64 = 86_400_000;
@@ -436,5 +437,73 @@ fn another_currency_is_told_once_for_each_target() {
         rug.rule.target = Limit::from_price(&money(target));
         rug.sees(page);
         assert_eq!(rug.product.currency_notice(Some(&money(target))).is_some(), is_told, "{page}");
+    }
+}
+
+#[test]
+fn a_variant_has_its_prices_from_the_time_in_which_the_followed_one_had_none() {
+    let mut rug = Tracked::default();
+    rug.sees("€100 €200");
+    rug.product.choose_variant(Some("0".into()), &rug.facts(0));
+    for price in ["€150", "€200"] {
+        rug.store(vec![item("0", "u", "Rug", &json!({})), item("1", "u", "Rug", &json!({"price": money(price)}))]);
+        rug.check(&rug.result(None));
+    }
+    rug.sees("€100 €200");
+
+    rug.product.choose_variant(Some("1".into()), &rug.facts(0));
+    assert_eq!(rug.prices(), ["200", "150", "200"]);
+    rug.assert_rebuilds();
+}
+
+#[test]
+fn after_retention_only_the_variant_that_has_always_counted_keeps_the_history() {
+    for (first, variant, prices) in
+        [("€100 €200", "0", &["100", "80", "90"][..]), ("€100 €200", "1", &["200"]), ("€100 €50", "0", &["90"])]
+    {
+        let mut rug = Tracked::default();
+        rug.reported(&[first, "€80 €200", "€90 €200"]);
+        rug.product.choose_variant(Some(variant.into()), &rug.facts(rug.product.last_change_id()));
+        assert_eq!(rug.prices(), prices, "{first} {variant}");
+    }
+}
+
+#[test]
+fn a_return_that_is_reported_as_sold_out_is_not_back_in_stock() {
+    let mut rug = Tracked::with(Rule { events: vec![Event::BackInStock, Event::OutOfStock], ..Rule::default() });
+    rug.sees("€100");
+    rug.fails(ProblemCause::Missing);
+    rug.fails(ProblemCause::Missing);
+    assert_eq!(rug.reported(&["!€100", "€100"]), ["€100"]);
+}
+
+#[test]
+fn a_check_does_not_repeat_the_events_of_its_changes() {
+    let mut rug = Tracked::with(Rule { price_fell: Some(1000), events: vec![Event::OutOfStock], ..Rule::default() });
+    rug.sees("€100");
+    rug.loses("€80");
+    assert!(rug.reported(&["€80", "!€70", "€70", "$100", "€50"]).is_empty());
+}
+
+#[test]
+fn a_percentage_is_decided_with_the_change_and_only_for_the_chosen_variant() {
+    let coats = |price, scraped_at_ms| {
+        let fields = json!({"price": money(price), "stock": 0});
+        ["S", "M"].map(|size| Item { scraped_at_ms, ..item(size, "u", &format!("Coat {size}"), &fields) })
+    };
+    let both = &[Event::PriceFell, Event::Changed][..];
+    for (variant, expected) in [(None, [both, both]), (Some("M"), [&[Event::Changed], both])] {
+        let mut coat = Tracked::with(Rule { price_fell: Some(1000), changed: vec!["price".into()], ..Rule::default() });
+        coat.store(coats("€100", 1).into());
+        coat.check(&coat.result(None));
+        coat.product.choose_variant(variant.map(Into::into), &coat.facts(0));
+
+        let rules = Rules::from_iter([coat.rule]);
+        let mut update = Update::new(Vec::new(), &[], &rules, 0, DAY_MS);
+        for item in [coats("€100", 1), coats("€70", 2)].concat() {
+            update.apply(item, MessageKind::New);
+        }
+        coat.product.drop_other_variants("s", &mut update.alerts, &update.changes);
+        assert_eq!(Vec::from_iter(update.alerts.iter().map(|alert| &alert.events[..])), expected);
     }
 }

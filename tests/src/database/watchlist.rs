@@ -24,7 +24,7 @@ use super::{
 
 promises![
     a_price_without_a_result_is_in_the_history_also_after_retention,
-    the_events_of_a_change_and_of_its_check_are_one_alert,
+    a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
     a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
@@ -158,7 +158,7 @@ async fn a_price_without_a_result_is_in_the_history_also_after_retention(url: St
     }
 }
 
-async fn the_events_of_a_change_and_of_its_check_are_one_alert(url: String) {
+async fn a_webhook_gets_the_alert_of_a_change_and_that_of_its_check(url: String) {
     let mut tracked = Tracked::open(&url).await;
     let mut rule = tracked.rules.product_alert("shop").unwrap().clone();
     rule.channel.webhook = Some("https://hook.example/".into());
@@ -171,8 +171,8 @@ async fn the_events_of_a_change_and_of_its_check_are_one_alert(url: String) {
     let word = |_: &_, bundle| {
         let Bundle::Webhook(alerts) = bundle else { panic!("{bundle:?}") };
         let events: Vec<_> = alerts.into_iter().map(|alert| alert.events).collect();
-        assert_eq!(events, [[Event::Changed, Event::PriceFell, Event::Target]]);
+        assert!(events == [[Event::PriceFell, Event::Changed]] || events == [[Event::Target]], "{events:?}");
         (text(String::new()), Envelope::default())
     };
-    assert_eq!(store.bundle_alerts(token, &store.due_channels().await.unwrap(), word).await.unwrap().len(), 1);
+    assert_eq!(store.bundle_alerts(token, &store.due_channels().await.unwrap(), word).await.unwrap().len(), 2);
 }

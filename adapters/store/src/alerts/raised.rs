@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::{Event, new_low},
+    alert::new_low,
     change::{Change, ChangeQuery},
     update::Raised,
 };
@@ -15,9 +15,9 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, First};
 use crate::mails::channels;
-use crate::query::row;
 use crate::query::value::{self, batch_row};
 use crate::sites::runs;
+use crate::watchlist::row;
 use crate::write::Write;
 
 /// Earlier changes of an item that are read to tell a new low.
@@ -35,9 +35,11 @@ const INSERT: &str = "
         CAST(value ->> 6 AS BIGINT) AS rank, value ->> 7 AS offer_change
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
-const WAITING_EVENTS: &str = "SELECT events FROM alerts WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
+const WAITING_ITEM: &str = "
+    SELECT COALESCE((SELECT item_id FROM changes WHERE id = alerts.change_id), '') AS item_id FROM alerts
+    WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
 
-const SET_EVENTS: &str = "UPDATE alerts SET events = $3 WHERE channel_hash = $1 AND change_id = $2";
+const SET_OFFER_CHANGE: &str = "UPDATE alerts SET offer_change = $3 WHERE channel_hash = $1 AND change_id = $2";
 
 batch_row! {
     struct NewAlert<'a> for INSERT {
@@ -50,6 +52,21 @@ batch_row! {
         rank: i64,
         offer_change: Option<String>,
     }
+}
+
+/// Removes the events about variants that their tracked products do not follow.
+pub(crate) async fn drop_other_variants(
+    write: &mut Write,
+    alerts: &mut Vec<Raised>,
+    changes: &[Change],
+) -> Result<(), DatabaseError> {
+    let names: BTreeSet<String> = alerts.iter().filter_map(|alert| alert.variant_of.clone()).collect();
+    for name in names {
+        if let Some(product) = row::read(&mut write.session, &name).await? {
+            product.drop_other_variants(&name, alerts, changes);
+        }
+    }
+    Ok(())
 }
 
 /// Removes the alerts that only repeat an earlier one. Their `changes` must be stored.
@@ -84,24 +101,40 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
     write.session.run(INSERT, &[&value::rows(&rows)?]).await.map(drop)
 }
 
-/// Works like [`insert`] for changes that were stored earlier. An alert that waits for the same change and receiver gains
-/// the events: a product's rule raises `changed` with the change, and `target` only at the end of the check.
-pub(crate) async fn insert_or_merge(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
-    if alerts.is_empty() {
-        return Ok(());
-    }
-    for alert in rows(write, alerts).await? {
-        let waiting = write.session.run(WAITING_EVENTS, &[&alert.channel_hash, &alert.change_id]).await?;
-        let Some(mut events) = waiting.value::<Vec<Event>>()? else {
-            write.session.run(INSERT, &[&value::rows(&[alert])?]).await?;
-            continue;
-        };
-        let mut added: Vec<Event> = row::parse(&alert.events)?;
-        added.retain(|event| !events.contains(event));
-        events.extend(added);
-        write.session.run(SET_EVENTS, &[&alert.channel_hash, &alert.change_id, &value::json(&events)?]).await?;
+/// Works like [`insert`] for the alerts of a product's check. Another alert may still wait for the same change and receiver:
+/// a rule raises `price_fell` with the change, and `target` only at the end of the check.
+///
+/// A person gets one line about an item. A webhook gets both alerts, as it does if the first has left already. The table holds
+/// one alert for each hash and change, so the second alert waits under another hash.
+pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
+    // The earlier alerts of the check move along, so that they keep their order.
+    let mut moved_hashes = BTreeSet::new();
+    for alert in alerts.iter().rev() {
+        for mut new in rows(write, std::slice::from_ref(alert)).await? {
+            let waiting = write.session.run(WAITING_ITEM, &[&new.channel_hash, &new.change_id]).await?;
+            let waiting_item = waiting.value::<String>()?;
+            if let Some(item_id) = waiting_item {
+                let is_same_item = alert.offer_change.as_ref().is_none_or(|change| change.item_id == item_id);
+                if is_same_item && alert.channel.webhook.is_none() {
+                    if let Some(change) = &new.offer_change {
+                        write.session.run(SET_OFFER_CHANGE, &[&new.channel_hash, &new.change_id, change]).await?;
+                    }
+                    continue;
+                }
+                moved_hashes.insert(new.channel_hash.clone());
+            }
+
+            if moved_hashes.contains(&new.channel_hash) {
+                new.channel_hash = short_hash(&new.channel_hash);
+            }
+            write.session.run(INSERT, &[&value::rows(&[new])?]).await?;
+        }
     }
     Ok(())
+}
+
+fn short_hash(text: &str) -> String {
+    hex::encode(Sha256::digest(text).get(..12).unwrap_or_default())
 }
 
 /// Returns a row for each alert and receiver.
@@ -136,7 +169,7 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
         let check = alert.product.as_deref().filter(|product| in_check.contains(product));
         for channel in receivers {
             rows.push(NewAlert {
-                channel_hash: hex::encode(Sha256::digest(&channel).get(..12).unwrap_or_default()),
+                channel_hash: short_hash(channel),
                 channel: channel.clone(),
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,

@@ -73,7 +73,8 @@ impl CandidateRow {
     pub(crate) fn into_offer(self) -> (Candidate, Option<Stock>) {
         let Self { id, site, gtin, mpn, joined, price_currency, price_micros, stock, url } = self;
         let price = price_micros.zip(price_currency).map(|(micros, currency)| Money::of_micros(micros, currency));
-        (Candidate { item_id: id, site, shop: shop::name(&url), price, numbers: Numbers { joined, gtin, mpn } }, stock)
+        let shop = shop::name(&url);
+        (Candidate { item_id: id, site, shop, url, price, numbers: Numbers { joined, gtin, mpn } }, stock)
     }
 }
 
@@ -92,6 +93,7 @@ pub(crate) async fn offers(
             item_id: item.id.clone(),
             site: item.site.clone(),
             shop: shop::name(&item.url),
+            url: item.url.clone(),
             price,
             numbers,
         })

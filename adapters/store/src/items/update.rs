@@ -70,6 +70,7 @@ pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), Da
         let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
         moves::add(write, moves).await?;
+        Box::pin(raised::drop_other_variants(write, &mut alerts, &changes)).await?;
         raised::drop_repeats(write, &mut alerts, &changes).await?;
         raised::insert(write, &alerts).await
     };

@@ -72,7 +72,7 @@ impl ProductRun<'_> {
             changes: &changes,
             rule,
         });
-        raised::insert_or_merge(write, &alerts).await?;
+        raised::insert_after_check(write, &alerts).await?;
         self.report_health(write, &mut product, &before.summary).await?;
 
         let has_changed = product != before;

@@ -37,7 +37,7 @@ const ITEMS: &str = "
     SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms FROM items
     WHERE site = $1 AND gone_at_ms IS NULL LIMIT 2000";
 
-pub(super) async fn read(session: &mut Session, name: &str) -> Result<Option<Product>, DatabaseError> {
+pub(crate) async fn read(session: &mut Session, name: &str) -> Result<Option<Product>, DatabaseError> {
     session.run(SELECT, &[&name]).await?.first()
 }
 
