@@ -17,6 +17,7 @@ mod frozen;
 mod ftp_clients;
 mod journal;
 mod links;
+mod lives;
 mod lost_states;
 mod mail;
 mod manual;
@@ -83,6 +84,7 @@ fn main() -> ExitCode {
         ftp_clients::trials(),
         journal::trials(),
         links::trials(),
+        lives::trials(),
         lost_states::trials(),
         mail::trials(),
         manual::trials(),
