@@ -374,11 +374,9 @@ mod tests {
     }
 
     #[test]
-    fn a_sold_out_that_vanishes_is_a_return_unless_a_selector_has_read_it() {
+    fn a_stock_that_vanishes_is_a_return_only_if_the_words_of_the_page_have_told_it() {
         let rule = Rule { events: vec![Event::BackInStock], ..Rule::default() };
-        for (source, expected) in
-            [("page", &[Event::BackInStock][..]), ("json-ld", &[Event::BackInStock]), ("selector", &[])]
-        {
+        for (source, expected) in [("page", &[Event::BackInStock][..]), ("json-ld", &[]), ("selector", &[])] {
             let sold_out = json!({"availability": "out_of_stock", (Item::SOURCES): {"availability": source}});
             assert_eq!(events(&rule, ChangeKind::Changed, sold_out, priced("€5")), expected, "{source}");
         }

@@ -105,7 +105,7 @@ pub struct ChangedValues {
     /// The last known stock before the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_stock: Option<Stock>,
-    /// The page has a price, and has stopped calling the item sold out. It names no stock now.
+    /// The page has a price, and has dropped the words that called the item sold out. It names no stock now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_longer_sold_out: bool,
     /// When the state before the change was scraped.
@@ -227,9 +227,9 @@ impl Change {
     }
 }
 
-/// Returns whether a page has dropped its "Sold out". A selector that finds nothing may only be outdated.
+/// Returns whether a page has dropped its "Sold out". Declared data that lose their stock tell nothing.
 fn is_no_longer_sold_out(old: &Item, new: &Item) -> bool {
-    old.source("availability").is_some_and(|source| source != Source::Selector)
+    old.source("availability") == Some(Source::Page)
         && Stock::from_item(old) == Some(Stock::OutOfStock)
         && Stock::from_item(new).is_none()
         && new.price().is_some()
