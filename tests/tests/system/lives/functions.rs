@@ -190,8 +190,6 @@ impl World {
                     (Item::SOURCES, json!({"availability": "json-ld"})),
                 ];
                 let stock = variant.in_stock.map(|in_stock| ("availability", json!(in_stock)));
-                ];
-                let stock = variant.in_stock.map(|in_stock| ("in_stock", json!(in_stock)));
                 items.push(Item {
                     id: format!("{site}/{}", page.sku(product, size)),
                     site: site.to_owned(),

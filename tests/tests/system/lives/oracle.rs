@@ -42,8 +42,6 @@ impl Record {
                 _ => rule.to_owned(),
             };
             self.alert(&subject, euros(&change["price"]), &events);
-            let subject = if rule == GENERAL_RULE { change["title"].as_str().unwrap() } else { rule };
-            self.alert(subject, euros(&change["price"]), &events);
         }
     }
 
@@ -98,7 +96,6 @@ fn products(script: &Script) -> Vec<Tracked> {
 impl Tracked {
     fn expect_product(&self, name: &str, record: &mut Record) {
         let Wishes { target, rises, .. } = self.wishes;
-        let Wishes { target, has_percentage, rises, .. } = self.wishes;
         let offers: Vec<_> = self.pages.iter().map(|page| self.offer(page)).collect();
         for same in offers.chunk_by(|one, next| one.euros == next.euros && is_sold_out(one) == is_sold_out(next)) {
             record.step(name, same[0].euros, if is_sold_out(&same[0]) { "sold_out" } else { "offered" });
@@ -109,7 +106,6 @@ impl Tracked {
             let last = earlier.clone().next().unwrap_or(offer.euros);
             let is_new_low = earlier.take_while(|old| *old < target).all(|old| offer.euros < old);
             let events = happened(&[
-                ("price_fell", has_percentage && has_fallen(last, offer.euros)),
                 ("target", offer.euros < target && is_new_low),
                 ("price_rose", rises && offer.euros > last),
                 ("back_in_stock", is_back(&offers[..place], offer)),
@@ -164,5 +160,4 @@ fn has_fallen(old: u32, new: u32) -> bool {
 
 fn is_back(earlier: &[Variant], offer: &Variant) -> bool {
     !is_sold_out(offer) && earlier.last().is_some_and(is_sold_out)
-    offer.in_stock == Some(true) && earlier.iter().rev().find_map(|old| old.in_stock) == Some(false)
 }
