@@ -46,6 +46,21 @@ async fn the_address_of_a_product_tracks_only_that_page_also_while_it_is_down() 
 }
 
 #[tokio::test]
+async fn one_of_several_named_products_is_gone_only_if_its_page_is_missing_twice() {
+    for (statuses, gone) in [(&[404, 404][..], 1), (&[410, 410], 1), (&[404], 0), (&[403, 403], 0), (&[404, 403], 0)] {
+        let mut tracked = Tracked::new("").await;
+        tracked.settings.start = ["a", "b"].map(|name| format!("{}/{name}", tracked.site.url())).into();
+        tracked.site.page("/a", product("a", "1")).page("/b", product("b", "2"));
+        assert_eq!(tracked.run().await.published.len(), 2);
+
+        tracked.site.trouble("/a", statuses);
+        let run = tracked.run().await;
+        assert_eq!(run.gone(), gone, "{statuses:?}");
+        assert_ne!(run.statistics["complete"], true, "{statuses:?}");
+    }
+}
+
+#[tokio::test]
 async fn products_are_found_through_the_index_that_robots_txt_names_and_then_not_through_links() {
     let tracked = Tracked::new("").await;
     let mut packed = Vec::new();

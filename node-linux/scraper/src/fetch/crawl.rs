@@ -77,6 +77,8 @@ pub(crate) struct Crawl<'a> {
     uses_cache: bool,
     start_failure: Option<String>,
     pub(crate) unread_pages: Vec<UnreadPage>,
+    /// Whether the page of a product in `start` is missing. The run is then reported as incomplete.
+    pub(crate) lacks_named_product: bool,
     /// Why the first page that has failed could not be fetched.
     first_error: Option<Failure>,
     /// Whether a start page has answered with something else than HTML.
@@ -114,6 +116,7 @@ impl<'a> Crawl<'a> {
             uses_cache: true,
             start_failure: None,
             unread_pages: Vec::new(),
+            lacks_named_product: false,
             first_error: None,
             starts_at_file: false,
             matched: BTreeSet::new(),
@@ -312,13 +315,24 @@ impl<'a> Crawl<'a> {
         match target.via {
             Via::Start => {
                 self.statistics.complete = false;
-                self.findings.warn(format!("a start page cannot be read: {reason}"), &target.url);
-                self.note_unread_start(target, reason);
-                self.start_failure.get_or_insert_with(|| format!("{}: {reason}", target.url));
+                self.warn_of_start(target, reason);
             }
             Via::Next => self.findings.warn(format!("the next page of a list cannot be read: {reason}"), &target.url),
             Via::Link | Via::Sitemap(_) => {}
         }
+    }
+
+    /// Returns whether a page is one of several start pages, has shown a product, and has led to no other.
+    fn is_named_product(&self, target: &Target) -> bool {
+        let plan = &self.context.plan;
+        let is_one_of_several = target.via == Via::Start && plan.start.len() > 1;
+        is_one_of_several && plan.finds_variants() && self.history.is_lone_item_page(target.page_id)
+    }
+
+    fn warn_of_start(&mut self, target: &Target, reason: &str) {
+        self.findings.warn(format!("a start page cannot be read: {reason}"), &target.url);
+        self.start_failure.get_or_insert_with(|| format!("{}: {reason}", target.url));
+        self.note_unread_start(target, reason);
     }
 
     fn note_unread_start(&mut self, target: &Target, reason: &str) {

@@ -70,7 +70,7 @@ impl SiteRunner {
             gone::mark(&mut diff, plan, &absent, complete, seen_at_ms);
 
         statistics = Statistics {
-            complete: complete && items_unconfirmed == 0,
+            complete: complete && items_unconfirmed == 0 && !crawled.lacks_named_product,
             duration_ms: u64::try_from(started.monotonic.elapsed().as_millis()).unwrap_or(u64::MAX),
             items_gone: absent.gone.len() as u64,
             items_unconfirmed,

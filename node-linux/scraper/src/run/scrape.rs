@@ -47,6 +47,7 @@ pub(super) struct Crawled {
     /// Why the run says nothing about the site: no page could be read, or no known item was found.
     pub(super) failure: Option<ScrapeError>,
     pub(super) unread_pages: Vec<UnreadPage>,
+    pub(super) lacks_named_product: bool,
     pub(super) product: Option<ProductResult>,
     /// The URL of a tracked product's picture that the leader lacks.
     pub(super) new_picture: Option<String>,
@@ -117,7 +118,7 @@ impl SiteRunner {
             routes.into_iter().for_each(|(page_id, route)| _ = crawl.frontier.routes.entry(page_id).or_insert(route));
         }
 
-        let Crawl { frontier, statistics, findings, unread_pages, .. } = crawl;
+        let Crawl { frontier, statistics, findings, unread_pages, lacks_named_product, .. } = crawl;
         let mut diff = differ.diff;
         diff.findings.append(findings);
         let crawled = Crawled {
@@ -129,6 +130,7 @@ impl SiteRunner {
             absent,
             failure,
             unread_pages,
+            lacks_named_product,
             product,
             new_picture,
         };

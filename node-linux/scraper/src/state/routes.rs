@@ -197,6 +197,11 @@ impl RouteHistory {
         std::iter::successors(Some(page_id), |page_id| self.pages.get(page_id)?.parent).take(self.pages.len() + 1)
     }
 
+    /// Returns whether a page has shown an item of its own, and lies on the way to no other.
+    pub(crate) fn is_lone_item_page(&self, page_id: PageId) -> bool {
+        self.item_pages.contains(&page_id) && self.pages.values().all(|page| page.parent != Some(page_id))
+    }
+
     /// Returns whether one of these start pages has led to a page.
     pub(crate) fn leads_to(&self, page_id: PageId, start: &[Url]) -> bool {
         let root = self.ancestors(page_id).last();

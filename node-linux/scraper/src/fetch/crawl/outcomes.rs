@@ -54,7 +54,14 @@ impl Crawl<'_> {
                 self.statistics.pages_missing += 1;
                 tracing::debug!(url = %target.url, status, "missing page");
                 self.frontier.record(target.page_id, PageStatus::Missing);
-                self.miss(&target, &format!("missing ({status})"));
+                let reason = format!("missing ({status})");
+                if self.is_named_product(&target) {
+                    // The answer hides no other page, so the crawl stays complete and can find the product gone.
+                    self.lacks_named_product = true;
+                    self.warn_of_start(&target, &reason);
+                } else {
+                    self.miss(&target, &reason);
+                }
             }
             VisitOutcome::NoPage(content_type) if target.via == Via::Start && self.context.plan.explores() => {
                 self.start_at_sitemap(target.url, &content_type);
