@@ -74,6 +74,7 @@ mod sites {
     mod overview;
     pub(crate) mod runs;
     pub(crate) mod summary;
+    pub(crate) mod tracked;
 }
 
 /// Alerts on their way into the outbox, and the watches of items.
@@ -123,7 +124,7 @@ mod watchlist {
     pub(crate) mod edit;
     pub(crate) mod list;
     mod pictures;
-    pub(crate) mod row;
+    mod row;
 }
 
 /// Files from the FTP server.

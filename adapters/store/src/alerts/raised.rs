@@ -16,8 +16,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::changes::history::{self, First};
 use crate::mails::channels;
 use crate::query::value::{self, batch_row};
-use crate::sites::runs;
-use crate::watchlist::row;
+use crate::sites::{runs, tracked};
 use crate::write::Write;
 
 /// Earlier changes of an item that are read to tell a new low.
@@ -62,7 +61,7 @@ pub(crate) async fn drop_other_variants(
 ) -> Result<(), DatabaseError> {
     let names: BTreeSet<String> = alerts.iter().filter_map(|alert| alert.variant_of.clone()).collect();
     for name in names {
-        if let Some(product) = row::read(&mut write.session, &name).await? {
+        if let Some(product) = tracked::read(&mut write.session, &name).await? {
             product.drop_other_variants(&name, alerts, changes);
         }
     }

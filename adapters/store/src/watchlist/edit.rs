@@ -9,6 +9,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
+use crate::sites::tracked;
 use crate::store::Store;
 use crate::watchlist::row;
 use crate::write::Write;
@@ -66,7 +67,7 @@ impl Store {
         if sites.is_empty() {
             return Ok(expected);
         }
-        let mut stored = row::read_many(&mut self.session().await?, sites).await?;
+        let mut stored = tracked::read_many(&mut self.session().await?, sites).await?;
         for site in sites {
             let product = match stored.remove(&site.name) {
                 Some(product) => product,

@@ -1,6 +1,4 @@
-//! Reads and writes one tracked product. A transaction that writes must hold the lock of the changes.
-
-use std::collections::HashMap;
+//! Creates and writes one tracked product. A transaction that writes must hold the lock of the changes.
 
 use symphony_model::{
     alert::Rules,
@@ -14,17 +12,11 @@ use crate::changes::history::{self, First};
 use crate::items::update;
 use crate::query::session::Session;
 use crate::query::value;
-use crate::sites::runs;
+use crate::sites::{runs, tracked};
 use crate::write::Write;
 
 /// Most changes from which a history is derived.
 const CHANGES_MAX: u32 = 5_000;
-
-const SELECT: &str = "SELECT name, own_title, summary, baseline, history FROM tracked_products WHERE name = $1";
-
-const SELECT_MANY: &str = "
-    SELECT name, own_title, summary, baseline, history FROM tracked_products
-    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 const SAVE: &str = "
     INSERT INTO tracked_products (name, url_key, shop, own_title, has_problem, summary, baseline, history)
@@ -37,21 +29,9 @@ const ITEMS: &str = "
     SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms FROM items
     WHERE site = $1 AND gone_at_ms IS NULL LIMIT 2000";
 
-pub(crate) async fn read(session: &mut Session, name: &str) -> Result<Option<Product>, DatabaseError> {
-    session.run(SELECT, &[&name]).await?.first()
-}
-
-/// Returns the products of those sites that have a row, by their names.
-pub(super) async fn read_many(
-    session: &mut Session,
-    sites: &[&TrackedSite],
-) -> Result<HashMap<String, Product>, DatabaseError> {
-    session.run(SELECT_MANY, &[&value::keys(sites.iter().map(|site| &site.name))?]).await?.by_key()
-}
-
 /// Returns a product. One that has no row yet gets it from the items, the changes and the last run of its site.
 pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Result<Product, DatabaseError> {
-    if let Some(product) = read(&mut write.session, &site.name).await? {
+    if let Some(product) = tracked::read(&mut write.session, &site.name).await? {
         return Ok(product);
     }
     let mut facts = facts(&mut write.session, &site.name, 0).await?;

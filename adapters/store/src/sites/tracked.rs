@@ -1,0 +1,27 @@
+//! Reads the products that sites track.
+
+use std::collections::HashMap;
+
+use symphony_model::watchlist::{Product, TrackedSite};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::query::session::Session;
+use crate::query::value;
+
+const SELECT: &str = "SELECT name, own_title, summary, baseline, history FROM tracked_products WHERE name = $1";
+
+const SELECT_MANY: &str = "
+    SELECT name, own_title, summary, baseline, history FROM tracked_products
+    WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+pub(crate) async fn read(session: &mut Session, name: &str) -> Result<Option<Product>, DatabaseError> {
+    session.run(SELECT, &[&name]).await?.first()
+}
+
+/// Returns the products of those sites that have a row, by their names.
+pub(crate) async fn read_many(
+    session: &mut Session,
+    sites: &[&TrackedSite],
+) -> Result<HashMap<String, Product>, DatabaseError> {
+    session.run(SELECT_MANY, &[&value::keys(sites.iter().map(|site| &site.name))?]).await?.by_key()
+}
