@@ -159,5 +159,5 @@ fn has_fallen(old: u32, new: u32) -> bool {
 }
 
 fn is_back(earlier: &[Variant], offer: &Variant) -> bool {
-    !is_sold_out(offer) && earlier.last().is_some_and(is_sold_out)
+    offer.in_stock == Some(true) && earlier.iter().rev().find_map(|old| old.in_stock) == Some(false)
 }

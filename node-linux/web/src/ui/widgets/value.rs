@@ -144,7 +144,8 @@ mod tests {
         assert_eq!(shown("-3.10", "USD"), "−$3.10");
         assert_eq!(shown("999", "CHF"), "999\u{a0}CHF");
         assert_eq!(shown("on request", "EUR"), "€on request");
-        assert_eq!(money(&json!({"amount": 3, "currency": "EUR"})), None);
+        assert_eq!(money(&json!({"amount": 3, "currency": "EUR"})).as_deref(), Some("€3"));
+        assert_eq!(money(&json!({"amount": true, "currency": "EUR"})), None);
         assert_eq!(money(&json!("12.30 EUR")), None);
     }
 
