@@ -32,6 +32,7 @@ SETTINGS = """
     name = "all"
     new = true
     gone = true
+    back_in_stock = true
     price_fell = 0
     changed = ["*"]
     webhook = "{url}/alerts"

@@ -72,6 +72,12 @@ impl ItemReading {
         }
 
         let Some(cause) = self.cause else { return Some(change) };
+        // An item remembers "sold out" while its stock is unknown. It may have returned long before this reading.
+        let stock_fields = || stock::FIELDS.iter().filter_map(|name| change.values.fields.get(*name));
+        if is_changed && stock_fields().next().is_some() && stock_fields().all(|field| field.old.is_none()) {
+            change.values.old_stock = None;
+        }
+
         // An item that is tracked again returns because a user wants it.
         let is_by_reader = cause == Cause::Reader && !change.values.retired;
         change.values.correction = is_by_reader || (is_changed && !without_recognised(&change).values.differ());
@@ -203,6 +209,25 @@ mod tests {
         let new = json!({"price": euros("5"), "availability": "out_of_stock", "mpn": "A100", "rating": 4});
         assert_eq!(reread(json!({"stock": "?", "rating": 4}), new.clone(), Cause::Unknown), Verdict::Correction);
         assert_eq!(reread(json!({"rating": 3}), new, Cause::Unknown), Verdict::ReadingChanged(vec![Event::Changed]));
+    }
+
+    #[test]
+    fn a_newly_recognised_stock_is_no_return_of_an_item_that_was_once_sold_out() {
+        let rules = Rules::from_iter([Rule { events: vec![Event::BackInStock], ..Rule::default() }]);
+        for (cause, alerts) in [(Some(Cause::Unknown), 0), (None, 1)] {
+            let sold_out = ItemState::new(lamp(json!({"availability": "out_of_stock"})), 10).0;
+            let mut update = Update::new(vec![sold_out], &[], &rules, 0, 10);
+            let in_stock = json!({"price": euros("5"), "availability": "in_stock"});
+            for (scraped_at_ms, fields, cause) in [(2, json!({"price": euros("6")}), None), (3, in_stock, cause)] {
+                let reading = ItemReading { cause, ..ItemReading::default() };
+                update.receive(Arrival {
+                    item: Item { scraped_at_ms, ..lamp(fields) },
+                    kind: MessageKind::New,
+                    reading,
+                });
+            }
+            assert_eq!(update.alerts.len(), alerts, "{cause:?}");
+        }
     }
 
     #[test]

@@ -33,9 +33,13 @@ pub enum Reason {
     Currency,
     /// A separator may be decimal or separate thousands.
     Separator,
+    /// The price is that of a used or refurbished piece, and the product's name does not say so.
+    Used = 7,
+    /// The price is only for members, or needs a code.
+    Conditional = 8,
     /// The value may be misread. Readers take every reason that they do not know for this one.
     #[serde(other)]
-    Unclear,
+    Unclear = 6,
 }
 
 impl Doubt {
@@ -55,6 +59,8 @@ impl Doubt {
             (_, Some(other)) => format!("{value} may be {other} instead"),
             (Reason::Unconfirmed, None) => format!("the page's data say {value}, which may be out of date"),
             (Reason::Currency, None) => format!("the currency of {value} is not clear"),
+            (Reason::Used, None) => format!("{value} is the price of a used offer"),
+            (Reason::Conditional, None) => format!("{value} is only for members, or needs a code"),
             (_, None) => format!("{value} may be misread"),
         }
     }

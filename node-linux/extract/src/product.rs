@@ -34,7 +34,7 @@ use self::{
     evidence::Evidence,
     metadata::Metadata,
     page_urls::PageUrls,
-    reconcile::{explain, form_variants, hint::Matches, listed, merge, variants},
+    reconcile::{buy_box, explain, form_variants, hint::Matches, listed, merge, variants},
     scripts::state,
     structured::{json_ld, microdata, schema_org::StructuredData},
     visible::{page::Page, price_candidates::PriceCandidates},
@@ -244,6 +244,7 @@ fn read_own(
         own.truncate(VARIANTS_MAX);
         omissions.push(format!("a product has more than {VARIANTS_MAX} variants, and the others are left out"));
     }
+    buy_box::complete(&mut own, evidence);
     Ok(OwnProduct { entries: own, declared })
 }
 

@@ -103,6 +103,8 @@ pub(super) struct Entry {
     /// See [`Product::is_named`].
     pub(super) is_named: bool,
     pub(super) terms: Terms,
+    /// Whether the data declare a price of zero, which is a placeholder or a giveaway.
+    pub(super) has_zero_price: bool,
     /// Why the stock may be wrong, and the one that may be right.
     pub(super) stock_dispute: Option<Dispute<Stock>>,
     /// The names of the rules that decided; empty if none did.

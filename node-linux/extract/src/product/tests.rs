@@ -1,5 +1,6 @@
 //! Small pages and what [`read`] makes of them.
 
+mod buy_box;
 mod choices;
 mod distractions;
 mod embedded;

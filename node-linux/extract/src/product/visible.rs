@@ -2,7 +2,7 @@
 //!
 //! 1. `outline` and `hidden_content` list the visible elements and texts.
 //! 2. `amounts` finds the money in those texts, and `layout` separates the subject from navigation and other products.
-//! 3. `page` combines these, and scores the statements about the stock.
+//! 3. `page` combines these, finds the buy box, and scores the statements about the stock.
 //! 4. `price_candidates` scores each amount as the subject's price, by its names and its `labels`.
 
 pub(crate) mod amounts;

@@ -160,12 +160,14 @@ fn warning(plan: &SitePlan, name: &str, reason: Reason) -> String {
     let what = match reason {
         Reason::Currency => return format!("{name}: {}", Doubt::Currency),
         Reason::Separator => return format!("{name}: {}", Doubt::Separator),
+        Reason::Used => return format!("{name}: it is that of a used offer"),
         _ if name == "price" && plan.price_hint.is_some() => {
             return "price: `price_hint` does not point at one current price of the product; pick it again".to_owned();
         }
         Reason::Declared | Reason::Shown => "the page and its data disagree",
         Reason::Rival if name == "price" => "several amounts could be the price",
         Reason::Rival => "the page contradicts itself",
+        Reason::Conditional => "it is only for members, or needs a code",
         Reason::Unconfirmed => "the data of the page may be out of date",
         _ => "the value may be misread",
     };

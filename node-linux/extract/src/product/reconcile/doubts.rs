@@ -39,7 +39,7 @@ pub(super) fn about_price(
             let in_data = || chosen.dispute.clone().or_else(|| other_declared_price(chosen, open_graph?));
             other_shown_price(case).or_else(in_data)
         }
-        (Verdict::Cents | Verdict::Rescaled(_) | Verdict::NoPrice, _) => None,
+        (Verdict::Cents | Verdict::Rescaled(_) | Verdict::Original(_) | Verdict::NoPrice, _) => None,
     }
 }
 
@@ -135,6 +135,7 @@ fn against_button(case: &StockCase<'_>, chosen: Stock) -> Option<Dispute<Stock>>
     let can_buy = case.evidence.page.can_buy;
     let is_offered = can_buy && case.evidence.shown.best().is_some_and(Candidate::is_at_button);
     match chosen {
+        Stock::InStock if case.evidence.page.only_defers() => Some(Dispute::with(Reason::Shown, Stock::OutOfStock)),
         Stock::InStock => (!can_buy && !case.has_price).then_some(Dispute::alone(Reason::Unconfirmed)),
         Stock::OutOfStock => is_offered.then_some(Dispute::with(Reason::Shown, Stock::InStock)),
         Stock::Preorder => None,

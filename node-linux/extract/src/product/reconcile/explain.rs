@@ -50,6 +50,10 @@ fn stock_lines(chosen: &Entry, declared: &[Entry], evidence: &Evidence<'_>) -> V
         lines.push(format!("  {}  \"{text}\"  {}", statement.stock.name(), statement.score));
     }
     lines.push(format!("  {} buy button works", if page.can_buy { "a" } else { "no" }));
+    let button = page.buy_box.as_ref().map(|it| ("the buy box has the button", it.button));
+    for (what, piece) in button.into_iter().chain(page.deferral.map(|it| ("a notice is offered by", it))) {
+        lines.push(format!("  {what} \"{}\"", page.outline.text(&only(piece))));
+    }
     lines
 }
 

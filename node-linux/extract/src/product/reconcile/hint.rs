@@ -131,7 +131,9 @@ impl<'a> Matches<'a> {
         let is_teaser = move |it: &Candidate<'_>| {
             self.title_below_offer(it).is_some_and(|title| page.layout.is_linked(title.index))
         };
-        self.evidence.shown.all().filter(move |it| self.include(it) && !is_stray(it) && !is_teaser(it))
+        self.evidence.shown.all().filter(move |it| {
+            self.include(it) && !is_stray(it) && !is_teaser(it) && !page.is_given_away_before(it.amount)
+        })
     }
 
     fn include(&self, candidate: &Candidate<'_>) -> bool {

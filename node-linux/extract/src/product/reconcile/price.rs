@@ -12,6 +12,7 @@ use crate::{
         visible::{
             page::NEAR,
             price_candidates::{Candidate, TAX},
+            vocabulary::APPROXIMATE,
         },
     },
 };
@@ -27,6 +28,7 @@ const THOUSANDS: f64 = 0.001;
 
 /// The rules for a product without a declared price.
 const UNDECLARED: &[Rule] = &[
+    Rule { name: "a giveaway takes no other offer's price", apply: giveaway },
     Rule { name: "an unavailable product takes no neighbour's price", apply: neighbour },
     Rule { name: "the data say sold out without a price, and none is clear", apply: withdrawn },
     Rule { name: "the likeliest amount of the page", apply: likeliest_amount },
@@ -34,6 +36,8 @@ const UNDECLARED: &[Rule] = &[
 
 /// The rules for a product with a declared price.
 const DECLARED: &[Rule] = &[
+    Rule { name: "the declared price is an approximate conversion", apply: approximate },
+    Rule { name: "the declared price is for members, or for a used piece", apply: special_offer },
     Rule { name: "the gross price stands beside the declared net price", apply: gross_beside_net },
     Rule { name: "the page shows the declared price", apply: declared_and_shown },
     Rule { name: "the declared price is in another scale", apply: misscaled },
@@ -68,6 +72,7 @@ pub(super) struct PriceCase<'a> {
     /// None for a product without variants.
     pub(super) variants: Option<VariantPrices>,
     is_declared_sold_out: bool,
+    is_declared_free: bool,
     position: usize,
     is_from_script: bool,
 }
@@ -92,6 +97,8 @@ pub(super) enum Verdict<'a> {
     Cents,
     /// An amount of the page that is the declared price in another scale.
     Rescaled(&'a Candidate<'a>),
+    /// An amount of the page from which the declared price is converted.
+    Original(&'a Candidate<'a>),
     Shown(&'a Candidate<'a>),
     NoPrice,
 }
@@ -125,9 +132,10 @@ impl<'a> PriceCase<'a> {
             declared: entry.money().cloned(),
             place: entry.money().filter(|_| variants.is_none()).and_then(|money| evidence.shown.find(money)),
             best: evidence.shown.best(),
-            is_unavailable: entry.is_sold_out() || is_called_sold_out,
+            is_unavailable: entry.is_sold_out() || is_called_sold_out || page.only_defers(),
             variants,
             is_declared_sold_out: entry.is_sold_out(),
+            is_declared_free: entry.has_zero_price,
             position,
             is_from_script: entry.price.as_ref().is_some_and(|(_, source)| source.is_guess()),
         }
@@ -152,7 +160,7 @@ impl<'a> PriceCase<'a> {
         match verdict {
             Verdict::Confirmed => self.clarify(entry),
             Verdict::Cents => divide_cents(entry),
-            Verdict::Rescaled(amount) => {
+            Verdict::Rescaled(amount) | Verdict::Original(amount) => {
                 take(entry, amount, Source::Page);
                 entry.old_price = None;
             }
@@ -208,6 +216,31 @@ pub(super) fn divide_cents(entry: &mut Entry) {
 pub(super) fn has_ratio(declared: &StatedPrice, shown: &StatedPrice, ratio: f64) -> bool {
     const ROUNDING: f64 = 1e-8;
     (declared.value() / shown.value() / ratio - 1.0).abs() < ROUNDING
+}
+
+/// "Free", and below it a box "Complete pack, €80": no price.
+fn giveaway<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
+    let page = case.evidence.page;
+    let amount = case.best?.amount;
+    let is_free = page.is_given_away_before(amount) || (case.is_declared_free && page.is_under_other_title(amount));
+    is_free.then_some(Verdict::NoPrice)
+}
+
+/// Declared $33, shown "€30" and "approx. $33", also in one text: €30.
+fn approximate<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
+    let Evidence { page, shown, .. } = case.evidence;
+    let has_estimate = |best: &&Candidate<'_>| {
+        APPROXIMATE
+            .find(page.outline.lower(&best.amount.pieces))
+            .is_some_and(|(before, _)| before.contains(char::is_numeric))
+    };
+    let in_one_text = || case.best.filter(|_| case.challenger().is_none()).filter(has_estimate);
+    case.place.and_then(|place| shown.original(place)).or_else(in_one_text).map(Verdict::Original)
+}
+
+/// Declared 24, shown "€30" and "Members: €24": €30.
+fn special_offer<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
+    case.evidence.shown.ordinary(case.place?).map(Verdict::Shown)
 }
 
 /// "Sold out", and below it a box "Try this teapot, €20": no price.

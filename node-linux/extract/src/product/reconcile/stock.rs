@@ -13,6 +13,7 @@ const RULES: &[Rule] = &[
     Rule { name: "the page clearly says sold out, and nothing can be bought", apply: clearly_sold_out },
     Rule { name: "the shown field declares its own stock", apply: declared_by_field },
     Rule { name: "a meta element corrects an offer without a price", apply: corrected_by_meta },
+    Rule { name: "a notice is offered in place of the declared offer", apply: only_notice },
     Rule { name: "the declared stock stands", apply: declared },
     Rule { name: "the likeliest statement of the page", apply: likeliest_statement },
     Rule { name: "only a meta element tells the stock", apply: meta },
@@ -78,6 +79,13 @@ fn corrected_by_meta(case: &StockCase<'_>) -> Option<Stock> {
     meta(case).filter(|it| {
         *it != Stock::InStock && case.declared == Some(Stock::InStock) && case.best.is_none() && !case.has_price
     })
+}
+
+/// Declared in stock, but "Notify me" and no buy button: sold out.
+fn only_notice(case: &StockCase<'_>) -> Option<Stock> {
+    let page = case.evidence.page;
+    let is_unopposed = page.buy_box.is_none() && case.best.is_none_or(|it| it.stock == Stock::OutOfStock);
+    (case.declared == Some(Stock::InStock) && page.deferral.is_some() && is_unopposed).then_some(Stock::OutOfStock)
 }
 
 /// Declared in stock, and "XL: sold out": in stock.

@@ -68,7 +68,9 @@ impl<'a> Evidence<'a> {
         }
 
         let Some(heading) = page.heading() else { return false };
-        let has_button = !page.buttons.is_empty();
+        let has_button = !page.buttons.is_empty()
+            || page.buy_box.is_some()
+            || (page.deferral.is_some() && best.is_some_and(Candidate::is_clear));
         let has_sku = page.sku.is_some();
         let is_apart = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR / 3);
         let is_declared = self.metadata.has_type("product") && is_apart;

@@ -301,6 +301,7 @@ impl<'a> Graph<'a, '_> {
 
         let currency = self.raw(offer, "pricecurrency").or_else(|| self.raw(outer, "pricecurrency"));
         entry.terms = Terms::from_offer(offer);
+        entry.has_zero_price = self.raw(offer, "price").is_some_and(|it| it.parse() == Ok(0.0));
         if entry.terms != Terms::Other {
             self.set_prices(&mut entry, offer, currency.as_deref());
         }

@@ -86,15 +86,15 @@ fn a_sold_out_product_has_no_price_of_a_teaser() {
 }
 
 #[test]
-fn the_stock_is_only_what_the_page_states() {
+fn the_stock_is_what_the_words_or_the_button_state() {
     check(
         "availability",
         &[
-            (product("<p>€30</p>"), "-"),
+            (product("<p>€30</p>"), "in_stock"),
             (product("<p>€30</p><p>12 in stock</p>"), "in_stock"),
             (product("<p>€30</p><p>Nicht auf Lager</p>").replace("<button", "<button disabled"), "out_of_stock"),
-            (product("<p>€30</p><label>XL: sold out</label>"), "-"),
-            (product("<p>€30</p><p>Tell me when it is back in stock</p>"), "-"),
+            (product("<p>€30</p><label>XL: sold out</label>"), "in_stock"),
+            (product("<p>€30</p><p>Tell me when it is back in stock</p>"), "in_stock"),
             (product("<p>€30</p><p>Pre-order for May</p>"), "preorder"),
         ],
     );

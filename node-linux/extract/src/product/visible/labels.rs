@@ -8,8 +8,8 @@ use super::{
     page::Page,
     price_candidates::TAX,
     vocabulary::{
-        AFTER_OTHER_AMOUNT, BADGE, BEFORE_OTHER_AMOUNT, CART, CONDITIONAL, DISPATCH, EXCLUDING, GROSS, NEEDS_AMOUNT,
-        NET, PRICE, PRICE_NAME, PROMISE, SAVING, SERVICE, SHIPPING, STICKER_NAME, THRESHOLD, UNCONDITIONAL,
+        AFTER_OTHER_AMOUNT, APPROXIMATE, BADGE, BEFORE_OTHER_AMOUNT, CART, DISPATCH, EXCLUDING, GROSS, NEEDS_AMOUNT,
+        NET, PRICE, PRICE_NAME, PROMISE, REWARD, SAVING, SERVICE, SHIPPING, STICKER_NAME, THRESHOLD, UNCONDITIONAL,
     },
 };
 use crate::{
@@ -123,11 +123,11 @@ impl<'a> Labels<'a> {
         self.rest.trim_start_matches(|char: char| char.is_numeric() || " .,".contains(char))
     }
 
-    /// Returns whether the words set a condition, as in "Member price" and "€24 with code SUN".
-    pub(super) fn set_condition(&self) -> bool {
+    /// Returns whether the words set one of some conditions, as in "Member price" and "€24 with code SUN".
+    pub(super) fn set_condition(&self, conditions: &Phrases) -> bool {
         let trailer = if CONDITION_START.start(self.next) { self.next } else { "" };
         let is_condition = |text: &str| {
-            text.chars().count() <= CONDITION_MAX && CONDITIONAL.occur_in(text) && !UNCONDITIONAL.occur_in(text)
+            text.chars().count() <= CONDITION_MAX && conditions.occur_in(text) && !UNCONDITIONAL.occur_in(text)
         };
         [self.label, self.before, self.rest, trailer].into_iter().any(is_condition)
     }
@@ -181,11 +181,26 @@ impl<'a> Labels<'a> {
         (is_claimed && !self.remark_on_orders())
             || [self.label, self.before].into_iter().any(is_multiplied)
             || starts_with_count
+            || self.promise_reward()
             || self.before.starts_with(['+', '-'])
             || (self.before.starts_with('(') && self.tax() != Some(Tax::Gross))
             || CART.strip(self.label).is_some()
             || is_other_subject(self.before)
             || (!self.is_label_above && !self.is_label_promise && is_other_subject(self.label))
+    }
+
+    /// Returns whether the words before the amount make it an estimate, as in "approx. $33" and "≈ $33".
+    pub(super) fn announce_estimate(&self) -> bool {
+        self.have(&APPROXIMATE) || [self.label, self.before].iter().any(|it| it.contains(['≈', '~']))
+    }
+
+    /// Returns whether the amount continues words such as "Earn". "Earn 30 points" may precede the price.
+    fn promise_reward(&self) -> bool {
+        let ends_in_reward = |text: &str| {
+            let mut rests = std::iter::successors(REWARD.find(text), |(_, rest)| REWARD.find(rest));
+            rests.any(|(_, rest)| !rest.contains(char::is_alphanumeric))
+        };
+        ends_in_reward(self.before) || (!self.is_label_above && ends_in_reward(self.label))
     }
 
     /// Returns whether a separate text names another subject. "Fast delivery" may also be a badge beside the price.

@@ -107,6 +107,17 @@ impl<'a> Outline<'a> {
         std::iter::successors(self.parts.get(part), |part| self.parts.get(part.parent?))
     }
 
+    /// Returns a part and its descendants.
+    pub(crate) fn inside(&self, part: &Part<'_>) -> &[Part<'a>] {
+        self.parts.get(part.index..part.end).unwrap_or_default()
+    }
+
+    /// Returns the children of a part.
+    pub(crate) fn children(&self, parent: usize) -> impl Iterator<Item = &Part<'a>> {
+        let following = std::iter::successors(self.parts.get(parent + 1), |part| self.parts.get(part.end));
+        following.take_while(move |part| part.parent == Some(parent))
+    }
+
     /// Returns the parts around a piece, from the inside.
     pub(crate) fn around(&self, piece: usize) -> impl Iterator<Item = &Part<'a>> {
         self.ancestors(self.pieces.get(piece).map_or(usize::MAX, |piece| piece.owner))

@@ -1,6 +1,10 @@
 //! The visible page: its heading, its amounts and the buttons that buy.
 
+mod buttons;
+mod buy_box;
+mod choices;
 mod details;
+mod other_offers;
 mod stock;
 
 use std::ops::Range;
@@ -8,13 +12,17 @@ use std::ops::Range;
 use scraper::Html;
 use symphony_model::stock::Stock;
 
-pub(crate) use self::stock::Statement;
+use self::buttons::{buys, defers, works};
+pub(crate) use self::{
+    buy_box::{ButtonState, BuyBox},
+    stock::Statement,
+};
 use super::{
     amounts::{self, VisibleAmount},
     hidden_content::Revealed,
     layout::Layout,
     outline::{Outline, Part, only},
-    vocabulary::{BRAND, BRAND_NAME, BUY, BUY_NAME, CART, NOTICE, PRICE, PRICE_NAME, VARIANT_LABEL},
+    vocabulary::{BRAND, BRAND_NAME, CART, NOTICE, PRICE, PRICE_NAME, VARIANT_LABEL},
 };
 use crate::{
     html::{Attributes as _, Deadline, Unreadable},
@@ -38,6 +46,9 @@ pub(crate) struct Page<'a> {
     pub(crate) has_own_button: bool,
     /// Whether one of the buttons is not disabled.
     pub(crate) can_buy: bool,
+    /// The piece of a button such as "Notify me".
+    pub(crate) deferral: Option<usize>,
+    pub(crate) buy_box: Option<BuyBox>,
     /// The shop's identifier, as the page shows it. One that is also in the URL is preferred to a nearer one.
     pub(crate) sku: Option<String>,
     /// Whether the heading announces the cart, or an error, a login or the like where nothing can be bought.
@@ -62,7 +73,8 @@ impl<'a> Page<'a> {
         let buttons = outline.parts.iter().filter(|part| !layout.is_foreign(part.index) && buys(&outline, part));
         let buttons: Vec<_> = buttons.take(100).collect();
         let has_own_button = buttons.iter().any(|part| !layout.is_linked(part.index));
-        let can_buy = buttons.iter().any(|part| works(&outline, part));
+        let can_buy = buttons.iter().any(|part| works(&outline, part) && !defers(&outline, part));
+        let button_parts: Vec<_> = buttons.iter().map(|part| part.index).collect();
         let buttons = buttons.iter().map(|part| part.pieces.start).collect();
         let own = outline.pieces.iter().enumerate().filter(|(_, piece)| !layout.is_foreign(piece.owner));
         let mut own: Vec<_> = own.map(|(index, _)| index).collect();
@@ -73,6 +85,8 @@ impl<'a> Page<'a> {
             buttons,
             has_own_button,
             can_buy,
+            deferral: None,
+            buy_box: None,
             is_notice: false,
             sku: None,
             statements: Vec::new(),
@@ -85,6 +99,8 @@ impl<'a> Page<'a> {
         let identifiers = page_urls.identifiers();
         let skus = page.find_skus().take(10).collect::<Vec<_>>();
         page.sku = skus.iter().find(|sku| identifiers.contains(sku)).or(skus.first()).cloned();
+        page.deferral = page.find_deferral();
+        page.buy_box = page.find_buy_box(&button_parts);
         page.statements = page.find_statements();
         page.is_notice = page.has_notice_heading();
         Ok(page)
@@ -144,7 +160,9 @@ impl<'a> Page<'a> {
             let is_choice = opener.is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
             !is_label && !is_choice && !self.is_brand(&before) && before.len() >= if starts_with_title { 1 } else { 2 }
         };
-        let is_far = self.distance(amount.piece) > NEAR && amount.piece.abs_diff(notice) > NEAR / 3;
+        let is_far = self.distance(amount.piece) > NEAR
+            && amount.piece.abs_diff(notice) > NEAR / 3
+            && self.deferral.is_none_or(|it| !(amount.piece..amount.piece + NEAR / 3).contains(&it));
         is_far || self.outline.around(amount.piece).take_while(is_apart).any(has_title)
     }
 
@@ -170,51 +188,29 @@ impl<'a> Page<'a> {
         self.outline.around(amount.piece).take(3).any(|it| is_crossed_out(it.element))
     }
 
+    /// Returns the amounts in some pieces, without those in teasers and navigation.
+    fn own_amounts(&self, pieces: Range<usize>) -> impl Iterator<Item = &VisibleAmount> {
+        let following = self.amounts.iter().skip(self.amounts.partition_point(|it| it.piece < pieces.start));
+        following.take_while(move |it| it.piece < pieces.end).filter(|it| self.is_own(it.piece))
+    }
+
+    fn is_own(&self, piece: usize) -> bool {
+        self.outline.pieces.get(piece).is_some_and(|it| !self.layout.is_foreign(it.owner))
+    }
+
+    fn is_link(&self, piece: usize) -> bool {
+        self.outline.pieces.get(piece).is_some_and(|it| self.layout.is_linked(it.owner))
+    }
+
+    /// Returns whether the name of an element around a piece calls it a price.
+    fn is_in_price(&self, piece: usize) -> bool {
+        self.outline.around(piece).take(3).any(|it| PRICE_NAME.occur_in(&it.names))
+    }
+
     /// Returns the amounts in teasers and navigation.
     pub(crate) fn foreign_amounts(&self) -> impl Iterator<Item = &VisibleAmount> {
         self.amounts
             .iter()
             .filter(|it| self.outline.around(it.piece).next().is_some_and(|part| self.layout.is_foreign(part.index)))
     }
-}
-
-/// Returns whether a button is enabled. It may be a box around the real one.
-fn works(outline: &Outline<'_>, button: &Part<'_>) -> bool {
-    let inside = outline.parts.iter().take(button.end).skip(button.index).take(10);
-    let is_same_button = |it: &&Part<'_>| it.pieces == button.pieces && it.tag() == "button";
-    !outline.ancestors(button.index).take(3).chain(inside.filter(is_same_button)).any(is_disabled)
-}
-
-fn is_disabled(part: &Part<'_>) -> bool {
-    part.element.attribute("disabled").is_some()
-        || part.element.attribute("aria-disabled") == Some("true")
-        || part.names.contains("disabled")
-}
-
-fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
-    let text = outline.lower(&part.pieces);
-    if text.len() > 60 {
-        return false;
-    }
-
-    let says_buy = BUY.find(text);
-    let is_button =
-        matches!(part.tag(), "button" | "input") || part.names.contains("btn") || part.names.contains("button");
-    let is_labelled =
-        |name| part.element.attribute(name).is_some_and(|it| BUY.occur_in(&prefix(it, 60).to_lowercase()));
-    let is_named = || BUY_NAME.occur_in(&part.names);
-    let buys = match says_buy {
-        // A plain link such as "How to buy" or "Buy gift cards" leads elsewhere.
-        Some((before, after)) => {
-            is_button
-                || is_named()
-                || part.element.attribute("role") == Some("button")
-                || (part.tag() == "a" && before.len() + after.len() <= 5)
-                // Scripts make a button of any box: `<div>Buy now</div>`.
-                || (part.tag() == "div" && part.end == part.index + 1 && before.is_empty() && after.is_empty() && text.contains(' '))
-        }
-        None if is_button => is_named() || ["value", "aria-label", "alt"].into_iter().any(is_labelled),
-        None => part.tag() == "a" && text.is_empty() && is_named(),
-    };
-    buys && part.element.attribute("type") != Some("hidden") && Stock::from_statement(text) != Some(Stock::OutOfStock)
 }

@@ -1,5 +1,7 @@
 //! Scores each visible amount by how likely it is the price of the page's product.
 
+mod relations;
+
 use std::ops::{Range, RangeInclusive};
 
 use scraper::ElementRef;
@@ -12,8 +14,8 @@ use super::{
     page::{NEAR, Page},
     score::Score,
     vocabulary::{
-        CART_NAME, CONDITIONAL, CONDITIONAL_NAME, CURRENT_NAME, FORMER, FORMER_NAME, OTHER_AMOUNT_NAME, PRICE,
-        PRICE_NAME, REGULAR, UNCONDITIONAL, UPSELL_NAME,
+        APPROXIMATE, CART_NAME, CONDITIONAL, CONDITIONAL_NAME, CURRENT_NAME, FORMER, FORMER_NAME, OTHER_AMOUNT_NAME,
+        PRICE, PRICE_NAME, REGULAR, RESTRICTED, UNCONDITIONAL, UPSELL_NAME, USED,
     },
 };
 use crate::{
@@ -49,6 +51,12 @@ const BESIDE: usize = 6;
 /// What an amount loses beside words such as "Fast delivery".
 const EXTRA_PENALTY: f64 = 2.5;
 
+/// What an amount loses that is the price of another offer, such as that for members.
+const OTHER_OFFER_PENALTY: f64 = 2.5;
+
+/// The distance at which the price of the buy box counts, wherever that stands.
+const BOX_DISTANCE: usize = 10;
+
 /// The usual ratios of a reduced price to the former one. €3 beside €40 is rather something else.
 const REDUCTION: Range<f64> = 0.3..1.0;
 
@@ -62,6 +70,14 @@ pub(crate) struct Candidate<'a> {
     pub(crate) is_denied: bool,
     /// Whether they call it something else than a price of the product, such as postage.
     pub(crate) has_other_subject: bool,
+    /// Whether words say that only some customers pay it.
+    pub(crate) is_restricted: bool,
+    /// Whether words say that it is for a used piece.
+    pub(crate) is_used: bool,
+    /// Whether words say the opposite, as "Regular price", "Non-members" and "Buy new" do.
+    is_ordinary: bool,
+    /// Whether words or names call it approximate.
+    is_estimate: bool,
     /// Whether the words against it may be only a badge, or the size of the pack.
     is_suspected: bool,
     /// Whether its own text goes on with the price with tax.
@@ -151,7 +167,9 @@ impl Candidate<'_> {
 
 impl<'a> PriceCandidates<'a> {
     pub(crate) fn new(page: &'a Page<'_>) -> Self {
-        let mut candidates: Vec<_> = page.amounts.iter().filter_map(|amount| score_amount(page, amount)).collect();
+        let mut candidates: Vec<_> =
+            page.amounts.iter().filter_map(|amount| score_amount(page, amount, false)).collect();
+        relations::apply(page, &mut candidates);
         // The ordinary price holds if the only other one is for members.
         if candidates.iter().all(|it| it.is_former || (it.is_denied && !it.is_suspected)) {
             candidates.iter_mut().for_each(|it| it.is_former &= !it.may_be_current);
@@ -284,8 +302,19 @@ fn is_whole_pack(page: &Page<'_>, position: usize) -> bool {
     share.piece - pack.piece <= BESIDE && ratio > 1.0 && Labels::new(page, pack, &[]).pack_size().is_some_and(is_ratio)
 }
 
+/// Returns whether an amount is emphasised within a sentence: `Members collect <b>€3</b> with this order`.
+fn interrupts_sentence(page: &Page<'_>, amount: &VisibleAmount) -> bool {
+    let outline = &page.outline;
+    let line = amount.pieces.start.saturating_sub(1)..amount.pieces.end + 1;
+    let owner = |piece: usize| outline.pieces.get(piece).map(|it| it.owner);
+    let letters = || outline.text(&line).chars().filter(|it| it.is_alphabetic()).count();
+    owner(line.start) == owner(amount.pieces.end)
+        && owner(line.start) != owner(amount.piece)
+        && letters() > 2 * LABEL_LETTERS_MAX
+}
+
 /// Scores an amount: names and a button count for it, other words and the distance from the heading against it.
-fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candidate<'a>> {
+fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount, is_price_of_box: bool) -> Option<Candidate<'a>> {
     let outline = &page.outline;
     let layout = &page.layout;
     let owner = outline.around(amount.piece).next().filter(|part| !layout.is_foreign(part.index))?;
@@ -308,14 +337,14 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
     let is_crossed = close.iter().any(|it| is_crossed_out(it.element));
     let is_former = amount.old_price.is_none() && (is_crossed || is_called(&FORMER_NAME) || labels.have(&FORMER));
     let is_named = labels.have(&PRICE) || close.iter().chain([&owner]).any(|it| PRICE_NAME.occur_in(&it.names));
-    let is_above = heading.is_some_and(|heading| amount.piece < heading);
-    let has_button = page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15);
+    let is_above = !is_price_of_box && heading.is_some_and(|heading| amount.piece < heading);
+    let has_button = is_price_of_box || page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15);
     let letters = outline.text(&amount.pieces).chars().filter(|char| char.is_alphabetic()).count();
-    let distance = page.distance(amount.piece);
+    let distance = page.distance(amount.piece).min(if is_price_of_box { BOX_DISTANCE } else { usize::MAX });
     let has_other_subject =
         labels.name_other_subject() || is_called(&OTHER_AMOUNT_NAME) || (is_above && is_called(&CART_NAME));
     // The product itself may be used, or a bundle.
-    let has_condition = (labels.set_condition()
+    let has_condition = (labels.set_condition(&CONDITIONAL)
         || close.iter().any(|it| CONDITIONAL_NAME.occur_in(&it.names) && !UNCONDITIONAL.occur_in(&it.names)))
         && !page.heading().is_some_and(|it| CONDITIONAL.occur_in(outline.lower(&it.pieces)));
     let is_current = is_called(&CURRENT_NAME);
@@ -332,12 +361,12 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
     score.add("near a buy button", 1.0, has_button);
     score.add("far away", -1.5, distance > NEAR && !has_button);
     score.add("above the heading", -0.5, is_above);
-    score.add("in a sentence", -1.0, letters > LABEL_LETTERS_MAX);
+    score.add("in a sentence", -1.0, letters > LABEL_LETTERS_MAX || (!is_named && interrupts_sentence(page, amount)));
     score.add("with other numbers", -1.0, !is_named && labels.after().contains(char::is_numeric));
     score.add("no currency", -1.0, !amount.has_currency);
     score.add("in a link", -1.5, layout.is_linked(owner.index));
     score.add("another subject", -5.0, has_other_subject);
-    score.add("a condition", -2.5, has_condition);
+    score.add("a condition", -OTHER_OFFER_PENALTY, has_condition);
     score.add("a unit price", -2.5, has_unit);
     score.add("may be an extra", -EXTRA_PENALTY, may_be_extra);
     score.add("an upsell", -1.0, close.iter().any(|it| UPSELL_NAME.occur_in(&it.names)));
@@ -351,6 +380,10 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount) -> Option<Candid
         distance,
         is_denied: has_other_subject || has_condition || has_unit || may_be_extra,
         has_other_subject,
+        is_restricted: has_condition && labels.set_condition(&RESTRICTED),
+        is_used: has_condition && labels.set_condition(&USED),
+        is_ordinary: !is_crossed && (labels.have(&REGULAR) || labels.have(&UNCONDITIONAL)),
+        is_estimate: labels.announce_estimate() || is_called(&APPROXIMATE),
         is_suspected: has_weak_denial && !has_other_subject && !has_condition,
         lacks_tax: labels.add_gross(),
         may_be_current: is_former && labels.have(&REGULAR) && !is_crossed && !is_called(&FORMER_NAME),

@@ -20,6 +20,11 @@ impl Score {
         score
     }
 
+    /// Returns the value without the weight of one reason.
+    pub(crate) fn without(&self, reason: &str) -> f64 {
+        self.reasons.iter().filter(|(own, _)| *own != reason).map(|(_, weight)| weight).sum()
+    }
+
     /// Adds a weight if its reason holds.
     pub(crate) fn add(&mut self, reason: &'static str, weight: f64, holds: bool) {
         if holds {

@@ -25,7 +25,25 @@ pub(crate) static BEFORE_OTHER_AMOUNT: Phrases =
     Phrases::from_meanings(&["shipping", "threshold", "saving", "instalment", "before other amount"]);
 
 /// Words beside a price that only some customers pay, or that is for something else than one new product.
-pub(crate) static CONDITIONAL: Phrases = Phrases::from_meanings(&["member", "with code", "used"]);
+pub(crate) static CONDITIONAL: Phrases = Phrases::from_meanings(&["member", "with code", "used", "package"]);
+
+/// Words beside a price that only some customers pay.
+pub(crate) static RESTRICTED: Phrases = Phrases::from_meanings(&["member", "with code"]);
+
+/// Words for goods that are not new.
+pub(crate) static USED: Phrases = Phrases::from_meanings(&["used"]);
+
+/// The label of "new" or "used".
+pub(crate) static CONDITION_LABEL: Phrases = Phrases::from_meanings(&["condition label"]);
+
+/// Words beside a converted price.
+pub(crate) static APPROXIMATE: Phrases = Phrases::from_meanings(&["approximate"]);
+
+/// The last words before an amount that the customer gets.
+pub(crate) static REWARD: Phrases = Phrases::from_meanings(&["reward"]);
+
+/// The text in the place of the price of a giveaway.
+pub(crate) static GIVEAWAY: Phrases = Phrases::from_meanings(&["giveaway"]);
 
 /// Words that lift a word of [`CONDITIONAL`], as in "non-member price".
 pub(crate) static UNCONDITIONAL: Phrases = Phrases::from_meanings(&["unconditional"]);
@@ -97,6 +115,15 @@ pub(crate) static ELSEWHERE: Phrases = Phrases::from_meanings(&["elsewhere"]);
 
 /// The text of a button that asks for a notice when the product is back.
 pub(crate) static NOTIFY: Phrases = Phrases::from_meanings(&["notify"]);
+
+/// The text of a button for a product that is not on sale yet.
+pub(crate) static NOT_YET: Phrases = Phrases::from_meanings(&["not yet"]);
+
+/// Words with which a button neither buys the product nor waits for it, as in "Add to my wishlist".
+pub(crate) static OTHER_ACTION: Phrases = Phrases::from_meanings(&["other action"]);
+
+/// Words that ask for the choice of a variant.
+pub(crate) static CHOOSE: Phrases = Phrases::from_meanings(&["choose"]);
 
 /// The heading of the results of a search.
 pub(crate) static RESULTS: Phrases = Phrases::from_meanings(&["results"]);

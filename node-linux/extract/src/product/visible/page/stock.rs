@@ -21,6 +21,9 @@ const SCORE_MIN: f64 = -2.0;
 /// The least score of a statement that may contradict declared data: "Sold out" below the heading has it.
 const SCORE_FIRM: f64 = 0.3;
 
+/// The reason against a statement that the product cannot be bought now.
+const CONTRADICTED: &str = "a buy button works";
+
 /// Most words of a plain statement, such as "Currently not in stock".
 const WORDS_MAX: usize = 4;
 
@@ -68,12 +71,22 @@ impl Statement {
     pub(crate) fn is_firm(&self) -> bool {
         self.score.value >= SCORE_FIRM
     }
+
+    /// Returns whether only a working buy button keeps it from being firm.
+    pub(crate) fn is_firm_but_for_button(&self) -> bool {
+        self.score.without(CONTRADICTED) >= SCORE_FIRM
+    }
 }
 
 impl Page<'_> {
     /// Returns the likeliest statement about the stock of the product.
     pub(crate) fn statement(&self) -> Option<&Statement> {
         self.statements.first().filter(|it| it.counts())
+    }
+
+    /// Returns the "sold out" that would count if no buy button worked.
+    pub(crate) fn overruled_statement(&self) -> Option<&Statement> {
+        self.statements.iter().find(|it| it.stock == Stock::OutOfStock && it.score.without(CONTRADICTED) >= SCORE_MIN)
     }
 
     /// Returns whether more than words say "sold out": a field for the stock, a button, or the offer of a notice.
@@ -94,9 +107,13 @@ impl Page<'_> {
 
     /// Returns the statements near the heading or the buy button, the likeliest first.
     pub(super) fn find_statements(&self) -> Vec<Statement> {
-        let button = self.buttons.iter().copied().min_by_key(|it| self.distance(*it));
-        let is_near =
-            |piece: &usize| self.distance(*piece) <= NEAR || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE);
+        let nearest = || self.buttons.iter().copied().min_by_key(|it| self.distance(*it));
+        let button = self.buy_box.as_ref().map(|it| it.button).or_else(nearest);
+        let is_near = |piece: &usize| {
+            self.distance(*piece) <= NEAR
+                || self.is_in_separate_box(*piece)
+                || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE)
+        };
         let found = self.own.iter().copied().filter(is_near).filter_map(|piece| self.statement_at(piece));
         let mut statements: Vec<_> = found.map(|it| Statement { score: self.score(&it, button), ..it }).collect();
         statements.sort_by(|a, b| b.score.value.total_cmp(&a.score.value));
@@ -108,7 +125,7 @@ impl Page<'_> {
         let Statement { stock, piece, is_field, is_button, .. } = *statement;
         let text = self.outline.lower(&only(piece));
         let distance = self.distance(piece);
-        let is_at_button = button.is_some_and(|it| it.abs_diff(piece) <= BESIDE);
+        let is_at_button = self.is_in_separate_box(piece) || button.is_some_and(|it| it.abs_diff(piece) <= BESIDE);
         let is_choice = self.is_choice(piece, stock);
         let is_link = self.outline.around(piece).next().is_some_and(|part| self.layout.is_linked(part.index));
         let is_brief = count_words(text) <= WORDS_MAX;
@@ -134,14 +151,22 @@ impl Page<'_> {
         score.add("on a button", 0.5, is_button && !is_choice);
         score.add("few other words", 1.0, is_brief);
         score.add("at the heading or the buy button", 1.0, distance <= NEAR / 3 || is_at_button);
-        score.add("a buy button works", -4.6, is_contradicted);
+        score.add(CONTRADICTED, -4.6, is_contradicted);
         score.add("a buy button agrees", 1.0, stock == Stock::InStock && self.can_buy);
         score.add("one of several choices", -4.6, is_negative && is_choice);
         score.add("a badge that is always written", -8.0, is_negative && self.is_dormant_badge(piece));
+        score.add("another seller", -4.6, self.is_of_other_seller(piece));
         score.add("in a link", -1.0, is_link);
         score.add("another subject", -8.0, has_other_subject(text, stock));
         score.add("another product", -8.0, self.outline.around(piece).take(6).any(|it| self.is_other_card(it)));
         score
+    }
+
+    /// Returns whether a piece stands at a further buy button, between the buy box and the heading.
+    fn is_of_other_seller(&self, piece: usize) -> bool {
+        let Some((offer, heading)) = self.buy_box.as_ref().zip(self.heading()) else { return false };
+        let between = offer.pieces.end..heading.pieces.start;
+        between.contains(&piece) && self.buttons.iter().any(|it| between.contains(it) && it.abs_diff(piece) <= BESIDE)
     }
 
     fn statement_at(&self, piece: usize) -> Option<Statement> {
@@ -231,7 +256,7 @@ impl Page<'_> {
     }
 
     /// Returns whether a part presents another product: it is a small box with a title and a link to another page.
-    fn is_other_card(&self, part: &Part<'_>) -> bool {
+    pub(super) fn is_other_card(&self, part: &Part<'_>) -> bool {
         let mut inside = self.outline.parts.iter().take(part.end).skip(part.index).take(60);
         let is_card = matches!(part.tag(), "li" | "article" | "a") || CARD_NAME.occur_in(&part.names);
         is_card

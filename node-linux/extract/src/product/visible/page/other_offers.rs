@@ -1,0 +1,115 @@
+//! Tells whether an amount is that of another offer than the new product: a used piece, or a pack below a giveaway.
+
+use symphony_model::text::Phrases;
+
+use super::{NEAR, Page};
+use crate::{
+    money::{StatedPrice, has_currency},
+    product::{
+        entry::is_same,
+        visible::{
+            amounts::VisibleAmount,
+            labels::Labels,
+            outline::{Part, only},
+            vocabulary::{BEFORE_OTHER_AMOUNT, BUY, CONDITION_LABEL, GIVEAWAY, PROMISE, UNCONDITIONAL, USED},
+        },
+    },
+};
+
+/// Longest text that states a condition, in bytes.
+const CONDITION_MAX: usize = 50;
+
+/// Most pieces between an amount and a mark that belongs to it.
+const BESIDE: usize = 3;
+
+/// Alone, this is rather the English label for clothes than the French for "used".
+static AMBIGUOUS: Phrases = Phrases::new("occasion");
+
+impl Page<'_> {
+    /// Returns whether the heading says that the product is used.
+    pub(crate) fn is_about_used(&self) -> bool {
+        self.heading().is_some_and(|it| USED.occur_in(self.outline.lower(&it.pieces)))
+    }
+
+    /// Returns whether the page sells a used piece at this price. A copy of the price at the heading does not say so.
+    pub(crate) fn sells_used_at(&self, money: &StatedPrice) -> bool {
+        let has_price = |it: &&VisibleAmount| is_same(&it.price.money, money);
+        let Some(offer) = &self.buy_box else {
+            // A box with the title "Buy used" counts as foreign.
+            return self
+                .amounts
+                .iter()
+                .filter(has_price)
+                .any(|it| (it.piece.saturating_sub(BESIDE)..=it.piece).any(|it| self.says_used(it)));
+        };
+
+        let start = self.heading().map_or(0, |it| it.pieces.end);
+        let is_about_price = |piece: &usize| {
+            let around = piece.saturating_sub(NEAR / 2)..piece + NEAR / 2;
+            let amounts = self.own_amounts(around).filter(|it| !self.is_crossed_out(it) && !self.is_extra(it));
+            amounts.min_by_key(|it| (it.piece.abs_diff(*piece), it.piece < *piece)).is_some_and(|it| has_price(&it))
+        };
+        let pieces = (start..start + BESIDE).chain(offer.pieces.start..=offer.button);
+        pieces.filter(|it| self.is_own(*it) && self.says_used(*it)).take(NEAR).any(|it| is_about_price(&it))
+    }
+
+    /// Returns whether the product is shown as free, before an amount that belongs to something else.
+    pub(crate) fn is_given_away_before(&self, amount: &VisibleAmount) -> bool {
+        let outline = &self.outline;
+        let start = self.heading().map_or(0, |it| it.pieces.end);
+        let Some(free) = (start..amount.pieces.start).take(5 * NEAR).find(|it| self.says_free(*it)) else {
+            return false;
+        };
+        if self.own_amounts(start..free.saturating_sub(1)).any(|it| !self.is_crossed_out(it) && !self.is_extra(it)) {
+            return false;
+        }
+
+        // A zero without these signs is a placeholder.
+        let is_reduced = (free.saturating_sub(BESIDE)..free + BESIDE)
+            .any(|it| outline.text(&only(it)).replace(' ', "").trim_start_matches(['-', '−']) == "100%");
+        let is_boundary = |it: &Part<'_>| it.is_heading() || it.tag() == "button" || self.layout.is_linked(it.index);
+        let is_apart = (free + 1..amount.pieces.start).any(|piece| outline.around(piece).take(2).any(is_boundary));
+        is_reduced || (is_apart && (self.is_in_price(free) || free <= start + BESIDE))
+    }
+
+    /// Returns whether the words of an amount make it postage, a saving or the like.
+    pub(super) fn is_extra(&self, amount: &VisibleAmount) -> bool {
+        let close: Vec<_> =
+            self.outline.around(amount.piece).take(2).take_while(|it| !self.layout.holds_heading(it)).collect();
+        Labels::new(self, amount, &close).name_other_subject()
+    }
+
+    /// Returns whether a piece is like "Buy used", "Condition: Used" or "Used – very good", and not a mere choice.
+    fn says_used(&self, piece: usize) -> bool {
+        let lower = |piece| self.outline.lower(&only(piece));
+        let Some((before, after)) =
+            Some(lower(piece)).filter(|it| it.len() <= CONDITION_MAX).and_then(|it| USED.find(it))
+        else {
+            return false;
+        };
+        let previous = lower(piece.saturating_sub(1));
+        let is_labelled =
+            CONDITION_LABEL.occur_in(before) || CONDITION_LABEL.strip(previous).is_some() || BUY.occur_in(lower(piece));
+        let stands_alone = before.is_empty()
+            && !after.trim_start().starts_with(char::is_alphabetic)
+            && !AMBIGUOUS.occur_in(lower(piece));
+        let is_beside_new = UNCONDITIONAL.occur_in(before) || UNCONDITIONAL.strip(previous) == Some("");
+        (is_labelled || stands_alone) && !is_beside_new && !self.is_link(piece)
+    }
+
+    /// Returns whether a piece is "Free" or an amount of zero, and not about the postage or the cart.
+    fn says_free(&self, piece: usize) -> bool {
+        let lower = |piece| self.outline.lower(&only(piece));
+        let text = lower(piece);
+        let is_zero = || {
+            text.contains('0')
+                && !text.contains(|it: char| matches!(it, '1'..='9' | '+'))
+                && text.chars().filter(|it| it.is_alphabetic()).count() <= 3
+                && has_currency(self.outline.text(&only(piece)))
+        };
+        (GIVEAWAY.strip(text).is_some_and(|rest| matches!(rest, "" | "!")) || is_zero())
+            && self.is_own(piece)
+            && !BEFORE_OTHER_AMOUNT.occur_in(lower(piece.saturating_sub(1)))
+            && PROMISE.strip(lower(piece + 1)).is_none()
+    }
+}
