@@ -260,8 +260,11 @@ async fn scripts_see_the_configured_cookies_and_language_and_an_empty_post_has_i
 async fn only_a_failed_request_to_the_shop_itself_puts_the_price_in_doubt() {
     let other = Site::start().await;
     let to_other = format!("get('{}/count')", other.url());
-    for (request, is_doubted) in [("get('/price')", true), ("get('/', {method: 'PUT'})", true), (&to_other, false)] {
+    for (request, is_doubted) in
+        [("get('/price')", true), ("get('/', {method: 'PUT'})", true), (&to_other, false), ("get('/cart.js')", false)]
+    {
         let site = Site::start().await;
+        site.page("/robots.txt", "User-agent: *\nDisallow: /cart");
         site.page("/", app(&format!("show(1); await {request}"))).trouble("/price", &[403]);
         let (items, errors) = preview_fields(&site, "", "").await;
         assert_eq!(items[0]["_doubts"]["price"].is_object(), is_doubted, "{request}");

@@ -8,6 +8,7 @@ mod devtools;
 mod integrity;
 mod process;
 mod relay;
+mod side_requests;
 mod tab;
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};

@@ -185,6 +185,8 @@ impl<'a> Crawl<'a> {
             Failure::new(ProblemCause::Blocked, "it asks for a pause")
         } else if self.exploration.obstacle == Some(Obstacle::Block) {
             Failure::new(ProblemCause::Blocked, "it shows a test for robots")
+        } else if self.obstacle() == Some(Obstacle::Script) {
+            Failure::new(ProblemCause::NoProduct, "it is empty until its scripts run, so pick its price with a browser")
         } else if statistics.pages_missing > 0 {
             ProblemCause::Missing.into()
         } else if statistics.links_off_site > 0 {

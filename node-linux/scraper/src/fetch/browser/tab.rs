@@ -9,7 +9,7 @@ use std::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use reqwest::{
     Method, StatusCode,
-    header::{CONTENT_SECURITY_POLICY, HeaderMap, HeaderName, HeaderValue},
+    header::{CONTENT_SECURITY_POLICY, HeaderMap, HeaderName, HeaderValue, LOCATION},
 };
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -25,6 +25,7 @@ use super::{
     devtools::{DevTools, Incoming},
     integrity::{self, IntegrityLinks},
     relay::{Relay, RelayError},
+    side_requests::is_about_visitor,
 };
 use crate::{
     fetch::client::script_request::{ScriptRequest, ScriptResponse},
@@ -75,6 +76,7 @@ pub(super) async fn render(
         relay,
         url,
         document: Some(page),
+        has_declined_https: false,
         session: None,
         frame: String::new(),
         in_flight: JoinSet::new(),
@@ -111,6 +113,7 @@ struct Tab<'a> {
     url: &'a Url,
     /// The page, until the browser has asked for it.
     document: Option<FetchedPage>,
+    has_declined_https: bool,
     session: Option<String>,
     frame: String,
     /// The requests on their way.
@@ -280,6 +283,7 @@ impl Tab<'_> {
     async fn catch(&mut self, caught: Caught) -> Result<(), RenderError> {
         let request = &caught.request;
         match caught.resource_type.as_str() {
+            "Document" if self.is_try_of_https(request) => self.decline_https(caught.request_id).await,
             "Document" if caught.frame_id == self.frame => {
                 match (self.document.take(), normalize(self.url, &request.url)) {
                     (Some(page), _) => {
@@ -299,6 +303,21 @@ impl Tab<'_> {
             "Script" | "XHR" | "Fetch" | "Preflight" | "Other" if !request.is_for_image() => self.forward(caught).await,
             _ => self.refuse(caught.request_id).await,
         }
+    }
+
+    /// Returns whether Chromium asks for a public `http://` page by `https://`, as it does at first.
+    fn is_try_of_https(&self, request: &CaughtRequest) -> bool {
+        let is_first = self.document.is_some() && !self.has_declined_https;
+        is_first && self.url.scheme() == "http" && request.url.starts_with("https:")
+    }
+
+    /// Redirects to the page's own URL. Otherwise its scripts would be requested by `https://`, which the shop may lack.
+    async fn decline_https(&mut self, id: String) -> Result<(), RenderError> {
+        self.has_declined_https = true;
+        let mut response = local_response(HTML, Vec::new());
+        response.status = StatusCode::TEMPORARY_REDIRECT;
+        response.headers.insert(LOCATION, HeaderValue::try_from(self.url.as_str()).map_err(RenderError::failed)?);
+        self.fulfill(id, &response).await
     }
 
     /// Fetches a style sheet only if the browser checks its content.
@@ -366,6 +385,9 @@ impl Tab<'_> {
     }
 
     fn note_failure(&mut self, url: &Url, reason: &str) {
+        if is_about_visitor(url) {
+            return;
+        }
         self.warnings.insert(format!("a page is read without the answer to a script's request to {reason}"));
         self.lacks_own_response |= self.is_own(url);
     }
