@@ -4,7 +4,7 @@
 //!
 //! - `site`: the settings of a product. `identity`: whether a page still shows it. `target`: reads a typed target.
 //! - `strangers`: other products that an earlier release has stored in its place.
-//! - `renumbering`: finds a chosen variant under a new SKU.
+//! - `renumbering`: finds a chosen variant under a new SKU. `variant_label`: names one before it has an id.
 //! - `facts`: the inputs of a check. `check_log`: which changes each check has brought. `failing`: failed checks.
 //! - `offer`: which variant counts. `history`: the prices that the product has had.
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
@@ -35,13 +35,14 @@ mod target;
 #[cfg(test)]
 mod tests;
 mod tracked;
+mod variant_label;
 mod view;
 
 pub use self::{
     facts::{Check, StoredFacts},
     history::{History, PriceRange, PriceStep, StepKind},
     identity::Identity,
-    offer::ProductOffer,
+    offer::{ProductOffer, named_by},
     outage::HealthNotice,
     problem::ProductProblem,
     product::{ExpectedProduct, Product, ProductSummary},
@@ -50,6 +51,7 @@ pub use self::{
     strangers::strangers,
     target::{parse_target, target_text},
     tracked::TrackedProduct,
+    variant_label::variant_label,
     view::{OtherOffer, ProductAlert, ProductRow, ProductView},
 };
 pub use crate::health::Health;

@@ -112,7 +112,7 @@ impl ProductOffer {
 }
 
 /// Returns the variant that an address names in words, such as "Rug, large" for `?size=Large` or `#/size-large`.
-pub(super) fn named_by<'a>(url: &str, items: &'a [Item]) -> Option<&'a Item> {
+pub fn named_by<'a>(url: &str, items: &'a [Item]) -> Option<&'a Item> {
     let url = Url::parse(url).ok()?;
     let values = url.query_pairs().map(|(_, value)| value.into_owned()).chain(url.fragment().map(str::to_owned));
     // `quantity=1` does not name "1 kg", and a random token has all sorts of letters.

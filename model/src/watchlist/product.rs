@@ -82,6 +82,9 @@ pub struct ProductBaseline {
     pub(super) log: Option<CheckLog>,
     /// Whether the user or the address has settled the variant.
     pub(super) is_variant_settled: bool,
+    /// The label of the variant that the user has chosen in the preview, until a check has read the variants.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) wanted_variant: Option<String>,
     pub(super) target: Option<Money>,
     /// Whether a notice has said that the target has another currency.
     pub(super) is_currency_reported: bool,
@@ -123,6 +126,7 @@ impl Product {
 
     /// Begins again after a removal. The history stays if the address still has the same product.
     pub fn track_again(&mut self) {
+        self.baseline.wanted_variant = None;
         self.baseline.settings = None;
         self.baseline.is_currency_reported = false;
         self.baseline.target = None;

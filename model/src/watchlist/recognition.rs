@@ -9,6 +9,7 @@ use super::{
     product::Product,
     renumbering::ChosenVariant,
     site::TrackedSite,
+    variant_label,
 };
 use crate::{
     change::ChangeKind,
@@ -26,13 +27,23 @@ impl Product {
         result.unread.iter().filter(|_| has_accepted).map(|item| &item.id).collect()
     }
 
-    /// Returns the variant that the address names, if the product does not follow one yet.
+    /// Lets the next good check choose the variant with this label.
+    pub fn want_variant(&mut self, label: String) {
+        self.baseline.wanted_variant = Some(label);
+    }
+
+    /// Returns the wanted variant, or the one that the address names if the product does not follow one yet.
     pub fn variant_to_adopt<'a>(
-        &self,
+        &'a self,
         site: &TrackedSite,
         result: &'a RunResult,
         items: &'a [Item],
     ) -> Option<&'a String> {
+        if let Some(label) = &self.baseline.wanted_variant {
+            // A label is no item's id, so the user is told that the variant is gone.
+            let id = variant_label::find(label, items).map_or(label, |item| &item.id);
+            return (result.product_failure().is_none() && !items.is_empty()).then_some(id);
+        }
         let result = result.product.as_ref().filter(|_| !self.baseline.is_variant_settled)?;
         result.named_variant.as_ref().or_else(|| Some(&offer::named_by(&site.url, items)?.id))
     }

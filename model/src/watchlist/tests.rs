@@ -410,11 +410,7 @@ fn an_address_may_name_a_variant_in_words() {
     for (rest, id) in
         [("?size=l", Some("L")), ("#/2-size-s", Some("S")), ("?quantity=1", None), ("?id=4s7k", None), ("", None)]
     {
-        assert_eq!(
-            offer::named_by(&format!("https://a.example/rug{rest}"), &items).map(|item| &*item.id),
-            id,
-            "{rest}"
-        );
+        assert_eq!(named_by(&format!("https://a.example/rug{rest}"), &items).map(|item| &*item.id), id, "{rest}");
     }
 }
 

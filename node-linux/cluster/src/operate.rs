@@ -120,6 +120,11 @@ impl Cluster {
         self.fetch(&self.member(id).await?, path, timeout).await
     }
 
+    /// Returns the base URL of the member with this id.
+    pub async fn member_url(&self, id: u16) -> Result<String, Problem> {
+        url_of(&self.member(id).await?).map(str::to_owned)
+    }
+
     async fn members(&self) -> Result<Vec<MemberInfo>, Problem> {
         Ok(members::info(&self.commander.view().await.map_err(unavailable)?, &self.book).members)
     }

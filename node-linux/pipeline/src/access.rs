@@ -31,7 +31,7 @@ pub const TOKEN_PREFIX: &str = "symphony_";
 const INVITATION_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
 /// What a private server answers to everybody: health checks, and what a login needs.
-const OPEN_PATHS: [&str; 9] = [
+const OPEN_PATHS: [&str; 11] = [
     "/healthz",
     "/readyz",
     "/leader",
@@ -41,6 +41,9 @@ const OPEN_PATHS: [&str; 9] = [
     "/app/password",
     "/app/style.css",
     "/app/icon.svg",
+    // Browsers fetch these without cookies.
+    "/app/icon.png",
+    "/app/manifest.json",
 ];
 
 /// With these, the token of a program could outlast its own revocation.

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_model::{
     definition::SettingsRequest,
-    preview::{SITE_PREVIEW_PATH, SitePreview},
+    preview::{PREVIEW_EVENTS_PATH, PREVIEW_EVENTS_TYPE, SITE_PREVIEW_PATH, SitePreview},
 };
 use symphony_service::openapi::{HttpMethod, Operation};
 
@@ -44,6 +44,15 @@ pub fn site_operation() -> Operation {
         "Read a site with these settings, and store nothing",
     )
     .takes::<SettingsRequest>()
+}
+
+/// Returns the operation that previews a site for as long as a check may take.
+pub fn site_events_operation() -> Operation {
+    let summary = "Read a slow site: a line with `progress` each second, then one with `preview` or `refusal`";
+    Operation::new(HttpMethod::Post, PREVIEW_EVENTS_PATH, summary)
+        .needs_token()
+        .takes::<SettingsRequest>()
+        .returns_media(PREVIEW_EVENTS_TYPE)
 }
 
 /// Returns the operation that previews the list behind a URL.

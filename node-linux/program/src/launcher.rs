@@ -37,8 +37,8 @@ use crate::data_folder;
 /// The manager fetches lists and previews with the client of the scraper, so that the same rules hold for both.
 pub(crate) const FETCHERS: Fetchers = Fetchers {
     download: |link, known, tls| Box::pin(symphony_scraper::download(link, known, tls)),
-    preview: |site, tls, browser| {
-        Box::pin(symphony_scraper::preview::for_pages(site, tls, browser).map_err(|error| error.to_string()))
+    preview: |site, tls, browser, progress| {
+        Box::pin(symphony_scraper::preview::for_pages(site, tls, browser, progress).map_err(|error| error.to_string()))
     },
     is_beside_scraper: true,
 };

@@ -4,19 +4,27 @@ pub(crate) mod api;
 
 use std::{
     collections::HashSet,
-    sync::{Arc, atomic::AtomicBool, mpsc},
+    convert::Infallible,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc,
+    },
     time::Duration,
 };
 
 use symphony_config::Site;
+use symphony_extract::product::VARIANTS_MAX;
 use symphony_model::{
     item::Item,
-    preview::{ShownAmount, SitePreview},
+    preview::{PreviewProgress, ShownAmount, SitePreview},
+    run::product::ProblemCause,
 };
 use symphony_protocols::{tls::Tls, unix_time::now_ms};
+use symphony_service::preview_events::ProgressSender;
 use tokio::{
     sync::{Semaphore, watch},
-    time::{Instant, timeout, timeout_at},
+    time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use url::Url;
@@ -63,8 +71,16 @@ const ITEMS_SHOWN_MAX: usize = 20;
 const PAGES_TIME_MAX: Duration = Duration::from_secs(18);
 const PICTURE_TIME_MAX: Duration = Duration::from_secs(4);
 
-/// Such previews at once. This bounds their memory.
-static PREVIEWS: Semaphore = Semaphore::const_new(4);
+/// Longest time for the pages of a preview that reports its progress. A page may take 5 minutes in the browser, after
+/// the pauses of `Crawl-delay`.
+const LONG_PREVIEW_TIME_MAX: Duration = Duration::from_secs(900);
+
+/// Time between two reports.
+const PROGRESS_EVERY: Duration = Duration::from_millis(250);
+
+/// Previews at once. This bounds their memory. The brief ones must not wait for the long ones.
+static BRIEF_PREVIEWS: Semaphore = Semaphore::const_new(4);
+static LONG_PREVIEWS: Semaphore = Semaphore::const_new(4);
 
 /// What a site yields.
 pub struct Preview {
@@ -86,6 +102,8 @@ pub struct Preview {
     pub explanations: Vec<Vec<String>>,
     is_file: bool,
     is_unreachable: bool,
+    is_blocked: bool,
+    named_variant: Option<String>,
     obstacle: Option<Obstacle>,
     amounts: Vec<ShownAmount>,
 }
@@ -102,22 +120,41 @@ pub async fn run(
 ) -> Result<Preview, ScrapeError> {
     let (sender, explanations) = mpsc::channel();
     let plan = SitePlan { explanations: Some(sender), ..SitePlan::compile(site)? };
-    let preview = crawl_site(site, plan, tls, browser, PreviewLimits { pages_max, deadline: None }, saved).await?;
+    let preview =
+        crawl_site(site, plan, tls, browser, PreviewLimits { pages_max, patience: Patience::Endless }, saved).await?;
     Ok(Preview { explanations: explanations.try_iter().collect(), ..preview })
 }
 
-/// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture.
-pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<SitePreview, ScrapeError> {
-    let _permit = PREVIEWS.acquire().await;
+/// Visits the first pages of a site for somebody who waits in the browser, and also fetches a picture. A preview
+/// that reports its `progress` may take as long as a check.
+pub async fn for_pages(
+    site: &Site,
+    tls: &Tls,
+    browser: Option<&str>,
+    progress: Option<&ProgressSender>,
+) -> Result<SitePreview, ScrapeError> {
+    let previews = if progress.is_some() { &LONG_PREVIEWS } else { &BRIEF_PREVIEWS };
+    let _permit = previews.acquire().await;
     let mut site = site.clone();
     site.retries = 0;
     let plan = SitePlan { lists_amounts: site.products_only, ..SitePlan::compile(&site)? };
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default())?;
     let pages_max = if site.products_only { 1 } else { SHOP_PAGES };
-    let limits = PreviewLimits { pages_max, deadline: Some(Instant::now() + PAGES_TIME_MAX) };
-    let Preview { mut items, findings, failure, is_file, is_unreachable, obstacle, amounts, .. } =
-        crawl_site(&site, plan, tls, browser, limits, None).await?;
-    items.truncate(ITEMS_SHOWN_MAX);
+    let limits = PreviewLimits { pages_max, patience: progress.map_or(Patience::Brief, Patience::Long) };
+    let Preview {
+        mut items,
+        findings,
+        failure,
+        is_file,
+        is_unreachable,
+        is_blocked,
+        named_variant,
+        obstacle,
+        amounts,
+        ..
+    } = crawl_site(&site, plan, tls, browser, limits, None).await?;
+    let offers_variants = progress.is_some() && site.products_only && site.fields.is_none();
+    items.truncate(if offers_variants { VARIANTS_MAX } else { ITEMS_SHOWN_MAX });
     let picture = async { picture::fetch(&fetcher, items.first()?.fields.get("image")?.as_str()?).await };
     Ok(SitePreview {
         picture: timeout(PICTURE_TIME_MAX, Box::pin(picture)).await.ok().flatten(),
@@ -128,13 +165,22 @@ pub async fn for_pages(site: &Site, tls: &Tls, browser: Option<&str>) -> Result<
         is_unreachable,
         is_file,
         needs_browser: obstacle == Some(Obstacle::Script),
+        is_blocked,
+        named_variant,
     })
 }
 
 /// When a preview ends.
-struct PreviewLimits {
+struct PreviewLimits<'a> {
     pages_max: usize,
-    deadline: Option<Instant>,
+    patience: Patience<'a>,
+}
+
+/// How long the caller waits.
+enum Patience<'a> {
+    Brief,
+    Long(&'a ProgressSender),
+    Endless,
 }
 
 async fn crawl_site(
@@ -142,11 +188,12 @@ async fn crawl_site(
     plan: SitePlan,
     tls: &Tls,
     browser: Option<&str>,
-    limits: PreviewLimits,
+    limits: PreviewLimits<'_>,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
     let plan = Arc::new(plan);
     let context = stateless_context(site, &plan, tls, browser)?;
+    let fetcher = Arc::clone(&context.fetcher);
     let history = RouteHistory::default();
     let shutdown = CancellationToken::new();
     let meter = Meter::new(&site.name, &site.name, Arc::new(watch::Sender::new(Progress::default())));
@@ -163,14 +210,30 @@ async fn crawl_site(
             }
         }
     };
-    let is_late = match limits.deadline {
-        Some(deadline) => timeout_at(deadline, visit).await.is_err(),
-        None => {
+    let visit = Box::pin(visit);
+    let lateness = match limits.patience {
+        Patience::Brief => timeout(PAGES_TIME_MAX, visit).await.err().map(|_| "the shop does not answer in time"),
+        Patience::Long(progress) => tokio::select! {
+            () = visit => None,
+            _ = timeout(LONG_PREVIEW_TIME_MAX, report_progress(&fetcher, progress)) => {
+                Some("its requests and the pauses between them take too long for a preview")
+            }
+        },
+        Patience::Endless => {
             visit.await;
-            false
+            None
         }
     };
-    Ok(summarize(crawl, found_pages, is_late))
+    Ok(summarize(crawl, found_pages, lateness))
+}
+
+async fn report_progress(fetcher: &Fetcher, progress: &ProgressSender) -> Infallible {
+    loop {
+        let requests = fetcher.requests.load(Ordering::Relaxed);
+        let wait_ms = fetcher.pace.delay_left().as_millis() as u64;
+        progress.send_replace(PreviewProgress { requests, wait_ms });
+        sleep(PROGRESS_EVERY).await;
+    }
 }
 
 /// Returns what visits need, without a cache and without stored items.
@@ -196,13 +259,16 @@ fn stateless_context(
     })
 }
 
-/// Describes a crawl that has ended, or that `is_late` and was cancelled.
-fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, is_late: bool) -> Preview {
+/// Describes a crawl that has ended, or that was cancelled for the reason `lateness`.
+fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, lateness: Option<&str>) -> Preview {
+    let named = found_pages.iter().flat_map(|page| &page.items).find(|found| found.is_named);
+    let named_variant = named.map(|found| found.item.id.clone());
     let items = distinct(found_pages, &mut crawl);
-    let unreachable = if is_late { Some("the shop does not answer in time".to_owned()) } else { crawl.failure() };
+    let unreachable = lateness.map(str::to_owned).or_else(|| crawl.failure());
     let is_unreachable = unreachable.is_some();
     let failure = items.is_empty().then(|| unreachable.unwrap_or_else(|| crawl.no_items()));
 
+    let is_blocked = items.is_empty() && crawl.product_failure().cause == ProblemCause::Blocked;
     let obstacle = crawl.obstacle();
     let amounts = crawl.take_amounts();
     let is_file = crawl.starts_at_file;
@@ -225,6 +291,8 @@ fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, is_late: bool) -
         explanations: Vec::new(),
         is_file,
         is_unreachable,
+        is_blocked,
+        named_variant,
         obstacle,
         amounts,
     }

@@ -5,6 +5,7 @@
 //! - `routes`, `openapi`: declare each route once, for the router and for `/openapi.json`.
 //! - `format`: refuses later formats, and warns of unknown fields.
 //! - `memory`: returns freed memory to the system.
+//! - `preview_events`: sends and receives a long preview with its progress.
 //! - `own_client`: the HTTP client with which a process checks its own server.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -15,6 +16,7 @@ pub mod listen;
 pub mod memory;
 pub mod openapi;
 pub mod own_client;
+pub mod preview_events;
 mod routes;
 pub mod shutdown;
 pub mod systemd;

@@ -96,6 +96,7 @@ impl Managers {
 pub(crate) fn preview_routes() -> Routes<Managers> {
     Routes::new()
         .route(previews::site_operation(), forward)
+        .route(previews::site_events_operation(), forward)
         .route(previews::link_operation(), forward)
         .route(previews::sample_operation(), forward)
         .map_router(|router| router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))

@@ -91,6 +91,7 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/watchlist", post(watchlist::actions::submit))
         .route("/app/products/{name}", post(watchlist::product::submit))
         .route("/app/add", get(add::page).post(add::submit))
+        .route(add::background::ROUTE, get(add::background::page).post(add::background::cancel))
         .route("/app/import", get(import::page).post(import::submit).layer(with_file))
         .route("/app/sites/{name}", get(site::page))
         .route("/app/sites/{name}/edit", get(site::edit).post(site::save))
@@ -102,6 +103,7 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/rules/{name}", get(rules::edit))
         .route("/app/rule", get(rules::new).post(rules::submit))
         .route("/app/settings", get(settings::page).post(settings::submit))
+        .layer(Extension(add::background::Jobs::new(stop)))
         .with_state(console)
 }
 

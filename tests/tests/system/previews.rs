@@ -1,6 +1,6 @@
 //! In a cluster, a scraper reads the previews, so that they show what a run will see.
 
-use axum::response::{IntoResponse as _, Redirect};
+use axum::response::{Html, IntoResponse as _, Redirect};
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use symphony_tests::{
@@ -14,10 +14,16 @@ use symphony_tests::{
 use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    vec![trial("previews::a_scraper_reads_them_for_managers_alone", rabbitmq::PROGRAMS, || {
-        let rabbitmq = VirtualHost::take();
-        block_on(a_scraper_reads_them(&rabbitmq.url()));
-    })]
+    vec![
+        trial("previews::a_scraper_reads_them_for_managers_alone", rabbitmq::PROGRAMS, || {
+            let rabbitmq = VirtualHost::take();
+            block_on(a_scraper_reads_them(&rabbitmq.url()));
+        }),
+        trial("previews::a_long_one_is_followed_at_every_node", rabbitmq::PROGRAMS, || {
+            let rabbitmq = VirtualHost::take();
+            block_on(a_long_one(&rabbitmq.url()));
+        }),
+    ]
 }
 
 async fn a_scraper_reads_them(broker: &str) {
@@ -71,4 +77,48 @@ async fn a_scraper_reads_them(broker: &str) {
     }));
     assert_eq!(preview(&cluster.manager, &shop.url).await.1["items"], json!([]));
     assert!(closed.lock().requests.is_empty());
+}
+
+async fn a_long_one(broker: &str) {
+    let shop = Shop::start(0).await;
+    let rug = Html("<h1>Rug</h1><p class=price>€80</p><button>Add to cart</button>");
+    shop.lock().robots = "User-agent: *\nCrawl-delay: 20".to_owned();
+    shop.lock().hook = Some(Box::new(move |_, request| (request.path == "/rug").then(|| rug.into_response())));
+
+    let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
+    let cluster = Cluster::new(PROGRAM, 3, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
+    let shared = [
+        ("SYMPHONY_API__PRIVATE_HOSTS", r#"["127.0.0.1"]"#.to_owned()),
+        ("SYMPHONY_MANAGER__SCRAPERS", json!([cluster.scraper]).to_string()),
+        ("SYMPHONY_SCRAPER__SITES", "[]".to_owned()),
+        ("SYMPHONY_SCRAPER__EVERY", "1h".to_owned()),
+    ];
+    let _nodes = [1, 2, 3].map(|id| cluster.start_node_by(PROGRAM, id, &shared));
+    let _roles = ["manager", "scraper"].map(|role| cluster.start_as(role, role, &[], &shared));
+    let visitor = Visitor::new();
+    let client = visitor.client();
+    let nodes = cluster.urls();
+    until_ready(&visitor, nodes.values().chain([&cluster.manager, &cluster.scraper])).await;
+    let events = format!("{}/v1/previews/site/events", cluster.scraper);
+    until("the orders", async || (client.post(&events).send().await.ok()?.status() == 403).then_some(())).await;
+
+    let form =
+        |path| client.post(format!("{}{path}", nodes[&1])).header("content-type", "application/x-www-form-urlencoded");
+    let login = form("/app/login").body(format!("token={TOKEN}")).send().await.unwrap();
+    let cookie = login.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap();
+    let page = async |node: &str, path: &str| {
+        client.get(format!("{node}{path}")).header("cookie", cookie).send().await.unwrap().text().await.unwrap()
+    };
+    let blank = page(&nodes[&1], "/app/add").await;
+    let csrf = blank.split_once("name=\"csrf\"").unwrap().1.split('"').nth(1).unwrap();
+    let fields = format!("csrf={csrf}&addresses={}/rug", shop.url);
+    let begun = form("/app/add").header("cookie", cookie).body(fields).send().await.unwrap();
+    let job = begun.headers()["location"].to_str().unwrap();
+
+    until("the progress", async || page(&nodes[&2], job).await.contains("1 request").then_some(())).await;
+    for node in nodes.values() {
+        let result = until("the preview", async || Some(page(node, job).await).filter(|it| it.contains("€80"))).await;
+        assert!(!result.contains(&cluster.scraper), "the manager has read it: {result}");
+    }
+    assert_eq!(shop.lock().requests.iter().filter(|request| request.path == "/rug").count(), 1);
 }

@@ -1,6 +1,7 @@
 //! `symphony serve`: who gets in, and what becomes of its data. tests/browser/steering.py uses its pages.
 
 mod access;
+mod adding;
 mod backup;
 mod clock;
 mod data;
@@ -34,6 +35,7 @@ const PRODUCTS: usize = 8;
 pub(crate) fn trials() -> Vec<Trial> {
     [
         access::trials(),
+        adding::trials(),
         backup::trials(),
         clock::trials(),
         data::trials(),

@@ -33,6 +33,8 @@ pub enum ProductEdit {
     Title(Option<String>),
     /// Follows the variant with this item, or any.
     Variant(Option<String>),
+    /// See [`Product::want_variant`].
+    WantVariant(String),
     /// Removes the watches for the usual recipients, whose place the product's alert takes.
     DropWatches,
 }
@@ -96,6 +98,7 @@ async fn apply(write: &mut Write, name: &str, product: &mut Product, edit: &Prod
             let facts = row::facts(&mut write.session, name, product.first_change_id()).await?;
             product.choose_variant(variant.clone(), &facts);
         }
+        ProductEdit::WantVariant(label) => product.want_variant(label.clone()),
         ProductEdit::DropWatches => drop(write.session.run(DELETE_USUAL_WATCHES, &[&name]).await?),
     }
     Ok(())

@@ -26,7 +26,8 @@ use super::unavailable::unavailable;
 use crate::known_leader::KnownLeader;
 
 /// The live pages, and the files that they load.
-const PAGES: [&str; 5] = ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg"];
+const PAGES: [&str; 6] =
+    ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg", "/app/manifest.json"];
 const EVENTS: [&str; 2] = ["/app/cluster/events", "/app/pipeline/events"];
 
 /// Wait for one node before the next one is asked as well.

@@ -6,6 +6,7 @@ use axum::{
     Json, Router,
     extract::{DefaultBodyLimit, State},
     http::StatusCode,
+    response::Response,
 };
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -29,7 +30,11 @@ use symphony_pipeline::{
     problem::read_failed,
 };
 use symphony_protocols::{http::Problem, smtp::MailSettings, task, tls::Tls, unix_time::now_ms};
-use symphony_service::{Routes, format::request::JsonBody};
+use symphony_service::{
+    Routes,
+    format::request::JsonBody,
+    preview_events::{self, ProgressSender},
+};
 use symphony_store::Store;
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -47,8 +52,13 @@ static LINKS: Semaphore = Semaphore::const_new(1);
 const LINK_TIMEOUT: Duration = Duration::from_secs(40);
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Reads the first pages of a site. The last argument is `scraper.browser`.
-pub type Preview = for<'a> fn(&'a Site, &'a Tls, Option<&'a str>) -> BoxFuture<'a, Result<SitePreview, String>>;
+/// Reads the first pages of a site. The text is `scraper.browser`. A preview that reports its progress may take long.
+pub type Preview = for<'a> fn(
+    &'a Site,
+    &'a Tls,
+    Option<&'a str>,
+    Option<&'a ProgressSender>,
+) -> BoxFuture<'a, Result<SitePreview, String>>;
 
 /// The scraper's client, so that the same rules hold for all requests to shops and suppliers.
 #[derive(Clone, Copy)]
@@ -77,6 +87,7 @@ impl Previews {
     pub(crate) fn router(self) -> Router {
         Routes::new()
             .route(previews::site_operation(), site)
+            .route(previews::site_events_operation(), site_events)
             .route(previews::link_operation(), link)
             .route(previews::sample_operation(), send)
             .into_router()
@@ -93,6 +104,16 @@ impl Previews {
         settings.map_err(|error| error.to_string()).flatten().map_err(Problem::unprocessable)
     }
 
+    async fn read_site(&self, settings: &Value, progress: Option<&ProgressSender>) -> Result<SitePreview, Problem> {
+        let Self { fetchers, scrapers, config, tls, .. } = self;
+        let own = async {
+            let site = Site::of_settings(settings).map_err(Problem::unprocessable)?.limited_to(&config.api.reach());
+            let browser = config.scraper.browser.as_deref();
+            (fetchers.preview)(&site, tls, browser, progress).await.map_err(Problem::unprocessable)
+        };
+        scrapers.read(settings, progress, own).await
+    }
+
     async fn stored(&self, kind: Kind, name: &str) -> Result<Option<Value>, Problem> {
         let catalog = self.database.catalog(kind, &[name]).await.map_err(|error| read_failed(&error))?;
         Ok(catalog.get(kind, name).map(|definition| definition.settings.clone()))
@@ -103,13 +124,16 @@ async fn site(
     State(previews): State<Arc<Previews>>,
     JsonBody(keys): JsonBody<SettingsRequest>,
 ) -> Result<Json<SitePreview>, Problem> {
-    let Previews { fetchers, scrapers, config, tls, .. } = &*previews;
     let settings = previews.checked(Kind::Site, keys).await?;
-    let own = async {
-        let site = Site::of_settings(&settings).map_err(Problem::unprocessable)?.limited_to(&config.api.reach());
-        (fetchers.preview)(&site, tls, config.scraper.browser.as_deref()).await.map_err(Problem::unprocessable)
-    };
-    scrapers.read(&settings, own).await.map(Json)
+    previews.read_site(&settings, None).await.map(Json)
+}
+
+async fn site_events(
+    State(previews): State<Arc<Previews>>,
+    JsonBody(keys): JsonBody<SettingsRequest>,
+) -> Result<Response, Problem> {
+    let settings = previews.checked(Kind::Site, keys).await?;
+    Ok(preview_events::respond(|progress| async move { previews.read_site(&settings, Some(&progress)).await }))
 }
 
 async fn link(

@@ -10,6 +10,7 @@ use symphony_protocols::{
     http::{Bearer, ClientError, Problem},
     tls::Tls,
 };
+use symphony_service::preview_events::{self, ProgressSender};
 
 /// Longest wait for a sign of life. A frozen scraper must not use up the time of the whole preview.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -31,11 +32,12 @@ impl ScraperPreviews {
     pub(crate) async fn read(
         &self,
         settings: &Value,
+        progress: Option<&ProgressSender>,
         own: impl Future<Output = Result<SitePreview, Problem>>,
     ) -> Result<SitePreview, Problem> {
         let mut outage = None;
         for url in &self.urls {
-            match self.ask(url, settings).await {
+            match self.ask(url, settings, progress).await {
                 Ok(preview) => return Ok(preview),
                 Err(ClientError::Refused { status: 422, problem }) => return Err(*problem),
                 // A scraper of an earlier release, or one that takes no orders.
@@ -55,8 +57,20 @@ impl ScraperPreviews {
         Ok(preview)
     }
 
-    async fn ask(&self, url: &str, settings: &Value) -> Result<SitePreview, ClientError> {
+    async fn ask(
+        &self,
+        url: &str,
+        settings: &Value,
+        progress: Option<&ProgressSender>,
+    ) -> Result<SitePreview, ClientError> {
         self.client.get_status(&format!("{}/healthz", url.trim_end_matches('/')), PROBE_TIMEOUT).await?;
+        if let Some(progress) = progress {
+            match self.client.preview_events(url, settings).await {
+                // A scraper of an earlier release has only the brief preview.
+                Err(ClientError::Refused { status: 404, .. }) => {}
+                response => return preview_events::receive(response?.bytes_stream(), progress).await,
+            }
+        }
         self.client.preview_site(url, settings).await
     }
 }

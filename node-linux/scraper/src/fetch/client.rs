@@ -9,7 +9,10 @@ mod tls_failure;
 
 use std::{
     error::Error,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::{Duration, SystemTime},
 };
 
@@ -143,6 +146,8 @@ pub(crate) struct Fetcher {
     proxies: Arc<Proxies>,
     destinations: Arc<Destinations>,
     pub(crate) pace: Arc<RateLimiter>,
+    /// The number of requests that it and its clones have begun.
+    pub(crate) requests: Arc<AtomicU64>,
     /// The configured time between requests.
     delay: Duration,
     pub(crate) cookies: Arc<Cookies>,
@@ -202,6 +207,7 @@ impl Fetcher {
             proxies: Arc::new(proxies),
             destinations,
             pace,
+            requests: Arc::default(),
             delay,
             cookies: Arc::default(),
             retries: site.retries,
@@ -248,6 +254,7 @@ impl Fetcher {
                 break Err(GaveUp::Paused(paused));
             }
             requested_at_ms = now_ms();
+            self.requests.fetch_add(1, Ordering::Relaxed);
             let may_be_stale = self.connections.are_inherited();
             let failure = match attempt().await {
                 Ok(value) => break Ok(value),

@@ -1,7 +1,7 @@
-//! `POST /v1/previews/site`: reads a site for a manager, with the network, the proxy and the browser that a run will
-//! have.
+//! `POST /v1/previews/site` and `…/events`: read a site for a manager, with the network, the proxy and the browser that
+//! a run will have.
 //!
-//! A scraper has no API token. The leader's orders, which come through the queue, name a token for this route alone.
+//! A scraper has no API token. The leader's orders, which come through the queue, name a token for these routes alone.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,12 +9,13 @@ use axum::{
     Json, Router,
     extract::{FromRequest as _, Request, State},
     http::StatusCode,
+    response::Response,
     routing::post,
 };
 use serde_json::Value;
 use symphony_config::Site;
 use symphony_model::{
-    preview::{SITE_PREVIEW_PATH, SitePreview},
+    preview::{PREVIEW_EVENTS_PATH, SITE_PREVIEW_PATH, SitePreview},
     reach::Reach,
     work::Orders,
 };
@@ -22,7 +23,10 @@ use symphony_protocols::{
     http::{Bearer, Problem},
     tls::Tls,
 };
-use symphony_service::format::request::JsonBody;
+use symphony_service::{
+    format::request::JsonBody,
+    preview_events::{self, ProgressSender},
+};
 use tokio::sync::watch;
 
 /// `Retry-After` while no leader has answered. The scraper asks that often.
@@ -52,19 +56,38 @@ pub(crate) struct PreviewApi {
 
 impl PreviewApi {
     pub(crate) fn routes(self) -> Router {
-        Router::new().route(SITE_PREVIEW_PATH, post(preview)).with_state(Arc::new(self))
+        Router::new()
+            .route(SITE_PREVIEW_PATH, post(preview))
+            .route(PREVIEW_EVENTS_PATH, post(events))
+            .with_state(Arc::new(self))
+    }
+
+    /// Returns the site that a manager asks for.
+    async fn admit(&self, request: Request) -> Result<Site, Problem> {
+        let policy = self.policy.borrow().clone();
+        let policy = policy.ok_or_else(|| Problem::unavailable("it has no orders from a leader yet", RETRY_AFTER))?;
+        if !policy.bearer.admits(request.headers()) {
+            return Err(
+                Problem::new(StatusCode::FORBIDDEN).with_detail("only managers may ask a scraper for a preview")
+            );
+        }
+
+        let JsonBody(settings) = JsonBody::<Value>::from_request(request, &()).await?;
+        Ok(Site::of_settings(&settings).map_err(Problem::unprocessable)?.limited_to(&policy.reach))
+    }
+
+    async fn read(&self, site: &Site, progress: Option<&ProgressSender>) -> Result<SitePreview, Problem> {
+        let preview = Box::pin(super::for_pages(site, &self.tls, self.browser.as_deref(), progress)).await;
+        preview.map_err(|error| Problem::unprocessable(error.to_string()))
     }
 }
 
 async fn preview(State(api): State<Arc<PreviewApi>>, request: Request) -> Result<Json<SitePreview>, Problem> {
-    let policy = api.policy.borrow().clone();
-    let policy = policy.ok_or_else(|| Problem::unavailable("it has no orders from a leader yet", RETRY_AFTER))?;
-    if !policy.bearer.admits(request.headers()) {
-        return Err(Problem::new(StatusCode::FORBIDDEN).with_detail("only managers may ask a scraper for a preview"));
-    }
+    let site = api.admit(request).await?;
+    api.read(&site, None).await.map(Json)
+}
 
-    let JsonBody(settings) = JsonBody::<Value>::from_request(request, &()).await?;
-    let site = Site::of_settings(&settings).map_err(Problem::unprocessable)?.limited_to(&policy.reach);
-    let preview = Box::pin(super::for_pages(&site, &api.tls, api.browser.as_deref())).await;
-    preview.map(Json).map_err(|error| Problem::unprocessable(error.to_string()))
+async fn events(State(api): State<Arc<PreviewApi>>, request: Request) -> Result<Response, Problem> {
+    let site = api.admit(request).await?;
+    Ok(preview_events::respond(|progress| async move { api.read(&site, Some(&progress)).await }))
 }

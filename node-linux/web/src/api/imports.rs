@@ -60,6 +60,10 @@ pub(crate) struct WantedSite {
     /// Your own title for a tracked product.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) title: Option<String>,
+    /// The variant that a tracked product follows: its title, or `Title (SKU)` if several have that title. Empty for the
+    /// cheapest that is in stock. Without it, the address decides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) variant: Option<String>,
 }
 
 /// What has become of an import.
@@ -103,6 +107,7 @@ struct NewSite {
     paused: bool,
     product: Option<TrackedSite>,
     title: Option<String>,
+    variant: Option<String>,
 }
 
 impl WantedSite {
@@ -215,13 +220,17 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
     Ok(ImportReport { added: sites.into_iter().map(|new| new.name).collect(), left_out })
 }
 
-/// Gives the products among the sites their rows and their titles.
+/// Gives the products among the sites their rows, titles and variants.
 async fn store_products(web: &WebState, fence: &Token, sites: &[NewSite]) -> Result<(), DatabaseError> {
     let mut edits = Vec::new();
-    for NewSite { product, title, .. } in sites {
+    for NewSite { product, title, variant, .. } in sites {
         let Some(product) = product else { continue };
         edits.push((product, ProductEdit::TrackAgain));
         edits.extend(title.is_some().then(|| (product, ProductEdit::Title(title.clone()))));
+        edits.extend(variant.as_deref().map(|label| match label {
+            "" => (product, ProductEdit::Variant(None)),
+            label => (product, ProductEdit::WantVariant(label.replace('\0', ""))),
+        }));
     }
     web.database.edit_products(fence, &edits).await
 }
@@ -231,7 +240,7 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
     let shown_url = urls::without_credentials(wanted.url());
     let omit = |reason: String| Omission::new(&shown_url, reason);
     let url = names::page(wanted.url()).ok_or_else(|| omit("start: expected a list of addresses".into()))?;
-    let WantedSite { mut site, rule, paused, title } = wanted;
+    let WantedSite { mut site, rule, paused, title, variant } = wanted;
     let is_product = site.has_only_products();
 
     // Who names a site may mean another spelling to be another site.
@@ -254,5 +263,5 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
     }
 
     let product = TrackedSite::from_settings(&name, &site);
-    Ok(NewSite { name, site, rule, paused, product, title: title.as_deref().and_then(own_title) })
+    Ok(NewSite { name, site, rule, paused, product, title: title.as_deref().and_then(own_title), variant })
 }

@@ -155,8 +155,11 @@ pub(crate) async fn set_password(
     let begun = async {
         web.passwords.set(&web.database, &form.password, Some(&form.code)).await?;
         if let Some((time_zone, fence)) = form.time_zone.clone().zip(web.leadership.current().promoted)
-            && let Ok(general) =
-                (General { time_zone: Some(time_zone), public_url: own_url(&console, &headers) }).checked()
+            && let Ok(general) = (General {
+                time_zone: Some(time_zone),
+                public_url: own_url(&console, &headers).filter(|_| web.is_standalone),
+            })
+            .checked()
             && web.database.set_preference(&fence, General::NAME, &general).await.is_ok()
         {
             web.general.send_replace(general);
@@ -211,6 +214,10 @@ async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
         div.heading { h1 { "Log in" } }
         @if let Some(reason) = refusal { p.banner.bad role="alert" { (reason) } }
         (form(console, Some(next)))
+        // The cookie of a public server does not come with a request from a shop's page, but with one from this link.
+        @if !console.web.config.api.private && next.starts_with("/app/add?") {
+            p.part { "Logged in already? " a href=(next) { "Continue" } "." }
+        }
     };
     let frame = match console.web.config.api.private {
         true => Frame::without_menu(),
@@ -245,10 +252,10 @@ fn render_invitation(console: &Console, data: &Invitation, refusal: Option<&Prob
     Page { is_personal: true, ..Page::ok(layout::page(&Frame::without_menu(), "Choose a password", &main)) }
 }
 
-/// Returns the base URL at which the browser has reached the only node.
-fn own_url(console: &Console, headers: &HeaderMap) -> Option<String> {
+/// Returns the base URL at which the browser has reached this node.
+pub(crate) fn own_url(console: &Console, headers: &HeaderMap) -> Option<String> {
     let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
-    let host = header("x-forwarded-host").or_else(|| header("host")).filter(|_| console.web.is_standalone)?;
+    let host = header("x-forwarded-host").or_else(|| header("host"))?;
     let scheme = if is_https(console, headers) { "https" } else { "http" };
     Some(format!("{scheme}://{host}{}", header("x-forwarded-prefix").unwrap_or_default()))
 }

@@ -51,6 +51,7 @@ const FORM_FIELDS_MAX: usize = 100;
 static FILES: Semaphore = Semaphore::const_new(1);
 
 /// A user who is logged in. Others are led to the login.
+#[derive(Clone)]
 pub(crate) struct Operator {
     pub(crate) console: Console,
     pub(crate) headers: HeaderMap,
@@ -172,6 +173,12 @@ impl Operator {
         self.with_json(http::Request::builder().method(method).uri(path), body).await
     }
 
+    /// Posts JSON, and returns the body of the response while it arrives.
+    pub(crate) async fn stream(&self, path: &str, body: &(impl Serialize + Sync)) -> Result<Body, Problem> {
+        let request = http::Request::post(path).header(header::CONTENT_TYPE, "application/json");
+        Box::pin(self.dispatch(request, json_body(body)?)).await
+    }
+
     /// Sends a test alert, and returns where it went, in words.
     pub(crate) async fn send_sample(&self, request: SampleRequest) -> Result<String, Problem> {
         let SentSample { outcome } = self.send(Method::POST, "/v1/samples", &request).await?;
@@ -231,19 +238,20 @@ impl Operator {
         request: http::request::Builder,
         body: &(impl Serialize + Sync),
     ) -> Result<T, Problem> {
-        let body = serde_json::to_vec(body).map_err(|error| Problem::bad_request(error.to_string()))?;
-        self.call(request.header(header::CONTENT_TYPE, "application/json"), body.into()).await
+        self.call(request.header(header::CONTENT_TYPE, "application/json"), json_body(body)?).await
     }
 
     async fn call<T: DeserializeOwned>(&self, request: http::request::Builder, body: Body) -> Result<T, Problem> {
-        let request = request.header(header::AUTHORIZATION, self.console.web.bearer.header()).body(body);
-        let body = Box::pin(self.dispatch(request.map_err(|error| Problem::bad_request(error.to_string()))?)).await?;
+        let body = Box::pin(self.dispatch(request, body)).await?;
+        let body = to_bytes(body, RESPONSE_SIZE_MAX).await.map_err(|error| unreachable(&error))?;
         serde_json::from_slice(if body.is_empty() { b"null" } else { &body }).map_err(|error| unreachable(&error))
     }
 
     /// Returns the body of a successful response.
-    async fn dispatch(&self, mut request: Request) -> Result<Bytes, Problem> {
+    async fn dispatch(&self, request: http::request::Builder, body: Body) -> Result<Body, Problem> {
         let Console { web, api, managers, .. } = &self.console;
+        let request = request.header(header::AUTHORIZATION, web.bearer.header()).body(body);
+        let mut request = request.map_err(|error| Problem::bad_request(error.to_string()))?;
         let leadership = web.leadership.current();
         let response = match leadership.leader_url.filter(|_| leadership.leader != Some(leadership.me)) {
             Some(url) => managers.proxy.forward(&url, request).await.map_err(|error| unreachable(&error))?,
@@ -254,9 +262,12 @@ impl Operator {
             }
         };
         let status = response.status();
+        if status.is_success() {
+            return Ok(response.into_body());
+        }
+
         let body = to_bytes(response.into_body(), RESPONSE_SIZE_MAX).await.map_err(|error| unreachable(&error))?;
         match status {
-            _ if status.is_success() => Ok(body),
             StatusCode::MISDIRECTED_REQUEST => Err(unreachable(&"no node leads at this moment")),
             _ => Err(serde_json::from_slice(&body)
                 .unwrap_or_else(|_| Problem::new(status).with_detail(String::from_utf8_lossy(&body)))),
@@ -271,6 +282,10 @@ pub(crate) fn definition_path(kind: Kind, name: &str) -> String {
 
 pub(crate) fn status(problem: &Problem) -> StatusCode {
     StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY)
+}
+
+fn json_body(value: &impl Serialize) -> Result<Body, Problem> {
+    serde_json::to_vec(value).map(Body::from).map_err(|error| Problem::bad_request(error.to_string()))
 }
 
 fn unreachable(cause: &dyn std::fmt::Display) -> Problem {

@@ -1,4 +1,4 @@
-//! The style sheet, the script and the icon. They are compiled into the program.
+//! The style sheet, the script, the icons and the manifest. They are compiled into the program.
 
 use std::sync::LazyLock;
 
@@ -23,11 +23,19 @@ pub(crate) static SCRIPT_URL: LazyLock<String> = LazyLock::new(|| versioned("/ap
 
 const ICON: &str = include_str!("../../../assets/icon.svg");
 
+/// For a phone's home screen.
+const LARGE_ICON: &[u8] = include_bytes!("../../../assets/icon.png");
+
+/// Puts Symphony into a phone's share menu. Its URLs are relative, so they also hold below a proxy's path.
+const MANIFEST: &str = include_str!("../../../assets/manifest.json");
+
 pub(crate) fn routes() -> Router<WebState> {
     Router::new()
         .route("/app/style.css", get(|| async { asset("text/css; charset=utf-8", STYLE) }))
         .route("/app/live.js", get(|| async { asset("text/javascript; charset=utf-8", SCRIPT) }))
         .route("/app/icon.svg", get(|| async { asset("image/svg+xml", ICON) }))
+        .route("/app/icon.png", get(|| async { asset("image/png", LARGE_ICON) }))
+        .route("/app/manifest.json", get(|| async { asset("application/manifest+json", MANIFEST) }))
 }
 
 /// Returns the URL of an asset. It contains a hash, so that browsers fetch a new version at once.
@@ -36,6 +44,6 @@ fn versioned(path: &str, content: &str) -> String {
     format!("{path}?{}", hash.get(..12).unwrap_or(&hash))
 }
 
-fn asset(media_type: &'static str, text: &'static str) -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "max-age=86400")], text)
+fn asset(media_type: &'static str, content: impl IntoResponse) -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "max-age=86400")], content)
 }

@@ -131,6 +131,11 @@ impl Frame {
 
 /// Returns the whole HTML document.
 pub(crate) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
+    page_with_head(frame, title, &html! {}, main)
+}
+
+/// Returns the document with further elements in its head.
+pub(crate) fn page_with_head(frame: &Frame, title: &str, head: &Markup, main: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -141,6 +146,8 @@ pub(crate) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
                 title { (title) " · Symphony" }
                 link rel="icon" type="image/svg+xml" href="/app/icon.svg";
                 link rel="stylesheet" href=(*STYLE_URL);
+                link rel="manifest" href="/app/manifest.json";
+                (head)
             }
             body {
                 a.skip href="#main" { "Skip to content" }

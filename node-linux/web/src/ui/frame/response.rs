@@ -10,9 +10,8 @@ use symphony_store::DatabaseError;
 
 use super::layout::{self, Frame};
 
-/// Allows our own style sheet and icon, and nothing else. Each page adds what it needs.
-const CONTENT_SECURITY_POLICY: &str =
-    "default-src 'none'; style-src 'self'; base-uri 'none'; frame-ancestors 'none'; img-src 'self'";
+/// Allows our own style sheet, manifest and icon, and nothing else. Each page adds what it needs.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'; img-src 'self'";
 
 /// An HTML response.
 pub(crate) struct Page {

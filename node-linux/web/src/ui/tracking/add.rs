@@ -1,22 +1,28 @@
 //! The page `/app/add`: previews pasted URLs, and saves them as sites with their alerts.
 
+pub(crate) mod background;
 mod known;
 mod many;
 mod one;
+mod pick;
+mod previewer;
+mod shared;
+mod variants;
 
 use std::collections::HashSet;
 
 use axum::{
+    Extension,
+    extract::Query,
     http::Method,
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
 use serde_json::json;
 use symphony_model::{
-    definition::{RuleTable, SiteTable},
+    definition::RuleTable,
     item::Item,
     page_url,
-    preview::SitePreview,
     stock::Stock,
     watchlist::{ProductAlert, parse_target},
 };
@@ -24,7 +30,8 @@ use symphony_notify::product_page;
 use symphony_protocols::http::Problem;
 use url::Url;
 
-pub(crate) use self::one::{correct, correction};
+use self::background::Jobs;
+pub(crate) use self::pick::{correct, correction};
 use super::{import, site};
 use crate::{
     api::imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
@@ -37,7 +44,7 @@ use crate::{
         frame::{layout::Section, response::Page},
         products::items,
         watchlist::done::Done,
-        widgets::{fields, offer},
+        widgets::{fields, list, offer},
     },
 };
 
@@ -59,13 +66,15 @@ const RISES: Input = Input::new("rises", "the price rises", Control::Checkbox, "
 const BACK: Input = Input::new("back", "it is back in stock", Control::Checkbox, "");
 const BELOW: Input = Input::new("below", "Only when it is below", Control::Text, "");
 
-/// `GET /app/add`.
-pub(crate) async fn page(operator: Operator) -> Page {
-    first_step(&operator, &FormData::default(), None).await
+/// `GET /app/add`, perhaps with a shared URL.
+pub(crate) async fn page(operator: Operator, Query(query): Query<Vec<(String, String)>>) -> Page {
+    let mut data = FormData::default();
+    data.set(ADDRESSES.key, shared::addresses(&FormData(query)).unwrap_or_default());
+    first_step(&operator, &data, None).await
 }
 
 /// `POST /app/add`.
-pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response {
+pub(crate) async fn submit(Extension(jobs): Extension<Jobs>, Submitted(operator, mut data): Submitted) -> Response {
     let urls = match read(data.get(ADDRESSES.key)) {
         Ok(urls) => urls,
         Err(reason) => {
@@ -80,7 +89,10 @@ pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response
     match urls.as_slice() {
         [url] => match known::by_address(&operator.console.web, url).await {
             Some(page) => Done::Known.redirect(&page),
-            None => Box::pin(one::respond(&operator, data, url)).await,
+            None => {
+                let back = list::url("/app/add", [("url", url.as_str())]);
+                jobs.respond(&operator, &back, |previewer| one::respond(previewer, data, url.clone())).await
+            }
         },
         urls => Box::pin(many::respond(&operator, data, urls)).await,
     }
@@ -111,12 +123,9 @@ async fn first_step(operator: &Operator, data: &FormData, refusal: Option<&Probl
             "Or " a href="/app/import" { "import addresses from a file or from changedetection.io" }
             ", or " a href="/app/lists" { "add a supplier’s price list" } "."
         }
+        (shared::shortcuts(operator))
     };
     operator.page(Section::Watchlist, "Add a product", main, refusal).await
-}
-
-async fn preview(operator: &Operator, site: &SiteTable) -> Result<SitePreview, Problem> {
-    operator.send(Method::POST, "/v1/previews/site", site).await
 }
 
 /// Adds the user's choices to a site. A target is in `currency`.
@@ -136,7 +145,7 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
     Ok(WantedSite {
         site: data.apply_to(&json!(wanted.site), &SITE).into(),
         rule: (is_product || conditions != ProductAlert::default()).then_some(rule),
-        ..WantedSite::default()
+        ..wanted
     })
 }
 

@@ -10,7 +10,7 @@ use symphony_protocols::http::Problem;
 use tokio::time::{Instant, timeout_at};
 use url::Url;
 
-use super::{ADDRESSES, SITE, choices, preview, save, summary, with_choices};
+use super::{ADDRESSES, SITE, choices, previewer::Previewer, save, summary, with_choices};
 use crate::{
     api::imports::WantedSite,
     ui::{
@@ -88,7 +88,8 @@ async fn read(operator: &Operator, urls: &[Url]) -> BTreeMap<Url, Result<SitePre
     for url in urls.iter().take(READ_MAX) {
         shops.entry(url.host_str().map(str::to_owned)).or_default().push(url.clone());
     }
-    let read_one = |url: Url| async move { (preview(operator, &WantedSite::for_product(&url).site).await, url) };
+    let previewer = &Previewer::new(operator);
+    let read_one = |url: Url| async move { (previewer.read(&WantedSite::for_product(&url).site).await, url) };
     let shops: Vec<_> = shops.into_values().map(|urls| stream::iter(urls).then(read_one).boxed()).collect();
     let mut responses = stream::iter(shops).flatten_unordered(SHOPS_AT_ONCE);
     let deadline = Instant::now() + READ_TIME_MAX;
