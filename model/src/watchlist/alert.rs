@@ -10,6 +10,7 @@ use super::{
 use crate::{
     alert::{Event, OfferMove, Rule, Scope},
     change::{Change, ChangeKind, ChangedValues},
+    item::Doubt,
     update::Raised,
 };
 
@@ -76,6 +77,12 @@ impl Product {
             events.extend([Event::PriceFell, Event::OutOfStock].into_iter().filter(is_raised));
         }
         events.extend(Event::PER_PRODUCT.into_iter().filter(is_raised));
+
+        // A used piece or a price for members that takes the place of the ordinary offer is no fall.
+        let is_special = cause.values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
+        if is_special && self.summary.offer.is_some() && !self.summary.is_price_doubted {
+            events.retain(|event| !matches!(event, Event::AnyFall | Event::PriceFell | Event::Target));
+        }
 
         // Who has heard that the product is gone hears of its return: as `out_of_stock`, or else whatever the rule asks for.
         let is_told = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);

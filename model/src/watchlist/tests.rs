@@ -160,6 +160,17 @@ impl Tracked {
 }
 
 #[test]
+fn a_used_offer_is_no_fall_but_its_own_fall_is_one() {
+    let mut tracked = Tracked::with(Rule { events: vec![Event::AnyFall], ..Rule::default() });
+    tracked.sees("€90");
+    for (price, events) in [("€60", vec![]), ("€50", vec![Event::AnyFall])] {
+        let doubts = json!({"price": {"reason": "used", "value": money(price)}});
+        tracked.store(vec![item("0", "u", "Rug", &json!({"price": money(price), "stock": 1, "_doubts": doubts}))]);
+        assert_eq!(tracked.check(&tracked.result(None)), events);
+    }
+}
+
+#[test]
 fn a_target_reports_its_crossing_and_each_new_low() {
     let pages = ["€100", "€90", "€89", "€55", "€70", "€60", "€54", "€95", "€88", "!€20", "$10", "€88"];
     assert_eq!(Tracked::with_target("€90").reported(&pages), ["€89", "€55", "€54", "€88"]);

@@ -10,6 +10,10 @@ use symphony_tests::{
     servers::{free_port, rabbitmq, shared::VirtualHost, trial},
     symphony::{Visitor, until},
 };
+use tokio::{
+    io::copy_bidirectional,
+    net::{TcpListener, TcpStream},
+};
 
 use crate::PROGRAM;
 
@@ -87,20 +91,35 @@ async fn a_long_one(broker: &str) {
 
     let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
     let cluster = Cluster::new(PROGRAM, 3, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
+    let second = format!("127.0.0.1:{}", free_port());
+    let scrapers = [cluster.scraper.clone(), format!("http://{second}")];
+    let standby = format!("127.0.0.1:{}", free_port());
+    let managers = [cluster.manager.clone(), format!("http://{standby}")];
+    let any_scraper = in_turns(scrapers.clone()).await;
     let shared = [
+        ("SYMPHONY_WEB__MANAGERS", json!([in_turns(managers.clone()).await]).to_string()),
         ("SYMPHONY_API__PRIVATE_HOSTS", r#"["127.0.0.1"]"#.to_owned()),
-        ("SYMPHONY_MANAGER__SCRAPERS", json!([cluster.scraper]).to_string()),
+        ("SYMPHONY_MANAGER__SCRAPERS", json!([any_scraper]).to_string()),
         ("SYMPHONY_SCRAPER__SITES", "[]".to_owned()),
         ("SYMPHONY_SCRAPER__EVERY", "1h".to_owned()),
     ];
     let _nodes = [1, 2, 3].map(|id| cluster.start_node_by(PROGRAM, id, &shared));
     let _roles = ["manager", "scraper"].map(|role| cluster.start_as(role, role, &[], &shared));
+    let own = [
+        ("SYMPHONY_SCRAPER__LISTEN", second),
+        ("SYMPHONY_SCRAPER__STATE", "second".to_owned()),
+        ("SYMPHONY_MANAGER__LISTEN", standby),
+    ];
+    let variables = [&shared[..], &own].concat();
+    let _more = ["manager", "scraper"].map(|role| cluster.start_as(&format!("{role}-2"), role, &[], &variables));
+
     let visitor = Visitor::new();
     let client = visitor.client();
     let nodes = cluster.urls();
-    until_ready(&visitor, nodes.values().chain([&cluster.manager, &cluster.scraper])).await;
-    let events = format!("{}/v1/previews/site/events", cluster.scraper);
-    until("the orders", async || (client.post(&events).send().await.ok()?.status() == 403).then_some(())).await;
+    until_ready(&visitor, nodes.values().chain(&managers).chain(&scrapers)).await;
+    for events in scrapers.map(|url| format!("{url}/v1/previews/site/events")) {
+        until("the orders", async || (client.post(&events).send().await.ok()?.status() == 403).then_some(())).await;
+    }
 
     let form =
         |path| client.post(format!("{}{path}", nodes[&1])).header("content-type", "application/x-www-form-urlencoded");
@@ -118,7 +137,23 @@ async fn a_long_one(broker: &str) {
     until("the progress", async || page(&nodes[&2], job).await.contains("1 request").then_some(())).await;
     for node in nodes.values() {
         let result = until("the preview", async || Some(page(node, job).await).filter(|it| it.contains("€80"))).await;
-        assert!(!result.contains(&cluster.scraper), "the manager has read it: {result}");
+        assert!(!result.contains(&any_scraper), "the manager has read it: {result}");
     }
     assert_eq!(shop.lock().requests.iter().filter(|request| request.path == "/rug").count(), 1);
+}
+
+/// Returns a URL whose connections go to each server in turn, like the name of a scaled service under Compose.
+async fn in_turns(servers: [String; 2]) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(async move {
+        for server in servers.into_iter().cycle() {
+            let (mut client, _) = listener.accept().await.unwrap();
+            tokio::spawn(async move {
+                copy_bidirectional(&mut client, &mut TcpStream::connect(server.trim_start_matches("http://")).await?)
+                    .await
+            });
+        }
+    });
+    url
 }
