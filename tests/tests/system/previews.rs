@@ -106,7 +106,7 @@ async fn a_long_one(broker: &str) {
     let _nodes = [1, 2, 3].map(|id| cluster.start_node_by(PROGRAM, id, &shared));
     let _roles = ["manager", "scraper"].map(|role| cluster.start_as(role, role, &[], &shared));
     let own = [
-        ("SYMPHONY_SCRAPER__LISTEN", second),
+        ("SYMPHONY_SCRAPER__OPERATIONS", second),
         ("SYMPHONY_SCRAPER__STATE", "second".to_owned()),
         ("SYMPHONY_MANAGER__LISTEN", standby),
     ];
