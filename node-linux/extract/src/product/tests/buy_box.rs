@@ -64,6 +64,9 @@ fn a_notice_or_a_button_that_cannot_be_used_means_sold_out() {
             "PRICE DISABLED",
             "PRICE<button class=add-to-cart>Notify me</button>",
             "PRICE<button>Coming soon</button>",
+            "PRICE<a href=#form>Notify me</a>",
+            "<aside>PRICE<button disabled>Sold out</button>PROSE</aside>TITLE PRICE",
+            "<aside><p id=availability>Currently unavailable</p>PROSE</aside>TITLE PRICE",
             "PRICE<a href=#form>Email me when available</a>",
             "PRICE<input type=submit value='Benachrichtigen'>",
             "PRICE<button>Join the waitlist</button><div><h2>Descaler</h2><p>€5</p>BUY</div>",
@@ -141,7 +144,7 @@ fn a_reward_or_a_conversion_is_not_the_price() {
         "price",
         &declared,
         "30.00 EUR",
-        &["PRICE<p>ca. <b>£26</b></p>BUY", "<p class=price>€30 (approx. £26)</p>BUY"],
+        &["PRICE<p>£26 (approx.)</p>BUY", "PRICE<p>ca. <b>£26</b></p>BUY", "<p class=price>€30 (approx. £26)</p>BUY"],
     );
 }
 
@@ -154,6 +157,8 @@ fn a_price_for_members_gives_way_or_is_named() {
         "30.00 EUR, Declared",
         &[
             "PRICE<p>Club price: €24</p>BUY",
+            "PRICE<p class=member-price>€24</p>BUY",
+            "<p class=price>€24</p><p>Non-members: €30</p>BUY",
             "<p class=price>€24</p><p>Member price: €24</p><p>Regular price: €30</p>BUY",
         ],
     );
@@ -168,6 +173,7 @@ fn a_used_offer_is_named() {
         "30.00 EUR, Used",
         &[
             "PRICE<div><b>Buy used</b>PRICE BUY</div>",
+            "PRICE<div>Buy used: PRICE BUY</div><div>Buy new: <b>€45</b>BUY</div>",
             "PRICE<dl><dt>Zustand<dd>Gebraucht</dl>BUY",
             "<aside>PRICE<p>Used - Like New</p>BUY PROSE</aside>TITLE PRICE",
         ],

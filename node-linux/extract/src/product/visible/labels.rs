@@ -189,9 +189,10 @@ impl<'a> Labels<'a> {
             || (!self.is_label_above && !self.is_label_promise && is_other_subject(self.label))
     }
 
-    /// Returns whether the words before the amount make it an estimate, as in "approx. $33" and "≈ $33".
+    /// Returns whether the words make the amount an estimate, as in "approx. $33" and "≈ $33".
     pub(super) fn announce_estimate(&self) -> bool {
-        self.have(&APPROXIMATE) || [self.label, self.before].iter().any(|it| it.contains(['≈', '~']))
+        let is_remark = APPROXIMATE.occur_in(self.after()) && !self.after().contains(char::is_numeric);
+        is_remark || self.have(&APPROXIMATE) || [self.label, self.before].iter().any(|it| it.contains(['≈', '~']))
     }
 
     /// Returns whether the amount continues words such as "Earn". "Earn 30 points" may precede the price.

@@ -76,6 +76,8 @@ pub(crate) struct Candidate<'a> {
     pub(crate) is_used: bool,
     /// Whether words say the opposite, as "Regular price", "Non-members" and "Buy new" do.
     is_ordinary: bool,
+    /// Whether words such as "Non-members" imply a lower price for others.
+    implies_restricted: bool,
     /// Whether words or names call it approximate.
     is_estimate: bool,
     /// Whether the words against it may be only a badge, or the size of the pack.
@@ -380,9 +382,10 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount, is_price_of_box:
         distance,
         is_denied: has_other_subject || has_condition || has_unit || may_be_extra,
         has_other_subject,
-        is_restricted: has_condition && labels.set_condition(&RESTRICTED),
+        is_restricted: has_condition && (labels.set_condition(&RESTRICTED) || is_called(&RESTRICTED)),
         is_used: has_condition && labels.set_condition(&USED),
         is_ordinary: !is_crossed && (labels.have(&REGULAR) || labels.have(&UNCONDITIONAL)),
+        implies_restricted: !is_crossed && labels.have(&UNCONDITIONAL) && labels.have(&RESTRICTED),
         is_estimate: labels.announce_estimate() || is_called(&APPROXIMATE),
         is_suspected: has_weak_denial && !has_other_subject && !has_condition,
         lacks_tax: labels.add_gross(),

@@ -75,12 +75,19 @@ pub(super) fn buys(outline: &Outline<'_>, part: &Part<'_>) -> bool {
 pub(super) fn defers(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     let text = caption(outline, part);
     let names_stock = || part.pieces.len() == 1 && AVAILABLE.occur_in(&fold(&text));
+    let opens_form = || part.element.attribute("href").is_some_and(|it| it.starts_with('#'));
     let says_later = if is_button(part) {
         NOTIFY.occur_in(&text) || NOT_YET.occur_in(&text)
     } else {
-        NOTIFY.occur_in(&text) && names_stock()
+        NOTIFY.occur_in(&text) && (names_stock() || opens_form())
     };
     says_later && !OTHER_ACTION.occur_in(&text) && !words(&text).any(|word| PRICE.has(&word))
+}
+
+/// Returns whether a part is a button like "Sold out" or "Notify me".
+pub(super) fn declines(outline: &Outline<'_>, part: &Part<'_>) -> bool {
+    is_button(part)
+        && (defers(outline, part) || Stock::from_statement(&caption(outline, part)) == Some(Stock::OutOfStock))
 }
 
 /// Returns whether a part is a button like "Select a size", which buys after that choice.

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::{
     NEAR, Page,
-    buttons::{asks_for_choice, defers, has_other_action, is_loading, works},
+    buttons::{asks_for_choice, declines, defers, has_other_action, is_loading, works},
 };
 use crate::{
     html::Attributes as _,
@@ -33,7 +33,7 @@ const CARD_PIECES_MAX: usize = 15;
 /// The least similarity with which the title of a box repeats the heading, as "Buy Steel kettle" does.
 const SAME_TITLE_MIN: f64 = 0.7;
 
-/// Most buttons like "Select a size" that are examined.
+/// Most buttons like "Select a size" or "Sold out" that are examined.
 const PROMPTS_MAX: usize = 5;
 
 /// The offer of the page's product.
@@ -107,13 +107,24 @@ impl<'a> Page<'a> {
         let buttons = buttons.iter().filter_map(|it| outline.parts.get(*it)).filter(is_innermost);
         let buttons = buttons.filter(|it| !has_other_action(outline, it) && !defers(outline, it));
         let tied = buttons.chain(prompts.take(PROMPTS_MAX)).filter_map(|button| Some((self.tie(button)?, button)));
-        let (_, button) = tied.min_by_key(|(tie, button)| (*tie, self.layout.is_linked(button.index)))?;
+        let best = tied.min_by_key(|(tie, button)| (*tie, self.layout.is_linked(button.index)));
+        let button = best.map(|(_, button)| button).or_else(|| self.distant_refusal())?;
 
         let piece = button.pieces.start;
         let holder = self.holder(button);
         let start = self.heading()?.pieces.end.min(piece);
         let pieces = holder.map_or(start..piece + TAIL, |it| it.pieces.start..it.pieces.end.min(piece + TAIL));
         Some(BuyBox { button: piece, state: self.state(button), pieces, is_apart: holder.is_some() })
+    }
+
+    /// Finds a button like "Sold out" in a box far from the heading. Near the heading, its words count by themselves.
+    fn distant_refusal(&self) -> Option<&Part<'a>> {
+        let start = self.heading()?.pieces.end;
+        let is_distant = |piece: usize| self.distance(piece) > NEAR && piece.abs_diff(start) <= REACH;
+        let distant =
+            self.outline.parts.iter().filter(|it| !self.layout.is_foreign(it.index) && is_distant(it.pieces.start));
+        let mut buttons = distant.filter(|it| declines(&self.outline, it) && !self.is_in_tile(it)).take(PROMPTS_MAX);
+        buttons.find(|it| self.holder(it).is_some() && self.tie(it).is_some())
     }
 
     /// Returns the smallest element with a button and an amount, unless it also has the heading.
@@ -176,7 +187,9 @@ impl<'a> Page<'a> {
     }
 
     fn state(&self, button: &Part<'_>) -> ButtonState {
-        if works(&self.outline, button) {
+        if declines(&self.outline, button) {
+            ButtonState::Disabled
+        } else if works(&self.outline, button) {
             ButtonState::Works
         } else if self.awaits_choice(button) {
             ButtonState::AwaitsChoice

@@ -34,14 +34,14 @@ impl Page<'_> {
     /// Returns whether the page sells a used piece at this price. A copy of the price at the heading does not say so.
     pub(crate) fn sells_used_at(&self, money: &StatedPrice) -> bool {
         let has_price = |it: &&VisibleAmount| is_same(&it.price.money, money);
-        let Some(offer) = &self.buy_box else {
-            // A box with the title "Buy used" counts as foreign.
-            return self
-                .amounts
-                .iter()
-                .filter(has_price)
-                .any(|it| (it.piece.saturating_sub(BESIDE)..=it.piece).any(|it| self.says_used(it)));
-        };
+        // A box with the title "Buy used" counts as foreign.
+        let is_labelled =
+            |it: &VisibleAmount| (it.piece.saturating_sub(BESIDE)..=it.piece).any(|it| self.says_used(it));
+        let is_used_elsewhere = || self.amounts.iter().filter(has_price).any(is_labelled);
+        let Some(offer) = &self.buy_box else { return is_used_elsewhere() };
+        if !self.own_amounts(offer.pieces.clone()).any(|it| has_price(&it)) && is_used_elsewhere() {
+            return true;
+        }
 
         let start = self.heading().map_or(0, |it| it.pieces.end);
         let is_about_price = |piece: &usize| {

@@ -112,6 +112,7 @@ impl Page<'_> {
         let is_near = |piece: &usize| {
             self.distance(*piece) <= NEAR
                 || self.is_in_separate_box(*piece)
+                || self.replaces_box(*piece)
                 || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE)
         };
         let found = self.own.iter().copied().filter(is_near).filter_map(|piece| self.statement_at(piece));
@@ -160,6 +161,13 @@ impl Page<'_> {
         score.add("another subject", -8.0, has_other_subject(text, stock));
         score.add("another product", -8.0, self.outline.around(piece).take(6).any(|it| self.is_other_card(it)));
         score
+    }
+
+    /// Returns whether a piece is in the page's one field for the stock, in a column before the heading that has no button.
+    fn replaces_box(&self, piece: usize) -> bool {
+        let is_before = self.heading().is_some_and(|it| (piece..piece + 2 * NEAR).contains(&it.pieces.start));
+        let is_field = |it: &Part<'_>| it.element.attr("id").is_some_and(|id| STOCK_LABEL.strip(id) == Some(""));
+        self.buy_box.is_none() && is_before && self.outline.around(piece).take(3).any(is_field)
     }
 
     /// Returns whether a piece stands at a further buy button, between the buy box and the heading.

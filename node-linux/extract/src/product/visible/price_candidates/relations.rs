@@ -12,6 +12,7 @@ const CONDITIONS_MAX: usize = 10;
 pub(super) fn apply<'a>(page: &'a Page<'_>, candidates: &mut [Candidate<'a>]) {
     demote_unselected(page, candidates);
     demote_conversions(candidates);
+    imply_condition(candidates);
     copy_conditions(page, candidates);
     promote_price_of_box(page, candidates);
 }
@@ -51,6 +52,16 @@ fn demote_conversions(candidates: &mut [Candidate<'_>]) {
     let are_conversions: Vec<_> = candidates.iter().map(|it| original(candidates, it).is_some()).collect();
     for (candidate, _) in candidates.iter_mut().zip(are_conversions).filter(|(_, is_conversion)| *is_conversion) {
         candidate.deny("a conversion");
+    }
+}
+
+/// "€24" beside "Non-members: €30" is for members.
+fn imply_condition(candidates: &mut [Candidate<'_>]) {
+    let Some(ordinary) = candidates.iter().find(|it| it.implies_restricted && it.may_be_price()) else { return };
+    let lower = candidates.iter().position(|it| it.may_be_price() && it.is_beside(ordinary) && is_dearer(ordinary, it));
+    if let Some(lower) = lower.and_then(|position| candidates.get_mut(position)) {
+        lower.deny("below the price for everybody");
+        lower.is_restricted = true;
     }
 }
 

@@ -80,8 +80,7 @@ async fn read(previewer: &Previewer, data: &FormData, url: &Url) -> Result<Readi
     let product = previewer.read(&site).await?;
     if product.is_blocked {
         return Err(Problem::unprocessable(format!(
-            "the shop refuses robots, and Symphony evades no such protection. {}. Try later, or track the product at \
-             another shop",
+            "the shop refuses robots, and Symphony evades no such protection. {}",
             value::capitalized(product.failure.unwrap_or_default().trim_end_matches('.'))
         )));
     }
