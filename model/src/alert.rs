@@ -6,8 +6,9 @@ mod http_target;
 mod index;
 pub mod new_low;
 mod offer_move;
+pub mod told;
 
-use std::time::Duration;
+use std::{borrow::Cow, collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -93,12 +94,15 @@ pub struct Channel {
     /// The notification service that gets the alerts instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<Destination>,
-    /// Without a name of a rule: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
+    /// For people: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest_s: Option<u64>,
     /// [`Rule::cheaper_than`], which the alerts name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rival: Option<String>,
+    /// The names of the other rules whose alerts are in the same mail. See [`Channel::merge`].
+    #[serde(skip)]
+    pub other_rules: BTreeSet<String>,
 }
 
 /// Why a rule reports a change.
@@ -182,6 +186,24 @@ impl Channel {
     pub fn webhook_url(&self) -> Option<&str> {
         self.webhook.as_ref()?.webhook_url()
     }
+
+    /// Returns the part of a [split](Channel::split) channel by which alerts are bundled. People get the alerts of all rules
+    /// with the same recipients and `digest` in one mail. A webhook keeps its request for each rule.
+    #[must_use]
+    pub fn bundled_by(&self) -> Self {
+        match self.webhook {
+            Some(_) => self.clone(),
+            None => Self { rule: String::new(), rival: None, ..self.clone() },
+        }
+    }
+
+    /// Adds the rule of another alert in the same bundle.
+    pub fn merge(&mut self, other: Self) {
+        self.rival = self.rival.take().or(other.rival);
+        if other.rule != self.rule {
+            self.other_rules.insert(other.rule);
+        }
+    }
 }
 
 impl Limit {
@@ -248,7 +270,24 @@ impl Rule {
 
     /// Returns whether an event is decided after each check of a tracked product, and not for each change.
     pub(crate) fn decides_per_product(&self, event: Event) -> bool {
-        self.scope == Scope::Product && Event::PER_PRODUCT.contains(&event)
+        let is_fall_for_people = event == Event::PriceFell && self.is_for_people();
+        self.scope == Scope::Product && (Event::PER_PRODUCT.contains(&event) || is_fall_for_people)
+    }
+
+    /// Returns whether its alerts are mails or messages. See [`Rule::by_audience`].
+    pub(crate) fn is_for_people(&self) -> bool {
+        self.channel.webhook.is_none()
+    }
+
+    /// Returns the rule, or two if it has both a webhook and notification services. People are told less than programs.
+    pub(crate) fn by_audience(&self) -> impl Iterator<Item = Cow<'_, Self>> {
+        let is_mixed = self.channel.webhook.is_some() && !self.channel.notify.is_empty();
+        let parts = is_mixed.then(|| {
+            let for_webhook = Channel { notify: Vec::new(), ..self.channel.clone() };
+            let for_people = Channel { webhook: None, ..self.channel.clone() };
+            Vec::from([for_webhook, for_people].map(|channel| Cow::Owned(Self { channel, ..self.clone() })))
+        });
+        (!is_mixed).then_some(Cow::Borrowed(self)).into_iter().chain(parts.into_iter().flatten())
     }
 
     /// Returns whether a tracked product owns the rule.
@@ -256,13 +295,14 @@ impl Rule {
         self.scope != Scope::Items
     }
 
-    /// Returns the channel of its alerts. That of a product has no name, like that of a watch, so all products with the
-    /// same recipients share their mails. A webhook keeps its request for each rule.
+    /// Returns the channel of its alerts. For people, that of a product has no name, like that of a watch.
     pub fn alert_channel(&self) -> Channel {
         let mut channel = Channel { rival: self.cheaper_than.clone(), ..self.channel.clone() };
-        if self.is_product_alert() && channel.webhook.is_none() {
-            channel.rule.clear();
+        if self.is_for_people() {
             channel.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
+            if self.is_product_alert() {
+                channel.rule.clear();
+            }
         }
         channel
     }

@@ -281,6 +281,17 @@ pub struct ChangeSummary {
     pub first: Vec<Change>,
 }
 
+impl FromIterator<Change> for ChangeSummary {
+    fn from_iter<I: IntoIterator<Item = Change>>(changes: I) -> Self {
+        let mut summary = Self::default();
+        for change in changes {
+            *summary.counts.entry(change.kind).or_default() += 1;
+            summary.first.push(change);
+        }
+        summary
+    }
+}
+
 impl ChangeSummary {
     /// Returns the number of all changes.
     pub fn total(&self) -> u64 {

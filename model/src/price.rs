@@ -7,6 +7,9 @@ use crate::{item::Money, text::with_separators};
 /// Follows an amount in the currency `XXX`.
 pub const UNKNOWN_CURRENCY: &str = " (currency unknown)";
 
+/// What [`typed_percentage`] expects.
+pub const PERCENTAGE: &str = "a percentage from 0 to 100, such as 10";
+
 /// Currencies that are shown by their sign.
 const SIGNS: [(&str, &str); 4] = [("EUR", "€"), ("GBP", "£"), ("USD", "$"), ("JPY", "¥")];
 
@@ -114,6 +117,13 @@ impl FromStr for Money {
             None => Err(format!("{text:?} needs the code of its currency, such as \"{amount} EUR\"")),
         }
     }
+}
+
+/// Reads a percentage that a user has typed, such as `10`, `2,5` or `10 %`. The error says what to write.
+pub fn typed_percentage(text: &str) -> Result<f64, String> {
+    let percent = text.trim().trim_end_matches('%').trim_end().replace(',', ".").parse::<f64>().ok();
+    let percent = percent.filter(|percent| (0.0..=100.0).contains(percent));
+    percent.map(f64::abs).ok_or_else(|| format!("expected {PERCENTAGE}, found {text:?}"))
 }
 
 /// Reads an amount that a user has typed, with a decimal point or comma. The error says what to write.

@@ -17,6 +17,9 @@ use crate::{
     text,
 };
 
+/// Puts a reached target before the largest fall, whose rank is −20,001.
+const TARGET_RANK: i64 = -100_000;
+
 /// Some items, and what has happened to them. The store reads the inputs, and writes the results.
 pub struct Update<'a> {
     /// The items by their ids.
@@ -66,7 +69,7 @@ pub struct Raised {
     pub channel: Channel,
     /// See [`Rule::digest`].
     pub digest: Duration,
-    /// See [`Change::rank`].
+    /// Decides which alerts a long mail lists. See [`Change::rank`].
     pub rank: i64,
     /// Why it is raised.
     pub events: Vec<Event>,
@@ -89,11 +92,15 @@ impl Raised {
         Self {
             change_id: change.id,
             channel: rule.alert_channel(),
-            rank: change.rank(),
+            rank: if events.contains(&Event::Target) {
+                change.rank().saturating_add(TARGET_RANK)
+            } else {
+                change.rank()
+            },
             digest: rule.digest,
             events,
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
-            product: (rule.is_product_alert() && rule.channel.webhook.is_none()).then(|| change.site.clone()),
+            product: (rule.is_product_alert() && rule.is_for_people()).then(|| change.site.clone()),
             variant_of: follows_variant.then(|| change.site.clone()),
             target: rule.target.clone(),
             offer_change: None,
@@ -107,10 +114,7 @@ impl<'a> Update<'a> {
         let mut by_item: HashMap<_, Vec<_>> = HashMap::new();
         let states: BTreeMap<_, _> = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
         for watch in watches {
-            // A watch that waits with the alert of its product becomes one alert with it.
-            let site = states.get(&watch.item_id).map(|state| &state.item.site);
-            let scope = site.and_then(|site| rules.product_alert(site)).map_or(Scope::Items, |_| Scope::Variants);
-            by_item.entry(watch.item_id.clone()).or_default().push(Rule { scope, ..Rule::from(watch) });
+            by_item.entry(watch.item_id.clone()).or_default().push(Rule::from(watch));
         }
         Self {
             states,
@@ -266,10 +270,15 @@ impl<'a> Update<'a> {
             let reported = change.values.reading_changed.then(|| reading::without_recognised(&change));
             let examined = LazyCell::new(|| Examined::new(reported.as_ref().unwrap_or(&change)));
             let text = LazyCell::new(|| text::searchable(item));
-            for rule in self.rules.candidates(item, || &text).chain(watches) {
+            for rule in self.rules.candidates(item, || &text).chain(watches).flat_map(Rule::by_audience) {
                 let events: Vec<_> = rule.events(&examined).filter(|event| !rule.decides_per_product(*event)).collect();
                 if !events.is_empty() && rule.chooses(item, &text) {
-                    self.alerts.push(Raised::new(rule, &change, events));
+                    let mut alert = Raised::new(&rule, &change, events);
+                    // An alert that waits with that of its product becomes one alert with it.
+                    if rule.is_for_people() && self.rules.product_alert(&change.site).is_some() {
+                        alert.product = Some(change.site.clone());
+                    }
+                    self.alerts.push(alert);
                 }
             }
         }

@@ -6,7 +6,8 @@
 //! - `strangers`: other products that an earlier release has stored in its place.
 //! - `renumbering`: finds a chosen variant under a new SKU. `variant_label`: names one before it has an id.
 //! - `facts`: the inputs of a check. `check_log`: which changes each check has brought. `failing`: failed checks.
-//! - `offer`: which variant counts. `history`: the prices that the product has had.
+//! - `offer`: which variant counts. `step`: one price of the product. `exclusion`: the prices that do not count.
+//! - `recent`: the usual price. `verdict`: whether a price is good. `history`: the prices that the product has had.
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
 //! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
 //! - `check`: the steps of a check. `outage`: which failures are worth a notice.
@@ -16,6 +17,7 @@
 mod alert;
 mod check;
 mod check_log;
+mod exclusion;
 mod facts;
 mod failing;
 mod history;
@@ -25,33 +27,40 @@ mod offer;
 mod outage;
 mod problem;
 mod product;
+mod recent;
 mod recognition;
 mod renumbering;
 mod replay;
 mod selection;
 mod site;
+mod step;
 mod strangers;
 mod target;
 #[cfg(test)]
 mod tests;
 mod tracked;
 mod variant_label;
+mod verdict;
 mod view;
 
 pub use self::{
+    exclusion::IgnoredPrice,
     facts::{Check, StoredFacts},
-    history::{History, PriceRange, PriceStep, StepKind},
+    history::History,
     identity::Identity,
     offer::{ProductOffer, named_by},
     outage::HealthNotice,
     problem::ProductProblem,
     product::{ExpectedProduct, Product, ProductSummary},
+    recent::PriceRange,
     selection::{Show, WatchlistFilter, best_offers, sort},
     site::TrackedSite,
+    step::{PriceStep, StepKind},
     strangers::strangers,
     target::{parse_target, target_text},
     tracked::TrackedProduct,
     variant_label::variant_label,
+    verdict::{Rating, Verdict},
     view::{OtherOffer, ProductAlert, ProductRow, ProductView},
 };
 pub use crate::health::Health;

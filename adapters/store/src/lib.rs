@@ -81,6 +81,7 @@ mod sites {
 mod alerts {
     pub(crate) mod bundle;
     pub(crate) mod raised;
+    mod told;
     pub(crate) mod watches;
 }
 

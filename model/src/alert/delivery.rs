@@ -59,9 +59,6 @@ pub struct Notice {
 impl Channel {
     /// Returns a channel for the mail or the webhook, and one for each destination. `usual` are those that get this kind
     /// of message.
-    ///
-    /// The channel of a destination has no name of a rule. So the alerts of all rules with the same `digest` share their
-    /// messages there, also if each product has a rule of its own.
     pub fn split<'a>(&self, usual: impl Iterator<Item = &'a UsualChannel>, digest: Duration) -> Vec<Self> {
         let has_address = !self.to.is_empty() || self.webhook.is_some();
         let usual: Vec<_> = usual.filter(|_| !has_address && self.notify.is_empty()).collect();

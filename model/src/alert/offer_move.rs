@@ -33,6 +33,8 @@ pub(crate) struct PriceMove {
     fall: Option<i64>,
     /// In hundredths of a percent, rounded down.
     rise: Option<i64>,
+    /// See [`PriceMove::told_once`].
+    is_told_once: bool,
 }
 
 impl OfferMove {
@@ -50,13 +52,12 @@ impl OfferMove {
     /// Returns whether an event has happened that the rule asks for.
     pub(crate) fn raises(&self, event: Event, rule: &Rule) -> bool {
         let prices = &self.prices;
-        let reaches = |size: Option<i64>, least| size.zip(least).is_some_and(|(size, least)| size >= least);
         let is_wanted = rule.events.contains(&event);
         match event {
             Event::PriceBelow => rule.price_below.as_ref().is_some_and(|limit| prices.crosses(limit)),
             Event::Target => rule.target.as_ref().is_some_and(|target| prices.meets(target)),
-            Event::PriceFell => reaches(prices.fall, rule.price_fell),
-            Event::PriceRose => reaches(prices.rise, rule.price_rose),
+            Event::PriceFell => rule.price_fell.is_some_and(|least| prices.has_fallen_by(least)),
+            Event::PriceRose => prices.rise.zip(rule.price_rose).is_some_and(|(rise, least)| rise >= least),
             Event::AnyFall => is_wanted && prices.is_new_fall(),
             Event::BackInStock => is_wanted && self.is_back_in_stock(),
             Event::OutOfStock => is_wanted && self.has_sold_out(),
@@ -92,12 +93,18 @@ impl PriceMove {
             seen_by_target: usize::MAX,
             fall: size(Ordering::Less).map(i64::saturating_neg),
             rise: size(Ordering::Greater),
+            is_told_once: false,
         }
     }
 
     /// Takes all earlier amounts, the latest first, so that a price which only repeats an alert raises none.
     pub(crate) fn with_history(self, earlier: Vec<i64>, seen_by_target: usize) -> Self {
         Self { earlier, seen_by_target, ..self }
+    }
+
+    /// Leaves out the falls that a person would not want to hear of again. A webhook has released events, and gets them.
+    pub(crate) fn told_once(self) -> Self {
+        Self { is_told_once: true, ..self }
     }
 
     fn crosses(&self, limit: &Limit) -> bool {
@@ -107,10 +114,21 @@ impl PriceMove {
 
     fn meets(&self, target: &Limit) -> bool {
         let seen = self.earlier.get(..self.seen_by_target).unwrap_or(&self.earlier);
-        self.amount_for(target).is_some_and(|amount| new_low::meets_target(amount, target.micros, seen))
+        let meets = if self.is_told_once { new_low::is_untold_target } else { new_low::meets_target };
+        self.amount_for(target).is_some_and(|amount| meets(amount, target.micros, seen))
+    }
+
+    fn has_fallen_by(&self, least: i64) -> bool {
+        match &self.price {
+            Some(price) if self.is_told_once => new_low::is_untold_fall(price.micros, least, &self.earlier),
+            _ => self.fall.is_some_and(|fall| fall >= least),
+        }
     }
 
     fn is_new_fall(&self) -> bool {
+        if self.is_told_once {
+            return self.has_fallen_by(0);
+        }
         self.fall.is_some()
             && self.price.as_ref().is_some_and(|price| new_low::is_new_fall(price.micros, &self.earlier))
     }

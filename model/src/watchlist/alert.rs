@@ -3,14 +3,16 @@
 use super::{
     check_log::{Effect, LoggedCheck, split_after},
     facts::Check,
+    history::EarlierPrices,
     identity::is_same_title,
     offer::ProductOffer,
     product::Product,
+    step::PriceStep,
 };
 use crate::{
-    alert::{Event, OfferMove, Rule, Scope},
+    alert::{Event, OfferMove, PriceMove, Rule, Scope},
     change::{Change, ChangeKind, ChangedValues},
-    item::Doubt,
+    item::{Doubt, Money},
     update::Raised,
 };
 
@@ -30,13 +32,13 @@ impl Product {
         alerts.retain(|alert| !alert.events.is_empty());
     }
 
-    /// Moves the history on to the offer after a check, and returns the alert about that step.
+    /// Moves the history on to the offer after a check, and returns the alerts about that step.
     pub(super) fn advance(
         &mut self,
         offer: Option<&ProductOffer>,
         mut logged: LoggedCheck,
         check: &Check<'_>,
-    ) -> Option<Raised> {
+    ) -> Vec<Raised> {
         let (so_far, _) = split_after(check.changes, logged.last_change_id);
         let (earlier, own) = split_after(so_far, self.log().end());
         // An earlier check may have stored the offer without trusting it.
@@ -45,13 +47,19 @@ impl Product {
             logged.effect = Effect::Corrects;
         }
 
-        let alert = cause.filter(|_| logged.effect == Effect::Adds).and_then(|cause| self.alert(offer, cause, check));
+        let mut alerts = Vec::new();
+        if let Some(cause) = cause.filter(|_| logged.effect == Effect::Adds) {
+            let usual = Rule::default();
+            for rule in check.rule.unwrap_or(&usual).by_audience() {
+                alerts.extend(self.alert(&rule, offer, cause, check));
+            }
+        }
         let is_other_item = offer.zip(self.summary.offer.as_ref()).is_some_and(|(new, old)| new.item_id != old.item_id);
         if is_other_item && self.summary.variant.is_none() {
             self.log().mixes_variants = true;
         }
         self.record(offer, logged);
-        alert
+        alerts
     }
 
     /// Returns the latest of some changes that explains the next offer. That may be a change of the last offer: the price
@@ -62,21 +70,27 @@ impl Product {
     }
 
     /// Returns the alert about an offer that is not in the history yet. Without an offer, the product is gone.
-    fn alert(&self, offer: Option<&ProductOffer>, cause: &Change, check: &Check<'_>) -> Option<Raised> {
+    fn alert(&self, rule: &Rule, offer: Option<&ProductOffer>, cause: &Change, check: &Check<'_>) -> Option<Raised> {
         let Some(offer) = offer else {
             let has_left = cause.kind == ChangeKind::Gone && !cause.values.retired && !self.history.is_gone();
-            return has_left.then(|| raise(check.rule, cause, vec![Event::Gone]));
+            return has_left.then(|| raise(rule, cause, vec![Event::Gone]));
         };
 
-        let moved = self.move_to(offer, cause);
-        let rule = check.rule.filter(|rule| rule.scope == Scope::Product);
-        let is_raised = |event: &Event| rule.is_some_and(|rule| moved.raises(*event, rule));
-        let mut events = Vec::new();
-        if cause.kind == ChangeKind::New && self.summary.variant.is_some() {
-            // The item of a renumbered variant has no earlier state to compare with.
-            events.extend([Event::PriceFell, Event::OutOfStock].into_iter().filter(is_raised));
+        let step = PriceStep::new(Some(offer), cause.at_ms);
+        let is_for_people = rule.is_for_people();
+        let earlier = if is_for_people { self.history.counted_before(&step) } else { self.history.all_before(&step) };
+        let mut moved = self.move_to(offer, &earlier, cause);
+        if is_for_people {
+            moved.prices =
+                if self.history.would_ignore(&step) { PriceMove::default() } else { moved.prices.told_once() };
         }
-        events.extend(Event::PER_PRODUCT.into_iter().filter(is_raised));
+
+        // The item of a renumbered variant has no earlier state to compare with, so its change has raised nothing.
+        let is_renumbered = cause.kind == ChangeKind::New && self.summary.variant.is_some();
+        let is_decided_here = |event: &Event| is_renumbered || rule.decides_per_product(*event);
+        let is_raised = |event: &Event| rule.scope == Scope::Product && moved.raises(*event, rule);
+        let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(Event::PER_PRODUCT);
+        let mut events: Vec<_> = candidates.filter(is_decided_here).filter(is_raised).collect();
 
         // A used piece or a price for members that takes the place of the ordinary offer is no fall.
         let is_special = cause.values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
@@ -93,12 +107,16 @@ impl Product {
             return None;
         }
 
-        let offer_change = self.offer_change(offer, &moved, cause, check);
-        let alert = raise(check.rule, offer_change.as_ref().unwrap_or(cause), events);
+        let mut offer_change = offer_change(offer, &moved, earlier.old_price(), cause, check);
+        if let Some(change) = offer_change.as_mut().filter(|_| is_for_people) {
+            // This time tells whether another site has reported the same event.
+            change.values.old_at_ms = cause.values.old_at_ms;
+        }
+        let alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
         Some(Raised { offer_change: offer_change.map(Box::new), ..alert })
     }
 
-    fn move_to(&self, offer: &ProductOffer, cause: &Change) -> OfferMove {
+    fn move_to(&self, offer: &ProductOffer, earlier: &EarlierPrices<'_>, cause: &Change) -> OfferMove {
         let before = self.summary.offer.as_ref();
         let kind = match before {
             None => ChangeKind::New,
@@ -108,7 +126,7 @@ impl Product {
 
         // A price counts only while the product can be bought.
         let price = offer.price.as_ref().filter(|_| !offer.is_sold_out);
-        let prices = price.map(|price| self.history.move_to(price)).unwrap_or_default();
+        let prices = price.map(|price| earlier.move_to(price)).unwrap_or_default();
 
         let own = (cause.item_id == offer.item_id).then_some(&cause.values);
         let stock = offer.stock.or_else(|| own?.implied_stock());
@@ -118,52 +136,47 @@ impl Product {
             before.and_then(|before| before.stock.or(remembered.filter(|_| before.item_id == offer.item_id)));
         OfferMove { kind, is_resumed: cause.values.retired, prices, old_stock, stock }
     }
+}
 
-    /// Returns the change from the last offer to this one, if the change of the item tells something else. That is so if
-    /// another variant has become the cheapest, or the product was removed or sold out in between.
-    fn offer_change(
-        &self,
-        offer: &ProductOffer,
-        moved: &OfferMove,
-        cause: &Change,
-        check: &Check<'_>,
-    ) -> Option<Change> {
-        let OfferMove { kind, old_stock, stock, .. } = *moved;
-        let offered = offer.price.as_ref().and_then(|price| self.history.last_offered(&price.currency));
-        let old_price = offered.or(self.history.price()).cloned();
+/// Returns the change from the last offer to this one, if the change of the item tells something else. That is so if
+/// another variant has become the cheapest, or the product was removed or sold out in between.
+fn offer_change(
+    offer: &ProductOffer,
+    moved: &OfferMove,
+    old_price: Option<&Money>,
+    cause: &Change,
+    check: &Check<'_>,
+) -> Option<Change> {
+    let OfferMove { kind, old_stock, stock, .. } = *moved;
+    let old_price = old_price.cloned();
 
-        let told = &cause.values;
-        let is_own = cause.item_id == offer.item_id;
-        if is_own
-            && cause.kind == kind
-            && told.old_price == old_price
-            && told.old_stock == old_stock
-            && told.stock == stock
-        {
-            return None;
-        }
-
-        let other_variant = check.item(&offer.item_id).filter(|_| !is_own);
-        let ChangedValues { title, url, doubts, .. } =
-            other_variant.map_or_else(|| told.clone(), |item| ChangedValues::between(None, item));
-        let values = ChangedValues {
-            title,
-            url,
-            doubts,
-            price: offer.price.clone(),
-            old_price,
-            stock,
-            old_stock,
-            reading_changed: told.reading_changed,
-            ..ChangedValues::default()
-        };
-        Some(Change { kind, item_id: offer.item_id.clone(), values, ..cause.clone() })
+    let told = &cause.values;
+    let is_own = cause.item_id == offer.item_id;
+    if is_own && cause.kind == kind && told.old_price == old_price && told.old_stock == old_stock && told.stock == stock
+    {
+        return None;
     }
+
+    let other_variant = check.item(&offer.item_id).filter(|_| !is_own);
+    let ChangedValues { title, url, doubts, .. } =
+        other_variant.map_or_else(|| told.clone(), |item| ChangedValues::between(None, item));
+    let values = ChangedValues {
+        title,
+        url,
+        doubts,
+        price: offer.price.clone(),
+        old_price,
+        stock,
+        old_stock,
+        reading_changed: told.reading_changed,
+        ..ChangedValues::default()
+    };
+    Some(Change { kind, item_id: offer.item_id.clone(), values, ..cause.clone() })
 }
 
 /// Returns an alert for the product's recipients. A webhook for each variant gets no event that its rule has not asked for.
-fn raise(rule: Option<&Rule>, change: &Change, events: Vec<Event>) -> Raised {
+fn raise(rule: &Rule, change: &Change, events: Vec<Event>) -> Raised {
     let usual = Rule { scope: Scope::Product, ..Rule::default() };
-    let rule = rule.filter(|rule| rule.scope == Scope::Product || rule.channel.webhook.is_none());
-    Raised::new(rule.unwrap_or(&usual), change, events)
+    let has_recipients = rule.scope == Scope::Product || (rule.scope == Scope::Variants && rule.is_for_people());
+    Raised::new(if has_recipients { rule } else { &usual }, change, events)
 }

@@ -62,15 +62,25 @@ impl Product {
         alerts
     }
 
-    fn succeed(&mut self, offer: ProductOffer, effect: Effect, check: &Check<'_>) -> Option<Raised> {
-        let alert = self.conclude(Some(&offer), effect, check);
+    fn succeed(&mut self, offer: ProductOffer, effect: Effect, check: &Check<'_>) -> Vec<Raised> {
+        let alerts = self.conclude(Some(&offer), effect, check);
+        self.note_seen_time(check);
         self.summary.failing = None;
         self.summarize(offer, check.items);
         self.retry_picture(check);
-        alert
+        alerts
     }
 
-    fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Option<Raised> {
+    /// Moves the recent prices on to a good check.
+    fn note_seen_time(&mut self, check: &Check<'_>) {
+        let last_good_at_ms = self.summary.last_good_at_ms(check.previous_at_ms);
+        if let Some((last_at_ms, every_ms)) = last_good_at_ms.zip(self.summary.every_ms) {
+            self.history.note_check(last_at_ms, check.started_at_ms, every_ms);
+        }
+        self.summary.recent = self.history.recent(check.started_at_ms);
+    }
+
+    fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Vec<Raised> {
         let failing = match self.summary.failing.take() {
             Some(failing) => failing.followed_by(failure),
             None => Failing::new(failure, check.previous_at_ms),
@@ -87,11 +97,11 @@ impl Product {
             let logged = self.log_entry(Effect::Nothing, check);
             self.record(None, logged);
         }
-        None
+        Vec::new()
     }
 
-    /// Ends the history with what a check has found, and returns the alert. Without an offer, the product is gone.
-    fn conclude(&mut self, offer: Option<&ProductOffer>, effect: Effect, check: &Check<'_>) -> Option<Raised> {
+    /// Ends the history with what a check has found, and returns the alerts. Without an offer, the product is gone.
+    fn conclude(&mut self, offer: Option<&ProductOffer>, effect: Effect, check: &Check<'_>) -> Vec<Raised> {
         let logged = self.log_entry(effect, check);
         self.baseline.last_change_id = logged.last_change_id;
         self.advance(offer, logged, check)

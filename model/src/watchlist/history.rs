@@ -1,19 +1,18 @@
 //! The prices of a tracked product over time, whichever variant or address has had them.
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
     check_log::{Effect, LoggedCheck},
+    exclusion::{self, IgnoredPrice},
     offer::ProductOffer,
+    recent::{Gap, PriceRange, RecentPrices},
+    step::{PriceStep, StepKind},
 };
 use crate::{alert::PriceMove, item::Money};
 
 /// Most steps that are kept. The oldest go first, but the lowest price stays.
 const STEPS_MAX: usize = 1000;
-
-/// The time for which the usual price is told.
-const RECENT_MS: i64 = 90 * 24 * 3_600_000;
 
 /// The steps of a product's price. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,61 +24,23 @@ pub struct History {
     pub(super) before_target: usize,
     /// For the latest steps, the id of the last change that each rests on. The steps of release 0.2.2 have none.
     change_ids: Vec<i64>,
+    /// The prices that do not count.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ignored: Vec<IgnoredPrice>,
+    /// The recent times in which the product was not read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    gaps: Vec<Gap>,
 }
 
-/// From this time on, the product had this price.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PriceStep {
-    /// When the price was found.
-    pub at_ms: i64,
-    /// Null while the product is gone, or shows no price.
-    pub price: Option<Money>,
-    /// Whether the product could be bought.
-    pub kind: StepKind,
-}
-
-/// Whether a product could be bought.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum StepKind {
-    /// The product could be bought.
-    Offered,
-    /// The product was sold out.
-    SoldOut,
-    /// The shop did not list the product.
-    Gone,
-}
-
-/// The prices at which a product could be bought in the last 90 days.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct PriceRange {
-    /// The lowest.
-    pub lowest: Money,
-    /// The median over time.
-    pub usual: Money,
-    /// The highest.
-    pub highest: Money,
-}
-
-impl PriceStep {
-    /// Returns the step of an offer. Without one, the product is gone.
-    fn new(offer: Option<&ProductOffer>, at_ms: i64) -> Self {
-        let kind = match offer {
-            Some(offer) if offer.is_sold_out => StepKind::SoldOut,
-            Some(_) => StepKind::Offered,
-            None => StepKind::Gone,
-        };
-        Self { at_ms, price: offer.and_then(|offer| offer.price.clone()), kind }
-    }
-
-    /// Returns the price if the product could be bought for it in this currency.
-    fn offered_in(&self, currency: &str) -> Option<&Money> {
-        self.price.as_ref().filter(|price| self.kind == StepKind::Offered && price.currency == currency)
-    }
-
-    fn has_price(&self, price: Option<&Money>) -> bool {
-        self.price.as_ref().zip(price).map_or(self.price.as_ref() == price, |(own, other)| own.is_same(other))
-    }
+/// The prices before the next step of a history.
+#[derive(Default)]
+pub(super) struct EarlierPrices<'a> {
+    /// Those for which the product could be bought in the currency of the step, the latest first.
+    offered: Vec<&'a Money>,
+    /// How many of these the present target has seen.
+    seen_by_target: usize,
+    /// The latest in any currency, even if the product was sold out.
+    last_known: Option<&'a Money>,
 }
 
 impl History {
@@ -107,14 +68,21 @@ impl History {
         self.change_ids.retain(|id| *id <= change_id);
     }
 
+    /// Removes all steps, so that they can be derived again. Ignored prices and gaps stay, because no change tells them.
+    pub(super) fn clear_steps(&mut self) {
+        self.steps.clear();
+        self.change_ids.clear();
+    }
+
     /// Adds a step, unless it repeats the last one.
     fn push(&mut self, step: PriceStep, change_id: i64) {
-        if self.steps.last().is_some_and(|last| last.kind == step.kind && last.has_price(step.price.as_ref())) {
+        let is_repeated = |last: &&mut PriceStep| last.kind == step.kind && last.has_price(step.price.as_ref());
+        if let Some(last) = self.steps.last_mut().filter(is_repeated) {
+            last.is_doubted &= step.is_doubted;
             return;
         }
-        // The clock may have been ahead.
-        for earlier in self.steps.iter_mut().rev().take_while(|earlier| earlier.at_ms > step.at_ms) {
-            earlier.at_ms = step.at_ms;
+        if self.steps.last().is_some_and(|last| last.at_ms > step.at_ms) {
+            self.follow_clock_back(step.at_ms);
         }
         self.steps.push(step);
         self.change_ids.push(change_id);
@@ -129,14 +97,63 @@ impl History {
         }
     }
 
-    /// Removes the latest price, unless the correcting `step` confirms it.
-    fn remove_misread(&mut self, step: &PriceStep) {
-        if let Some(misread) = self.price().cloned().filter(|price| !step.has_price(Some(price))) {
-            while self.steps.pop_if(|last| last.price.is_none() || last.has_price(Some(&misread))).is_some() {
-                self.change_ids.pop();
-            }
-            self.before_target = self.before_target.min(self.steps.len());
+    /// Moves the times that a clock has given while it was ahead.
+    fn follow_clock_back(&mut self, now_ms: i64) {
+        for step in &mut self.steps {
+            step.at_ms = step.at_ms.min(now_ms);
         }
+        for ignored in &mut self.ignored {
+            ignored.until_ms = ignored.until_ms.min(now_ms);
+        }
+    }
+
+    /// Removes the latest price, unless the correcting `step` confirms it. Ignores the prices that were misread like it.
+    fn remove_misread(&mut self, step: &PriceStep) {
+        let Some(wrong) = self.price().cloned().filter(|price| !step.has_price(Some(price))) else { return };
+        while self.steps.pop_if(|last| last.price.is_none() || last.has_price(Some(&wrong))).is_some() {
+            self.change_ids.pop();
+        }
+        self.before_target = self.before_target.min(self.steps.len());
+
+        let Some(right) = &step.price else { return };
+        let earlier: Vec<_> = exclusion::misread_like(&self.steps, &wrong, right).into_iter().cloned().collect();
+        for price in earlier.iter().chain([&wrong]) {
+            self.ignore(price, true);
+        }
+    }
+
+    /// Lets a price count for nothing, wherever the history has it so far.
+    pub(super) fn ignore(&mut self, price: &Money, is_misread: bool) {
+        let Some(last) = self.steps.iter().rfind(|step| step.has_price(Some(price))) else { return };
+        let ignored = IgnoredPrice { price: price.clone(), until_ms: last.at_ms, is_misread };
+        self.count_again(price);
+        self.ignored.push(ignored);
+    }
+
+    /// Takes [`History::ignore`] back.
+    pub(super) fn count_again(&mut self, price: &Money) {
+        self.ignored.retain(|ignored| !ignored.price.is_same(price));
+    }
+
+    /// Returns whether the next step has an ignored price, or only continues one.
+    pub(super) fn would_ignore(&self, next: &PriceStep) -> bool {
+        self.is_ignored(next) || (self.is_price_ignored() && next.has_price(self.price()))
+    }
+
+    fn is_ignored(&self, step: &PriceStep) -> bool {
+        self.ignored.iter().any(|ignored| ignored.covers(step))
+    }
+
+    /// Returns the prices that can be ignored, or count again.
+    pub fn prices(&self) -> impl Iterator<Item = &Money> {
+        let ignored = self.ignored.iter().map(|ignored| &ignored.price);
+        self.steps.iter().filter_map(|step| step.price.as_ref()).chain(ignored)
+    }
+
+    /// Notes a good check, and the gap since the last one if that is long ago.
+    pub(super) fn note_check(&mut self, last_at_ms: i64, at_ms: i64, every_ms: i64) {
+        self.gaps.retain(|gap| !gap.is_outdated(at_ms));
+        self.gaps.extend(Gap::between(last_at_ms, at_ms, every_ms));
     }
 
     /// Notes that the target is new, so that no earlier price counts as reported.
@@ -144,26 +161,42 @@ impl History {
         self.before_target = self.steps.len().saturating_sub(1);
     }
 
-    /// Compares the next price with those for which the product could be bought.
-    pub(super) fn move_to(&self, price: &Money) -> PriceMove {
-        let currency = &price.currency;
-        let seen_by_target = amounts(self.steps.get(self.before_target..).unwrap_or_default(), currency).len();
-        PriceMove::new(self.last_offered(currency), Some(price))
-            .with_history(amounts(&self.steps, currency), seen_by_target)
+    /// Returns the prices with which the events of a webhook compare the `next` step: all.
+    pub(super) fn all_before(&self, next: &PriceStep) -> EarlierPrices<'_> {
+        self.earlier_prices(self.steps.iter().enumerate().collect(), next)
     }
 
-    /// Returns the steps without a last one that says that the product is gone.
-    pub fn up_to_last_good_check(&self) -> &[PriceStep] {
-        self.steps.split_last().filter(|_| self.is_gone()).map_or(&self.steps, |(_, earlier)| earlier)
+    /// Returns the prices with which an alert for people compares the `next` step: those that count.
+    pub(super) fn counted_before(&self, next: &PriceStep) -> EarlierPrices<'_> {
+        self.earlier_prices(exclusion::counted(&self.steps, Some(next), &self.ignored), next)
+    }
+
+    fn earlier_prices<'a>(&self, steps: Vec<(usize, &'a PriceStep)>, next: &PriceStep) -> EarlierPrices<'a> {
+        let mut earlier = EarlierPrices::default();
+        for (place, step) in steps.into_iter().rev() {
+            earlier.last_known = earlier.last_known.or(step.price.as_ref());
+            if let Some(price) = next.price.as_ref().and_then(|next| step.offered_in(&next.currency)) {
+                earlier.offered.push(price);
+                earlier.seen_by_target += usize::from(place >= self.before_target);
+            }
+        }
+        earlier
+    }
+
+    /// Returns the steps that count, without a last one that says that the product is gone.
+    pub fn drawn_steps(&self) -> Vec<PriceStep> {
+        let mut steps: Vec<_> = self.counted().into_iter().cloned().collect();
+        steps.pop_if(|last| last.kind == StepKind::Gone);
+        steps
+    }
+
+    /// Returns the steps that count, the oldest first.
+    pub fn counted(&self) -> Vec<&PriceStep> {
+        exclusion::counted(&self.steps, None, &self.ignored).into_iter().map(|(_, step)| step).collect()
     }
 
     pub(super) fn is_gone(&self) -> bool {
         self.steps.last().is_some_and(|step| step.kind == StepKind::Gone)
-    }
-
-    /// Returns the last price for which the product could be bought in a currency.
-    pub(super) fn last_offered(&self, currency: &str) -> Option<&Money> {
-        self.steps.iter().rev().find_map(|step| step.offered_in(currency))
     }
 
     /// Returns the last known price.
@@ -171,40 +204,45 @@ impl History {
         self.steps.iter().rev().find_map(|step| step.price.as_ref())
     }
 
-    /// Returns the price before the last known one, and when the latter came.
+    /// Returns whether the last known price is ignored.
+    pub(super) fn is_price_ignored(&self) -> bool {
+        self.steps.iter().rfind(|step| step.price.is_some()).is_some_and(|step| self.is_ignored(step))
+    }
+
+    /// Returns the price that has counted before the last known one, and when the latter came.
     pub(super) fn last_change(&self) -> Option<(&Money, i64)> {
-        let priced = || self.steps.iter().rev().filter(|step| step.price.is_some());
-        let (later, earlier) = priced().zip(priced().skip(1)).find(|(_, earlier)| !earlier.has_price(self.price()))?;
+        let price = self.price().filter(|_| !self.is_price_ignored())?;
+        let counted = self.counted();
+        let priced = || counted.iter().rev().filter(|step| step.price.is_some());
+        let (later, earlier) = priced().zip(priced().skip(1)).find(|(_, earlier)| !earlier.has_price(Some(price)))?;
         Some((earlier.price.as_ref()?, later.at_ms))
     }
 
-    /// Returns the lowest price for which the product could be bought, in its present currency.
+    /// Returns the lowest price that counts and for which the product could be bought, in its present currency.
     pub(super) fn lowest(&self) -> Option<&Money> {
         let currency = &self.price()?.currency;
-        self.steps.iter().filter_map(|step| step.offered_in(currency)).min_by_key(|price| price.micros())
+        self.counted().into_iter().filter_map(|step| step.offered_in(currency)).min_by_key(|price| price.micros())
     }
 
     /// Returns the prices of the 90 days up to `end_ms`.
     pub fn recent_range(&self, end_ms: i64) -> Option<PriceRange> {
-        let currency = &self.price()?.currency;
-        let start_ms = end_ms.saturating_sub(RECENT_MS);
-        let ends = self.steps.iter().skip(1).map(|next| next.at_ms).chain([end_ms]);
-        let mut spans = Vec::new();
-        for (step, until_ms) in self.steps.iter().zip(ends).filter(|(_, until_ms)| *until_ms > start_ms) {
-            let duration_ms = until_ms.saturating_sub(step.at_ms.max(start_ms)).clamp(1, RECENT_MS);
-            spans.extend(step.offered_in(currency).map(|price| (price, duration_ms)));
-        }
-        spans.sort_by_key(|(price, _)| price.micros());
+        self.recent(end_ms).map(|recent| recent.range)
+    }
 
-        let mut half_ms = spans.iter().map(|(_, duration_ms)| duration_ms).sum::<i64>() / 2;
-        let (usual, _) = spans.iter().find(|(_, duration_ms)| {
-            half_ms -= duration_ms;
-            half_ms < 0
-        })?;
-        Some(PriceRange { lowest: spans.first()?.0.clone(), usual: (*usual).clone(), highest: spans.last()?.0.clone() })
+    pub(super) fn recent(&self, end_ms: i64) -> Option<RecentPrices> {
+        RecentPrices::new(&self.counted(), &self.gaps, &self.price()?.currency, end_ms)
     }
 }
 
-fn amounts(steps: &[PriceStep], currency: &str) -> Vec<i64> {
-    steps.iter().rev().filter_map(|step| step.offered_in(currency)?.micros()).collect()
+impl EarlierPrices<'_> {
+    /// Compares the next price with these.
+    pub(super) fn move_to(&self, price: &Money) -> PriceMove {
+        let amounts = self.offered.iter().filter_map(|price| price.micros()).collect();
+        PriceMove::new(self.offered.first().copied(), Some(price)).with_history(amounts, self.seen_by_target)
+    }
+
+    /// Returns the price that an alert names as the old one.
+    pub(super) fn old_price(&self) -> Option<&Money> {
+        self.offered.first().copied().or(self.last_known)
+    }
 }

@@ -8,7 +8,7 @@ use url::Url;
 use super::identity::words;
 use crate::{
     change::{Change, ChangeKind},
-    item::{Item, Money},
+    item::{Doubt, Item, Money},
     stock::{self, Stock},
 };
 
@@ -23,6 +23,9 @@ pub struct ProductOffer {
     pub stock: Option<Stock>,
     /// Whether it certainly cannot be bought. A doubted stock must not silence an alert.
     pub is_sold_out: bool,
+    /// Whether the price is in doubt.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_doubted: bool,
 }
 
 /// The offers of all variants at one time, by the ids of their items.
@@ -68,12 +71,11 @@ impl VariantOffers {
 impl ProductOffer {
     pub(super) fn from_item(item: &Item) -> Self {
         let stock = Stock::from_item(item);
-        let is_sold_out = stock == Some(Stock::OutOfStock) && !item.doubts().contains_key("availability");
-        Self { item_id: item.id.clone(), price: item.price().map(|(_, price)| price), stock, is_sold_out }
+        Self::new(&item.id, item.price().map(|(_, price)| price), stock, &item.doubts())
     }
 
     pub(super) fn after(change: &Change) -> Self {
-        Self::at(change, change.values.price.clone(), change.values.stock)
+        Self::new(&change.item_id, change.values.price.clone(), change.values.stock, &change.values.doubts)
     }
 
     /// Returns what the item has shown before a change. `old_price` and `old_stock` alone may be older than that.
@@ -83,12 +85,16 @@ impl ProductOffer {
         let has_stock = values.stock.is_some() || change.kind == ChangeKind::Gone;
         let stock_field = stock::FIELDS.iter().find_map(|name| values.fields.get(*name));
         let had_stock = stock_field.map_or(has_stock, |field| field.old.is_some());
-        Self::at(change, values.old_price.clone().filter(|_| had_price), values.old_stock.filter(|_| had_stock))
+        let price = values.old_price.clone().filter(|_| had_price);
+        let offer = Self::new(&change.item_id, price, values.old_stock.filter(|_| had_stock), &values.doubts);
+        // A doubt about a new price says nothing about the old one.
+        Self { is_doubted: offer.is_doubted && values.prices().is_none(), ..offer }
     }
 
-    fn at(change: &Change, price: Option<Money>, stock: Option<Stock>) -> Self {
-        let is_sold_out = stock == Some(Stock::OutOfStock) && !change.values.doubts.contains_key("availability");
-        Self { item_id: change.item_id.clone(), price, stock, is_sold_out }
+    fn new(item_id: &str, price: Option<Money>, stock: Option<Stock>, doubts: &BTreeMap<String, Doubt>) -> Self {
+        let is_sold_out = stock == Some(Stock::OutOfStock) && !doubts.contains_key("availability");
+        let is_doubted = price.is_some() && doubts.contains_key("price");
+        Self { item_id: item_id.to_owned(), price, stock, is_sold_out, is_doubted }
     }
 
     /// Returns whether the price is missing without the excuse that the variant is sold out.

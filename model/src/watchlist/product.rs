@@ -11,6 +11,7 @@ use super::{
     history::History,
     identity::Identity,
     offer::ProductOffer,
+    recent::RecentPrices,
     site::TrackedSite,
 };
 use crate::{
@@ -45,12 +46,21 @@ pub struct ProductSummary {
     pub(crate) offer: Option<ProductOffer>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_price_doubted: bool,
+    /// Whether the doubt is that the price is for a used piece, or only for some buyers.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_other_offer: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) old_price: Option<Money>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) changed_at_ms: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) lowest: Option<Money>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_price_ignored: bool,
+    /// The recent prices at the last good check. They are missing from an edit of the history until the next one, and in
+    /// the rows of earlier releases. See [`super::ProductRow::lacks_recent_prices`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) recent: Option<RecentPrices>,
     /// Id of the item of the chosen variant.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) variant: Option<String>,
@@ -137,6 +147,21 @@ impl Product {
         }
     }
 
+    /// Lets a price of the history count for nothing, or count again.
+    pub fn set_ignored(&mut self, price: &Money, is_ignored: bool) {
+        if is_ignored {
+            self.history.ignore(price, false);
+        } else {
+            self.history.count_again(price);
+        }
+        // Deriving the history again would repeat the corrections, and ignore their prices once more.
+        self.log().keep_history();
+        self.summary.recent = None;
+        if let Some(offer) = self.summary.offer.take() {
+            self.summarize(offer, &[]);
+        }
+    }
+
     /// Notes where the picture was sought, and whether it is stored.
     pub fn note_picture(&mut self, source: &str, is_stored: bool) {
         self.baseline.picture_source = Some(source.to_owned());
@@ -175,7 +200,9 @@ impl Product {
         let Self { summary, history, .. } = self;
         if let Some(item) = items.iter().find(|item| item.id == offer.item_id) {
             summary.title.clone_from(&item.title);
-            summary.is_price_doubted = item.doubts().contains_key("price");
+            let doubt = item.doubts().remove("price");
+            summary.is_price_doubted = doubt.is_some();
+            summary.is_other_offer = doubt.is_some_and(|doubt| doubt.is_about_other_offer());
             summary.gtin = gtin::from_item(item);
             summary.mpn = product::mpn(item);
         }
@@ -183,6 +210,7 @@ impl Product {
         summary.old_price = change.map(|(price, _)| price.clone());
         summary.changed_at_ms = change.map(|(_, at_ms)| at_ms);
         summary.lowest = history.lowest().cloned();
+        summary.is_price_ignored = history.is_price_ignored();
         summary.offer = Some(ProductOffer { price: history.price().cloned(), ..offer });
     }
 
@@ -195,10 +223,15 @@ impl Product {
     pub(super) fn record(&mut self, offer: Option<&ProductOffer>, check: LoggedCheck) {
         let last_step = self.history.steps.last().cloned();
         self.history.apply(offer, check);
-        if check.last_change_id > self.log().end() {
+        let has_changes = check.last_change_id > self.log().end();
+        if has_changes {
             self.log().push(check);
-        } else if self.history.steps.last() != last_step.as_ref() {
-            // A doubt that comes or goes can make a step, but is no change.
+        }
+
+        // A doubt that comes or goes can make or confirm a step, but is no change.
+        let step = self.history.steps.last();
+        let is_confirmed = last_step.as_ref().zip(step).is_some_and(|(old, new)| old.at_ms == new.at_ms && old != new);
+        if is_confirmed || (!has_changes && step != last_step.as_ref()) {
             self.log().keep_history();
         }
     }
@@ -207,6 +240,11 @@ impl Product {
 impl ProductSummary {
     pub(super) fn cause(&self) -> Option<ProblemCause> {
         self.failing.as_ref().map(|failing| failing.failure.cause)
+    }
+
+    /// Returns when the last good check began, if the last one of any outcome began at `last_check_at_ms`.
+    pub(super) fn last_good_at_ms(&self, last_check_at_ms: Option<i64>) -> Option<i64> {
+        self.failing.as_ref().map_or(last_check_at_ms, |failing| failing.last_good_at_ms)
     }
 
     pub(super) fn price(&self) -> Option<&Money> {

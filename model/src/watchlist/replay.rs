@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use super::{
     check_log::{CheckLog, Effect, LoggedCheck, split_after, split_into_checks},
     facts::StoredFacts,
-    history::History,
     identity::Identity,
     offer::{ProductOffer, VariantOffers},
     product::Product,
@@ -42,6 +41,7 @@ impl Product {
         self.baseline.is_variant_settled = true;
         self.baseline.wanted_variant = None;
         self.summary.variant.clone_from(&variant);
+        self.summary.recent = None;
         let has_always_counted = !self.log().mixes_variants && counted == self.counted_offers(facts);
         let may_lack_changes = facts.deleted_change_id > 0 && !self.history.steps.is_empty();
 
@@ -89,7 +89,7 @@ impl Product {
         self.log().mixes_variants = self.summary.variant.is_none() && counted.len() > 1;
 
         let log = self.log().clone();
-        self.history = History::default();
+        self.history.clear_steps();
         self.replay(&log, items, changes);
         self.history.restart_target();
 

@@ -5,12 +5,11 @@ use std::collections::HashMap;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::view::{OtherOffer, ProductView};
+use super::{
+    verdict::{Rating, Verdict},
+    view::{OtherOffer, ProductView},
+};
 use crate::{change::product::Matching, health::Health, item::Money, text::fold};
-
-/// Least fall that is a deal, in hundredths of a percent, and the time for which it is one.
-const DEAL_FALL_MIN: i64 = 100;
-const DEAL_AGE_MAX_MS: i64 = 30 * 24 * 3_600_000;
 
 /// A price is near its target up to this much above it, in hundredths of a percent.
 const NEAR_MAX: i64 = 1000;
@@ -22,7 +21,7 @@ pub enum Show {
     /// All products.
     #[default]
     All,
-    /// Those below their target, and those whose last change is a fall of 1 % or more within 30 days.
+    /// Those below their target, and those at least 5 % below their usual price.
     Deals,
     /// Those up to 10 % above their target.
     Near,
@@ -53,12 +52,10 @@ impl Show {
     }
 
     /// Returns whether a product belongs to this part.
-    pub fn has(self, product: &ProductView, now_ms: i64) -> bool {
+    pub fn has(self, product: &ProductView) -> bool {
         match self {
             Self::All => true,
-            Self::Deals => {
-                product.above_target().is_some_and(i64::is_negative) || recent_fall(product, now_ms).is_some()
-            }
+            Self::Deals => product.verdict.as_ref().is_some_and(Verdict::is_deal),
             Self::Near => product.above_target().is_some_and(|share| (0..=NEAR_MAX).contains(&share)),
             Self::Problems => product.problem.is_some(),
         }
@@ -81,8 +78,7 @@ impl WatchlistFilter {
 /// The groups of the list, in their order. Those with a share put the lowest first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    BelowTarget(i64),
-    Fallen(i64),
+    Deal((Rating, i64)),
     NearTarget(i64),
     Problem,
     Other,
@@ -90,12 +86,11 @@ enum Rank {
 }
 
 /// Puts deals first, then products near their target, then problems. The others follow by their titles.
-pub fn sort(products: &mut [ProductView], now_ms: i64) {
+pub fn sort(products: &mut [ProductView]) {
     products.sort_by_cached_key(|product| {
-        let rank = match (product.above_target(), recent_fall(product, now_ms)) {
-            (Some(share @ ..0), _) => Rank::BelowTarget(share),
-            (_, Some(share)) => Rank::Fallen(share),
-            (Some(share @ ..=NEAR_MAX), _) => Rank::NearTarget(share),
+        let rank = match (&product.verdict, product.above_target()) {
+            (Some(verdict), _) if verdict.is_deal() => Rank::Deal(verdict.rank()),
+            (_, Some(share @ ..=NEAR_MAX)) => Rank::NearTarget(share),
             _ if product.problem.is_some() => Rank::Problem,
             _ if product.health == Health::Paused => Rank::Paused,
             _ => Rank::Other,
@@ -137,9 +132,4 @@ pub fn best_offers(mut products: Vec<ProductView>, joined: &HashMap<String, Stri
         }
     }
     rows
-}
-
-fn recent_fall(product: &ProductView, now_ms: i64) -> Option<i64> {
-    let is_recent = now_ms.saturating_sub(product.price_changed_at_ms?) <= DEAL_AGE_MAX_MS;
-    product.price_change().filter(|share| is_recent && product.can_be_bought() && *share <= -DEAL_FALL_MIN)
 }

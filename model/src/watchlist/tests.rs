@@ -1,3 +1,5 @@
+mod verdicts;
+
 use std::collections::HashMap;
 
 use serde_json::{Value, json};
@@ -487,6 +489,7 @@ fn a_return_that_is_reported_as_sold_out_is_not_back_in_stock() {
 #[test]
 fn a_check_does_not_repeat_the_events_of_its_changes() {
     let mut rug = Tracked::with(Rule { price_fell: Some(1000), events: vec![Event::OutOfStock], ..Rule::default() });
+    rug.rule.channel.webhook = Some("https://hook.example/".into());
     rug.sees("€100");
     rug.loses("€80");
     assert!(rug.reported(&["€80", "!€70", "€70", "$100", "€50"]).is_empty());
@@ -501,6 +504,7 @@ fn a_percentage_is_decided_with_the_change_and_only_for_the_chosen_variant() {
     let both = &[Event::PriceFell, Event::Changed][..];
     for (variant, expected) in [(None, [both, both]), (Some("M"), [&[Event::Changed], both])] {
         let mut coat = Tracked::with(Rule { price_fell: Some(1000), changed: vec!["price".into()], ..Rule::default() });
+        coat.rule.channel.webhook = Some("https://hook.example/".into());
         coat.store(coats("€100", 1).into());
         coat.check(&coat.result(None));
         coat.product.choose_variant(variant.map(Into::into), &coat.facts(0));

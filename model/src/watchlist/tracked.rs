@@ -58,10 +58,11 @@ impl TrackedProduct<'_> {
 }
 
 impl RuleTable {
-    /// Takes the conditions of an alert. The recipients stay, and so do the percentages of falls and rises.
+    /// Takes the conditions of an alert. The recipients stay, and so do the percentages that the alert leaves out.
     pub fn set_conditions(&mut self, alert: &ProductAlert) {
         self.price_below = None;
         self.target = alert.target.as_ref().map(target_text);
+        self.price_fell = alert.least_fall.map(|least| json!(format!("{least}%"))).or(self.price_fell.take());
         self.price_fell.take_if(|least| !alert.falls || is_zero(least));
         self.any_fall = Some(alert.falls && self.price_fell.is_none());
         self.price_rose = alert.rises.then(|| self.price_rose.take().unwrap_or(json!(0)));

@@ -5,12 +5,15 @@ use std::ops::RangeInclusive;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{problem::ProductProblem, product::ProductSummary, site::TrackedSite};
+use super::{
+    history::History, identity::is_same_title, problem::ProductProblem, product::ProductSummary, recent::RecentPrices,
+    site::TrackedSite, verdict::Verdict,
+};
 use crate::{
     alert::{Event, Limit, Rule, Watch},
-    change::product::Numbers,
+    change::{Change, ChangeKind, product::Numbers},
     health::{Health, SourceHealth},
-    item::Money,
+    item::{Doubt, Money},
     run::product::{Failure, ProblemCause},
     schedule::SiteSchedule,
     stock::Stock,
@@ -35,12 +38,14 @@ pub struct ProductRow {
 }
 
 /// What is reported about a product.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct ProductAlert {
     /// A price below this one.
     pub target: Option<Money>,
     /// A fall.
     pub falls: bool,
+    /// The least fall in percent; null for any.
+    pub least_fall: Option<f64>,
     /// A rise.
     pub rises: bool,
     /// The return to stock.
@@ -80,6 +85,8 @@ pub struct ProductView {
     pub price: Option<Money>,
     /// Whether that item has a doubt about its price.
     pub is_price_doubted: bool,
+    /// Whether the user has chosen to ignore this price.
+    pub is_price_ignored: bool,
     /// The stock.
     pub stock: Option<Stock>,
     /// The price before.
@@ -88,6 +95,8 @@ pub struct ProductView {
     pub price_changed_at_ms: Option<i64>,
     /// The lowest price for which it could be bought.
     pub lowest: Option<Money>,
+    /// Whether the price is good; null if the product cannot be bought now, or the price is ignored or that of a used piece.
+    pub verdict: Option<Verdict>,
     /// What is reported.
     pub alert: ProductAlert,
     /// Changes with its picture; null without one.
@@ -97,6 +106,10 @@ pub struct ProductView {
     /// What it is matched by.
     #[serde(skip)]
     pub(super) numbers: Numbers,
+    #[serde(skip)]
+    shop_title: String,
+    #[serde(skip)]
+    recent: Option<RecentPrices>,
 }
 
 /// The same product at another shop.
@@ -118,6 +131,7 @@ impl ProductAlert {
         let mut alert = rule.map_or_else(Self::default, |rule| Self {
             target: rule.target.as_ref().or(rule.price_below.as_ref()).map(Limit::price),
             falls: rule.price_fell.is_some() || rule.events.contains(&Event::AnyFall),
+            least_fall: rule.price_fell.filter(|least| *least > 0).map(|least| least as f64 / 100.0),
             rises: rule.price_rose.is_some(),
             back_in_stock: rule.events.contains(&Event::BackInStock),
         });
@@ -130,6 +144,17 @@ impl ProductAlert {
 }
 
 impl ProductRow {
+    /// Returns whether the row needs [`ProductRow::derive_recent_prices`] for its verdict.
+    pub fn lacks_recent_prices(&self) -> bool {
+        self.summary.recent.is_none() && self.summary.lowest.is_some()
+    }
+
+    /// Takes the recent prices from the product's history.
+    pub fn derive_recent_prices(&mut self, history: &History) {
+        let checked_at_ms = self.summary.last_good_at_ms(self.last_check_at_ms);
+        self.summary.recent = checked_at_ms.and_then(|at_ms| history.recent(at_ms));
+    }
+
     /// Returns whether its check belongs to the present round of its shop, and has not ended. `round` lasts until now.
     pub fn is_awaited(&self, site: &TrackedSite, schedule: &SiteSchedule, round: RangeInclusive<i64>) -> bool {
         let is_asked_for = schedule.served_at_ms != Some(site.wanted_at_ms);
@@ -158,8 +183,10 @@ impl ProductView {
             Health::Unreadable | Health::Gone => summary.failing.as_ref().map(|failing| (&failing.failure).into()),
         };
         let shop_title = Some(&summary.title).filter(|title| !title.trim().is_empty());
+        let checked_at_ms = summary.last_good_at_ms(last_check_at_ms);
+        let is_judged = !summary.is_price_ignored && !summary.is_other_offer;
 
-        Self {
+        let mut view = Self {
             name: site.name.clone(),
             url: site.url.clone(),
             shop: site.shop.clone(),
@@ -169,21 +196,50 @@ impl ProductView {
             every: site.every.clone(),
             health,
             problem,
-            checked_at_ms: summary.failing.as_ref().map_or(last_check_at_ms, |failing| failing.last_good_at_ms),
+            checked_at_ms,
             is_check_pending,
             price: summary.price().cloned(),
             is_price_doubted: summary.is_price_doubted,
+            is_price_ignored: summary.is_price_ignored,
             stock: summary.offer.as_ref().and_then(|offer| offer.stock),
             item_id: summary.offer.map(|offer| offer.item_id),
             variant: summary.variant,
             old_price: summary.old_price,
             price_changed_at_ms: summary.changed_at_ms,
             lowest: summary.lowest,
+            verdict: None,
             alert,
             picture: summary.picture,
             other_offers: Vec::new(),
             numbers: Numbers { joined: None, gtin: summary.gtin, mpn: summary.mpn },
+            shop_title: summary.title,
+            recent: summary.recent,
+        };
+        let price = view.price.as_ref().filter(|_| view.can_be_bought() && is_judged);
+        view.verdict = price.map(|price| view.judge(price));
+        view
+    }
+
+    /// Returns the verdict on the price after a change at the product's address, whichever site has seen it.
+    pub fn verdict_after(&self, change: &Change) -> Option<Verdict> {
+        let values = &change.values;
+        let is_sold_out = values.stock == Some(Stock::OutOfStock) && !values.doubts.contains_key("availability");
+        let is_other_offer = values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
+        let price =
+            values.price.as_ref().filter(|_| change.kind != ChangeKind::Gone && !is_sold_out && !is_other_offer)?;
+        if self.item_id.as_ref() == Some(&change.item_id) || is_same_title(&self.shop_title, &values.title) {
+            return Some(self.judge(price));
         }
+
+        // The usual price is that of another variant. Unless one is chosen, each variant may reach the target.
+        let is_any_variant = self.variant.is_none() && change.site == self.name;
+        Some(Verdict::new(price, self.alert.target.as_ref(), None, 0)).filter(|it| is_any_variant && it.is_deal())
+    }
+
+    fn judge(&self, price: &Money) -> Verdict {
+        let recent = self.recent.as_ref();
+        let seen_ms = recent.zip(self.checked_at_ms).map_or(0, |(recent, at_ms)| recent.seen_ms(at_ms));
+        Verdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms)
     }
 
     /// Returns the latest change of the price, in hundredths of a percent.
@@ -193,7 +249,8 @@ impl ProductView {
 
     /// Returns how far the price is above the target, in hundredths of a percent; none unless it can be bought now.
     pub fn above_target(&self) -> Option<i64> {
-        self.price.as_ref().filter(|_| self.can_be_bought())?.change_from(self.alert.target.as_ref()?)
+        let verdict = self.verdict.as_ref()?;
+        verdict.price.change_from(verdict.target.as_ref()?)
     }
 
     /// Returns whether its price is current, and it is not sold out.

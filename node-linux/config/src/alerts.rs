@@ -9,6 +9,7 @@ use serde::{
 use symphony_model::{
     alert::{Channel, Event, Limit, Rule, Scope},
     item::Money,
+    price::{PERCENTAGE, typed_percentage},
     text::fold,
 };
 
@@ -129,14 +130,8 @@ impl Serialize for PriceLimit {
 
 impl<'de> Deserialize<'de> for Percentage {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        const EXPECTED: &str = "a percentage from 0 to 100, such as 10";
-        deserializer.deserialize_any(TextOrNumber(EXPECTED, |text| {
-            let percent = text.trim().trim_end_matches('%').trim_end().replace(',', ".").parse::<f64>().ok();
-            match percent.filter(|percent| (0.0..=100.0).contains(percent)) {
-                Some(percent) => Ok(Self((percent * 100.0).round() as i64)),
-                None => Err(format!("expected {EXPECTED}, found {text:?}")),
-            }
-        }))
+        let parse = |text: &str| typed_percentage(text).map(|percent| Self((percent * 100.0).round() as i64));
+        deserializer.deserialize_any(TextOrNumber(PERCENTAGE, parse))
     }
 }
 

@@ -34,9 +34,12 @@ pub(crate) struct Note {
 }
 
 /// An item, and what has happened to it.
+#[derive(Default)]
 pub(crate) struct Entry {
     pub(crate) title: String,
     pub(crate) description: String,
+    /// Whether its price is good.
+    pub(crate) verdict: Option<String>,
     pub(crate) site: String,
     /// The URL of the item, as the shop or another program has given it.
     pub(crate) url: String,
@@ -63,15 +66,15 @@ impl Draft {
         Notice { text, html, message }
     }
 
-    /// Returns the message about `total` changes. A single item gives it its title.
+    /// Returns the message about `total` changes. A single item gives it its title, unless the subject leads with a verdict.
     pub(crate) fn message(self, total: u64) -> Message {
         let unlisted = total.saturating_sub(self.entries.len() as u64);
         let page = self.notes.into_iter().find_map(|note| note.url);
         match self.entries.as_slice() {
             [entry] if unlisted == 0 => {
-                let lines =
-                    vec![MessageLine { text: format!("{} ({})", entry.description, entry.site), ..entry.line() }];
-                Message { title: entry.title.clone(), lines, unlisted, page }
+                let text = format!("{} ({}){}", entry.description, entry.site, entry.appended_verdict());
+                let title = if entry.verdict.is_some() { self.subject } else { entry.title.clone() };
+                Message { title, lines: vec![MessageLine { text, ..entry.line() }], unlisted, page }
             }
             entries => {
                 Message { title: self.subject, lines: entries.iter().map(Entry::line).collect(), unlisted, page }
@@ -84,6 +87,7 @@ impl Draft {
         // Writing to a string cannot fail.
         for entry in &self.entries {
             let _ = writeln!(text, "{}: {}", entry.title, entry.description);
+            text.extend(entry.verdict.as_ref().map(|verdict| format!("  {verdict}\n")));
             text.extend(entry.shop().map(|url| format!("  Shop:    {url}\n")));
             text.extend(entry.page.as_ref().map(|url| format!("  History: {url}\n")));
             text.push('\n');
@@ -130,7 +134,12 @@ impl Entry {
     /// The row of a price list has no URL, so it leads to its page.
     fn line(&self) -> MessageLine {
         let url = self.shop().map(String::from).or_else(|| self.page.clone());
-        MessageLine { text: format!("{}: {} ({})", self.title, self.description, self.site), url }
+        let text = format!("{}: {} ({}){}", self.title, self.description, self.site, self.appended_verdict());
+        MessageLine { text, url }
+    }
+
+    fn appended_verdict(&self) -> String {
+        self.verdict.as_ref().map(|verdict| format!(". {verdict}")).unwrap_or_default()
     }
 
     fn row(&self) -> Markup {
@@ -140,7 +149,7 @@ impl Entry {
                     @if let Some(url) = self.shop() { a href=(url) { (self.title) } } @else { (self.title) }
                     div style=(MUTED) { (self.site) @if let Some(url) = &self.page { " · " a href=(url) { "history" } } }
                 }
-                td style=(CELL) { b { (self.description) } }
+                td style=(CELL) { b { (self.description) } @if let Some(verdict) = &self.verdict { div { (verdict) } } }
             }
         }
     }

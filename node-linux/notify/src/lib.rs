@@ -1,7 +1,7 @@
 //! Words notifications, and sends those that go over HTTP.
 //!
 //! - `notices`, `list_notices`, `product_notices`: the wording of alerts, summaries and problems. `line` describes one
-//!   change, and `draft` lays a notice out.
+//!   change, `verdict` says whether its price is good, and `draft` lays a notice out.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
 //! - `sample`, `dry_run`: try a channel or a rule.
@@ -20,6 +20,7 @@ mod refusal;
 pub mod sample;
 pub mod services;
 mod text;
+mod verdict;
 pub mod webhook;
 
 use symphony_config::Config;
@@ -28,9 +29,10 @@ use symphony_model::alert::Rule;
 pub use self::{
     line::Line,
     list_notices::{describe_list_state, list_page},
-    notices::Notices,
+    notices::{Notices, VerdictsById},
     product_notices::product_page,
     text::{encoded, many},
+    verdict::{verdict_label, verdict_reasons},
 };
 
 /// Returns the rules of `[[alerts]]`.

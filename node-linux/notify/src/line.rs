@@ -8,9 +8,14 @@ use symphony_model::{
     item::Money,
     price::percent,
     stock::{self, Stock},
+    watchlist::{Rating, Verdict},
 };
 
-use crate::text::shorten;
+use crate::{
+    notices::VerdictsById,
+    text::shorten,
+    verdict::{self, verdict_label, verdict_reasons},
+};
 
 /// Longest title, and longest value of a field, in characters.
 const TITLE_LEN_MAX: usize = 80;
@@ -25,22 +30,55 @@ pub struct Line<'a> {
     pub(crate) change: &'a Change,
     /// The site of the rule's `cheaper_than`.
     rival: Option<&'a str>,
+    /// The verdict on the price, if the item is a tracked product.
+    verdict: Option<&'a Verdict>,
 }
 
 impl<'a> Line<'a> {
     /// Returns the line of a change, for a rule whose `cheaper_than` is `rival`.
     pub fn new(change: &'a Change, rival: Option<&'a str>) -> Self {
-        Self { change, rival }
+        Self { change, rival, verdict: None }
     }
 
-    /// Returns the lines of changes, with the most important change first: falls of prices by their size, then returns to stock.
-    pub(crate) fn ranked(changes: &'a [Change], rival: Option<&'a str>) -> Vec<Self> {
-        let mut lines: Vec<_> = changes.iter().map(|change| Self::new(change, rival)).collect();
-        lines.sort_by_cached_key(|Self { change: change @ Change { kind, values, id, .. }, .. }| {
+    /// Returns the lines of changes, the best news first: reached targets, good prices, other falls by their size, and returns to
+    /// stock. A price that is still high comes after those.
+    pub(crate) fn ranked(changes: &'a [Change], rival: Option<&'a str>, verdicts: &'a VerdictsById) -> Vec<Self> {
+        let line = |change: &'a Change| Self { change, rival, verdict: verdicts.get(&change.id) };
+        let mut lines: Vec<_> = changes.iter().map(line).collect();
+        lines.sort_by_cached_key(|line| {
+            let change @ Change { kind, values, id, .. } = line.change;
             let is_plain = *kind == ChangeKind::Changed && new_stock(values).is_none() && values.prices().is_none();
-            (change.rank(), is_plain, *kind == ChangeKind::New, Reverse(values.price_change().unwrap_or_default()), *id)
+            let rise = Reverse(values.price_change().unwrap_or_default());
+            (line.verdict_rank(), change.rank(), is_plain, *kind == ChangeKind::New, rise, *id)
         });
         lines
+    }
+
+    fn verdict_rank(&self) -> (Rating, i64) {
+        let is_good_news = self.change.rank() < 0;
+        let has_fallen = self.change.values.price_change().is_some_and(i64::is_negative);
+        match self.verdict {
+            Some(verdict) if verdict.is_deal() && (is_good_news || self.change.kind == ChangeKind::New) => {
+                verdict.rank()
+            }
+            Some(verdict) if verdict.rating == Rating::High && has_fallen => verdict.rank(),
+            _ if is_good_news => (Rating::Usual, 0),
+            _ => (Rating::High, i64::MAX),
+        }
+    }
+
+    /// Returns the reason and the price, such as "Target reached: Headphones €269, usually €329". None without a verdict.
+    pub(crate) fn lead(&self) -> Option<String> {
+        let verdict = self.verdict?;
+        let headline = verdict::headline(self.change, verdict)?;
+        let doubt = if self.change.values.doubts.contains_key("price") { " (in doubt)" } else { "" };
+        Some(format!("{headline}: {} {}{doubt}", self.title(), verdict::price_in_context(verdict)))
+    }
+
+    /// Returns the verdict with its reasons, as the product's page has them.
+    pub(crate) fn verdict(&self) -> Option<String> {
+        let verdict = self.verdict.filter(|verdict| verdict::headline(self.change, verdict).is_some())?;
+        Some(format!("{}. {}", verdict_label(verdict), verdict_reasons(verdict)))
     }
 
     pub(crate) fn title(&self) -> String {
@@ -125,7 +163,7 @@ impl fmt::Display for Line<'_> {
 }
 
 /// Returns the new stock if it differs from the last known one.
-fn new_stock(values: &ChangedValues) -> Option<Stock> {
+pub(crate) fn new_stock(values: &ChangedValues) -> Option<Stock> {
     values.implied_stock().filter(|stock| *stock != values.old_stock.unwrap_or(Stock::InStock))
 }
 
@@ -163,7 +201,7 @@ fn text(value: Option<&Value>) -> String {
 }
 
 /// Returns a price without the zeros of a whole amount.
-fn plain(price: &Money) -> String {
+pub(crate) fn plain(price: &Money) -> String {
     let whole = price.amount.split_once('.').filter(|(_, cents)| cents.bytes().all(|digit| digit == b'0'));
     let amount = whole.map_or(price.amount.as_str(), |(whole, _)| whole).to_owned();
     shorten(&Money { amount, currency: price.currency.clone() }.to_string(), TITLE_LEN_MAX)
@@ -240,7 +278,7 @@ pub(super) mod tests {
         let changes = [("rise", "€6", 1), ("stock", "€5", 2), ("small", "€4", 1), ("large", "€1", 1)]
             .map(|(title, price, stock)| change(ChangeKind::Changed, title, offer("€5", 1), offer(price, stock)));
         assert_eq!(
-            Line::ranked(&changes, None).iter().map(Line::title).collect::<Vec<_>>(),
+            Line::ranked(&changes, None, &VerdictsById::new()).iter().map(Line::title).collect::<Vec<_>>(),
             ["large", "small", "rise", "stock"]
         );
     }

@@ -1,5 +1,7 @@
 //! The wording of alerts, summaries and mails about sites.
 
+use std::collections::HashMap;
+
 use serde_json::json;
 use symphony_model::{
     alert::{Alert, Channel, Envelope, Notice},
@@ -8,6 +10,7 @@ use symphony_model::{
     records::MailText,
     run::RunResult,
     text::with_separators,
+    watchlist::Verdict,
 };
 use symphony_store::{Bundle, RunSummary};
 
@@ -24,21 +27,34 @@ pub(crate) const LISTED_MAX: usize = 100;
 /// Most changes that a summary lists if all of them are new items, as in a first run.
 const LISTED_NEW_MAX: usize = 10;
 
+/// Most rules that a mail names.
+const RULES_MAX: usize = 3;
+
 /// Most problems that a mail names, and the longest of them in characters.
 const FINDINGS_MAX: usize = 10;
 const FINDING_LEN_MAX: usize = 1000;
+
+/// The verdicts on the prices of tracked products, by the ids of their changes.
+pub type VerdictsById = HashMap<i64, Verdict>;
 
 /// Writes the rows of the outbox.
 #[derive(Debug)]
 pub struct Notices {
     /// Base URL of the pages; empty if it is not known.
     pages: String,
+    verdicts: VerdictsById,
 }
 
 impl Notices {
     /// Returns a writer whose links lead to the pages at this base URL.
     pub fn new(pages: &str) -> Self {
-        Self { pages: pages.trim_end_matches('/').to_owned() }
+        Self { pages: pages.trim_end_matches('/').to_owned(), verdicts: VerdictsById::new() }
+    }
+
+    /// Lets mails and messages about these changes lead with their verdicts.
+    #[must_use]
+    pub fn with_verdicts(self, verdicts: VerdictsById) -> Self {
+        Self { verdicts, ..self }
     }
 
     /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
@@ -49,17 +65,13 @@ impl Notices {
         };
         let draft = self.list(&changes, channel.rival.as_deref(), LISTED_MAX, "/app/changes");
         if let Some(destination) = &channel.destination {
-            let subject =
-                format!("{}: {}", many(changes.total(), "change"), draft.entries.first().map_or("", |it| &it.title));
-            let subject = if is_all_new(&changes) { draft.subject.clone() } else { format!("{subject}, and more") };
+            let subject = match draft.entries.first().filter(|it| it.verdict.is_none() && !is_all_new(&changes)) {
+                Some(first) => format!("{}: {}, and more", many(changes.total(), "change"), first.title),
+                None => draft.subject.clone(),
+            };
             return Draft { subject, ..draft }.message(changes.total()).to(destination);
         }
-        let reason = match channel.rule.as_str() {
-            "" => "Symphony sent this because of an alert on the product's page, where you can change or remove it."
-                .to_owned(),
-            rule => format!("Symphony sent this because of the rule \"{rule}\"."),
-        };
-        Draft { reason, ..draft }.to(&channel.to)
+        Draft { reason: reason(channel), ..draft }.to(&channel.to)
     }
 
     /// Returns the mail about the changes of a run. That of a tracked product names its `shop`.
@@ -124,6 +136,7 @@ impl Notices {
             site: site.to_owned(),
             url: item.url.clone(),
             page: self.item_page(&item.id),
+            ..Entry::default()
         };
         let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
         let what = match entries.as_slice() {
@@ -146,11 +159,13 @@ impl Notices {
     /// Returns a draft with the most important change first. `all` is the page that has the others.
     fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Draft {
         let total = changes.total();
-        let mut lines = Line::ranked(&changes.first, rival);
-        let subject = match (lines.first(), total) {
-            (Some(line), 1) => line.to_string(),
-            (Some(line), _) if !is_all_new(changes) => {
-                format!("{}, and {}", shorten(&line.to_string(), 150), many(total - 1, "more change"))
+        let mut lines = Line::ranked(&changes.first, rival, &self.verdicts);
+        let lead = lines.first().and_then(Line::lead);
+        let has_lead = lead.is_some();
+        let subject = match (lead.or_else(|| lines.first().map(Line::to_string)), total) {
+            (Some(first), 1) => first,
+            (Some(first), _) if has_lead || !is_all_new(changes) => {
+                format!("{}, and {}", shorten(&first, 150), many(total - 1, "more change"))
             }
             _ => many(total, "new item"),
         };
@@ -158,13 +173,16 @@ impl Notices {
         let entry = |line: &Line<'_>| Entry {
             title: line.title(),
             description: line.description(),
+            verdict: line.verdict(),
             site: line.change.site.clone(),
             url: line.change.values.url.clone(),
             page: self.item_page(&line.change.item_id),
         };
         let mut draft = Draft { subject, entries: lines.iter().map(entry).collect(), ..Draft::default() };
         if total > 1 {
-            draft.paragraphs.push(format!("{}: {}.", many(total, "change"), counts(changes)));
+            if !has_lead {
+                draft.paragraphs.push(format!("{}: {}.", many(total, "change"), counts(changes)));
+            }
             let unlisted = total.saturating_sub(lines.len() as u64);
             let note = if unlisted > 0 { format!("And {}.", many(unlisted, "more change")) } else { String::new() };
             draft.notes.push(Note { text: note, label: "All changes", url: self.link(all) });
@@ -195,6 +213,21 @@ impl Notices {
     }
 }
 
+/// Returns the sentence that names the rules behind a mail. The alert of a product and a watch have no name.
+fn reason(channel: &Channel) -> String {
+    let mut names: Vec<_> = channel.other_rules.iter().chain([&channel.rule]).collect();
+    names.sort_unstable_by_key(|name| (name.is_empty(), *name));
+    let source = |name: &&String| match name.as_str() {
+        "" => "an alert on the product's page, where you can change or remove it".to_owned(),
+        name => format!("the rule \"{name}\""),
+    };
+    let mut sources: Vec<_> = names.iter().take(RULES_MAX).map(source).collect();
+    if names.len() > RULES_MAX {
+        sources.push(many((names.len() - RULES_MAX) as u64, "more rule"));
+    }
+    format!("Symphony sent this because of {}.", sources.join(" and "))
+}
+
 fn is_all_new(changes: &ChangeSummary) -> bool {
     changes.counts.keys().all(|kind| *kind == ChangeKind::New)
 }
@@ -207,8 +240,16 @@ fn counts(changes: &ChangeSummary) -> String {
 
 #[cfg(test)]
 mod tests {
+    use symphony_model::{
+        alert::{Destination, Message},
+        change::Change,
+    };
+
     use super::*;
-    use crate::line::tests::{change, offer};
+    use crate::{
+        line::tests::{change, offer},
+        verdict::tests::verdict,
+    };
 
     fn mail(changes: ChangeSummary) -> (MailText, String) {
         let channel = Channel { rule: "tables".into(), ..Channel::default() };
@@ -227,6 +268,33 @@ mod tests {
         assert!(!html.contains("<b>Oak"));
         fall.values.url = "javascript:alert(1)".into();
         assert!(!mail(ChangeSummary { counts: [(fall.kind, 1)].into(), first: vec![fall] }).1.contains("javascript"));
+    }
+
+    #[test]
+    fn mail_and_phone_lead_with_the_best_news() {
+        let moves = [
+            ("Raised", "€900", "€379"),
+            ("Small", "€329", "€325"),
+            ("Sale", "€400", "€299"),
+            ("Wanted", "€281", "€279"),
+        ];
+        let fall =
+            |(id, (title, old, new))| Change { id, ..change(ChangeKind::Changed, title, offer(old, 1), offer(new, 1)) };
+        let bundle = || Bundle::Mail((0..).zip(moves).map(fall).collect());
+        let verdicts = (0..).zip(moves).map(|(id, (.., price))| (id, verdict(price, 0))).collect();
+        let notices = Notices::new("").with_verdicts(verdicts);
+
+        let (mail, _) = notices.alerts(&Channel::default(), bundle());
+        assert_eq!(mail.subject, "Target reached: Wanted €279, usually €329, and 3 more changes");
+        let titles: Vec<_> =
+            mail.body.lines().filter(|line| line.contains('→')).filter_map(|it| it.split(':').next()).collect();
+        assert_eq!(titles, ["Wanted", "Sale", "Small", "Raised"]);
+        assert!(mail.body.contains("your target of €280") && mail.body.contains("15 % above the usual €329"));
+
+        let phone = Channel { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Channel::default() };
+        let message: Message = serde_json::from_str(&notices.alerts(&phone, bundle()).0.body).unwrap();
+        assert_eq!(message.title, mail.subject);
+        assert!(message.lines[0].text.contains("your target of €280"));
     }
 
     #[test]

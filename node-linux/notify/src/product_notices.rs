@@ -62,6 +62,7 @@ impl Notices {
             site: product.shop.clone(),
             url: product.url.clone(),
             page: product.item_id.as_ref().and_then(|id| self.item_page(id)),
+            ..Entry::default()
         };
         let remedy = products.iter().find_map(|product| Some(product.problem.as_ref()?.remedy.clone()));
         Draft {

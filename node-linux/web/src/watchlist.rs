@@ -1,13 +1,17 @@
 //! Puts tracked products together from their definitions and their rows.
 
 pub(crate) mod labels;
+pub(crate) mod verdicts;
 
 use std::{collections::HashMap, mem};
 
-use symphony_model::watchlist::{self, ProductAlert, ProductView, TrackedSite};
+use symphony_model::watchlist::{self, ProductAlert, ProductRow, ProductView, TrackedSite};
 use symphony_store::{DatabaseError, ProductSet};
 
 use crate::WebState;
+
+/// Most histories that are read at once.
+const HISTORIES_MAX: usize = 100;
 
 /// Some tracked products.
 pub(crate) struct Products {
@@ -36,7 +40,7 @@ pub(crate) async fn with_problems(web: &WebState) -> Result<Vec<ProductView>, Da
     let now_ms = web.database.now_ms().await?;
     let mut products = Box::pin(read(web, ProductSet::Suspect(now_ms), now_ms)).await?;
     products.retain(|product| product.problem.is_some());
-    watchlist::sort(&mut products, now_ms);
+    watchlist::sort(&mut products);
     Ok(products)
 }
 
@@ -44,6 +48,7 @@ async fn read(web: &WebState, set: ProductSet<'_>, now_ms: i64) -> Result<Vec<Pr
     let defined = web.definitions.current().await?;
     let watches = web.database.usual_watches().await?;
     let mut rows = web.database.product_rows(set).await?;
+    derive_recent_prices(web, &mut rows).await?;
 
     // A product that was just added may have no row yet.
     let sites: Vec<&TrackedSite> = match set {
@@ -57,4 +62,19 @@ async fn read(web: &WebState, set: ProductSet<'_>, now_ms: i64) -> Result<Vec<Pr
         ProductView::new(site, rows.remove(&site.name).map(mem::take).unwrap_or_default(), alert, now_ms)
     };
     Ok(sites.into_iter().map(view).collect())
+}
+
+/// Completes the rows that an earlier release has written, or whose history was edited since their last check.
+async fn derive_recent_prices(web: &WebState, rows: &mut [ProductRow]) -> Result<(), DatabaseError> {
+    let mut lacking: Vec<_> = rows.iter_mut().filter(|row| row.lacks_recent_prices()).collect();
+    for rows in lacking.chunks_mut(HISTORIES_MAX) {
+        let names: Vec<_> = rows.iter().map(|row| row.name.as_str()).collect();
+        let histories = web.database.product_histories(&names).await?;
+        for row in rows {
+            if let Some(history) = histories.get(&row.name) {
+                row.derive_recent_prices(history);
+            }
+        }
+    }
+    Ok(())
 }

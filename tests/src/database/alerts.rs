@@ -1,12 +1,13 @@
 //! Alerts and summaries: each is written once, with its change or its run.
 
-use std::time::Duration;
+use std::{sync::Mutex, time::Duration};
 
 use serde_json::json;
 use symphony_adapters::database::{Bundle, Database, MailText, Token};
 use symphony_model::{
     alert::{Channel, Envelope, Event, Limit, Rule, Rules, Watch},
     change::ChangeKind,
+    clock::ClockStep,
     item::Money,
     run::{RunFinding, RunResult},
 };
@@ -21,6 +22,7 @@ promises![
     an_alert_survives_its_leader_and_is_bundled_once,
     many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing,
     rules_that_are_bundled_together_get_their_own_alerts,
+    a_person_hears_once_of_an_event_that_several_rules_and_sites_report,
     a_watch_reports_its_item_until_it_is_removed,
     new_lows_and_rises_are_reported_for_any_item,
     an_offer_that_passes_that_of_another_site_is_reported_once,
@@ -35,6 +37,13 @@ const CLAIM: Duration = Duration::from_secs(600);
 
 pub(super) fn rule(name: &str, events: &[Event]) -> Rule {
     Rule { channel: Channel { rule: name.into(), ..Channel::default() }, events: events.to_vec(), ..Rule::default() }
+}
+
+/// Returns a rule that reports new items to a recipient of its own.
+fn personal_rule(number: usize) -> Rule {
+    let mut rule = rule(&number.to_string(), &[Event::New]);
+    rule.channel.to = vec![format!("{number}@example.org")];
+    rule
 }
 
 pub(super) fn text(subject: impl ToString) -> MailText {
@@ -114,7 +123,7 @@ async fn new_lows_and_rises_are_reported_for_any_item(url: String) {
 async fn many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing(url: String) {
     let (database, token) = open_as_leader(&url).await;
     for (rules, items) in [(60, 0..1), (4, 1..601)] {
-        let all: Rules = (0..rules).map(|number| rule(&number.to_string(), &[Event::New])).collect();
+        let all: Rules = (0..rules).map(personal_rule).collect();
         let batch: Vec<_> = items.map(incoming).collect();
         database.store_items_with_alerts(&token, &batch, &all).await.unwrap();
         let due = database.due_channels().await.unwrap();
@@ -129,7 +138,7 @@ async fn rules_that_are_bundled_together_get_their_own_alerts(url: String) {
     let mut expected = Vec::new();
     // Short and long mails, and more alerts than one transaction takes.
     for len in [1, 99, 100, 101, 1_000, 2, 1_001, 3] {
-        let rules = Rules::from_iter([rule(&len.to_string(), &[Event::New])]);
+        let rules = Rules::from_iter([personal_rule(len)]);
         let batch: Vec<_> = (0..len).map(|number| incoming(len * 10_000 + number)).collect();
         database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
         expected.push(len);
@@ -138,6 +147,51 @@ async fn rules_that_are_bundled_together_get_their_own_alerts(url: String) {
     found.sort_unstable();
     expected.sort_unstable();
     assert_eq!(found, expected);
+}
+
+async fn a_person_hears_once_of_an_event_that_several_rules_and_sites_report(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let falls = |name: &str, to: &[&str]| {
+        let mut rule = Rule { price_fell: Some(0), ..rule(name, &[]) };
+        rule.channel.to = to.iter().map(|name| format!("{name}@example.org")).collect();
+        rule
+    };
+    let hook = Channel { webhook: Some("http://127.0.0.1/hook".into()), ..Channel::default() };
+    let hook = Rule { channel: hook, ..falls("hook", &[]) };
+    let rules = Rules::from_iter([falls("one", &[]), falls("two", &[]), falls("team", &["Owner", "partner"]), hook]);
+    let usual = ["owner@example.org".to_owned()];
+
+    let steps = [
+        ("product", "€249", &[][..]),
+        ("shop", "€249", &[]),
+        ("product", "€199", &["owner", "partner", "webhook"]),
+        ("shop", "€199", &["webhook"]),
+        ("product", "€249", &[]),
+        ("shop", "€249", &[]),
+        ("shop", "€199", &["owner", "partner", "webhook"]),
+        ("product", "€199", &["webhook"]),
+    ];
+    for (at_ms, (site, price, expected)) in (1..).zip(steps) {
+        let mut message = priced(at_ms, price);
+        message.item.id = site.into();
+        message.item.site = site.into();
+        database.store_items_with_alerts(&token, &[message], &rules).await.unwrap();
+
+        let told = Mutex::new(Vec::new());
+        let note = |channel: &Channel, bundle| {
+            let names = channel.addresses(&usual).iter().map(|to| to.replace("@example.org", "").to_lowercase());
+            told.lock().unwrap().extend(if channel.webhook.is_some() {
+                vec!["webhook".to_owned()]
+            } else {
+                names.collect()
+            });
+            word(channel, bundle)
+        };
+        database.bundle_alerts_for(&token, &database.due_channels().await.unwrap(), &usual, note).await.unwrap();
+        let mut told = told.into_inner().unwrap();
+        told.sort_unstable();
+        assert_eq!(told, expected, "{site} at {at_ms}");
+    }
 }
 
 async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
@@ -194,12 +248,17 @@ async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {
     database.store_items_with_alerts(&token, &[incoming(1), incoming(2)], &Rules::from_iter([daily])).await.unwrap();
     assert_eq!(mails(&database, &token).await, [""; 0]);
     assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 0);
-    // One due alert takes the others with it.
+    // An urgent alert does not take the collected ones along.
     database
         .store_items_with_alerts(&token, &[incoming(3)], &Rules::from_iter([rule("new", &[Event::New])]))
         .await
         .unwrap();
-    assert_eq!(mails(&database, &token).await, ["3"]);
+    assert_eq!(mails(&database, &token).await, ["1"]);
+
+    let now_ms = database.now_ms().await.unwrap();
+    let step = ClockStep { from_ms: now_ms + 2 * 86_400_000, to_ms: now_ms };
+    database.save_clock_reading(&token, now_ms, Some(step)).await.unwrap();
+    assert_eq!(mails(&database, &token).await, ["2"]);
     assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 3);
 }
 

@@ -206,7 +206,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     let mut session = AnyConnection::connect(url).await.unwrap();
     let rows = "INSERT INTO preferences VALUES ('n', '1'); INSERT INTO credentials VALUES ('h', 'token', 'n', 0, NULL); \
                 INSERT INTO matches VALUES ('i', 'p'); INSERT INTO product_pictures VALUES ('n', 1, 'p'); \
-                INSERT INTO item_moves VALUES ('a', 'b', 'i', 1, 0); \
+                INSERT INTO item_moves VALUES ('a', 'b', 'i', 1, 0); INSERT INTO told_news VALUES ('s', 'r', 1, '{}', 1); \
                 INSERT INTO tracked_products VALUES ('n', 'u', 's', NULL, 0, '{}', '{}', '{}')";
     let end = if is_sqlite(url) { "DELETE FROM token; COMMIT" } else { "COMMIT" };
     execute(&mut session, &format!("BEGIN; {}; {rows}; {end}", carry(url, 5, 1))).await.unwrap();
@@ -245,7 +245,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
         .into_iter()
         .chain(others)
         .chain(["list_links", "last_lists", "preferences", "credentials", "matches", "clock"])
-        .chain(["tracked_products", "product_pictures", "item_moves"])
+        .chain(["tracked_products", "product_pictures", "item_moves", "told_news"])
         .chain(definitions)
     {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));

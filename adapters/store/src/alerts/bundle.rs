@@ -1,6 +1,6 @@
 //! Combines the waiting alerts of each channel into one mail or request in the outbox.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use serde::Deserialize;
 use symphony_model::{
@@ -10,6 +10,7 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::alerts::told;
 use crate::changes::history::{self, EXAMPLES_MAX};
 use crate::mails::outbox;
 use crate::query::row;
@@ -39,11 +40,13 @@ const DELETE: &str = "
 
 /// Counts the changes of the first `$2` alerts of the channel `$1` by their kinds, and returns the best `$3` of each kind.
 const EXAMPLES: &str = "
-    SELECT id, kind, total, last FROM (
-        SELECT id, kind, COUNT(*) OVER (PARTITION BY kind) AS total, MAX(id) OVER () AS last,
+    SELECT id, kind, offer_change, total, last FROM (
+        SELECT id, kind, offer_change, COUNT(*) OVER (PARTITION BY kind) AS total, MAX(id) OVER () AS last,
             ROW_NUMBER() OVER (PARTITION BY kind ORDER BY rank, id) AS place
-        FROM (SELECT change_id, rank FROM alerts WHERE channel_hash = $1 AND held_for = '' ORDER BY change_id LIMIT $2)
-            AS waiting JOIN changes ON id = change_id
+        FROM (
+            SELECT change_id, rank, offer_change FROM alerts WHERE channel_hash = $1 AND held_for = ''
+            ORDER BY change_id LIMIT $2
+        ) AS waiting JOIN changes ON id = change_id
     ) AS ranked WHERE place <= $3";
 
 #[derive(Deserialize)]
@@ -59,6 +62,7 @@ struct AlertRow {
 struct ExampleRow {
     id: i64,
     kind: ChangeKind,
+    offer_change: Option<Change>,
     total: u64,
     last: i64,
 }
@@ -83,12 +87,24 @@ impl Store {
         self.read(DUE_CHANNELS, &[]).await?.column()
     }
 
-    /// Moves the waiting alerts of the first channels into one row of `mails` each, which `word` writes. Returns for
-    /// each of these the channel and the number of its alerts, unless it has none. Call it again for the other channels.
+    /// Works like [`Store::bundle_alerts_for`] while the usual recipients are not known.
     pub async fn bundle_alerts(
         &self,
         token: &Token,
         channel_hashes: &[String],
+        word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
+    ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
+        self.bundle_alerts_for(token, channel_hashes, &[], word).await
+    }
+
+    /// Moves the waiting alerts of the first channels into rows of `mails`, which `word` writes. People get only what they have
+    /// not been told; `usual` has the addresses of the usual recipients. Returns for each of these channels the channel and the
+    /// number of its alerts, unless it has none. Call it again for the other channels.
+    pub async fn bundle_alerts_for(
+        &self,
+        token: &Token,
+        channel_hashes: &[String],
+        usual: &[String],
         word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
     ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
         let mut write = self.write(token).await?;
@@ -104,10 +120,13 @@ impl Store {
                 bundled.push(None);
                 continue;
             };
-            let (bundle, count) = waiting.bundle(&mut write, &changes).await?;
+            let (bundles, count) = waiting.bundles(&mut write, &changes, usual).await?;
             taken.extend(waiting.taken());
-            let (text, envelope) = word(&waiting.channel, bundle);
-            outbox::insert(&mut write, &text.with_key(waiting.key), &envelope).await?;
+            for (place, (channel, bundle)) in bundles.into_iter().enumerate() {
+                let key = if place == 0 { waiting.key.clone() } else { format!("{}-{place}", waiting.key) };
+                let (text, envelope) = word(&channel, bundle);
+                outbox::insert(&mut write, &text.with_key(key), &envelope).await?;
+            }
             bundled.push(Some((waiting.channel, count)));
             alerts += count;
             if alerts >= STEP_ALERTS_MAX {
@@ -150,7 +169,10 @@ impl<'a> Waiting<'a> {
             };
             // The time tells this alert from one of a database that was restored or replaced.
             let key = format!("alert-{hash}-{first}-{}", write.now_ms);
-            let channel = row::parse(channel)?;
+            let mut channel: Channel = row::parse(channel)?;
+            for other in alerts.iter().map(|alert| &alert.channel).collect::<BTreeSet<_>>() {
+                channel.merge(row::parse(other)?);
+            }
             let next = alerts.get(FEW).map(|alert| alert.change_id);
             alerts.truncate(FEW);
             count += alerts.len() as u64;
@@ -171,11 +193,18 @@ impl<'a> Waiting<'a> {
         self.alerts.iter().filter(|_| !self.is_long_mail()).map(|alert| (self.hash, alert.change_id))
     }
 
-    /// Returns the bundle and the number of its alerts. `changes` has those that are [taken](Self::taken).
-    async fn bundle(&self, write: &mut Write, changes: &HashMap<i64, Change>) -> Result<(Bundle, u64), DatabaseError> {
+    /// Returns the bundles with their recipients, and the number of the alerts. `changes` has those that are
+    /// [taken](Self::taken).
+    async fn bundles(
+        &self,
+        write: &mut Write,
+        changes: &HashMap<i64, Change>,
+        usual: &[String],
+    ) -> Result<(Vec<(Channel, Bundle)>, u64), DatabaseError> {
         if let Some(next) = self.next {
             if self.is_long_mail() {
-                return long_mail(write, self.hash, next).await;
+                let (bundle, count) = long_mail(write, self.hash, next).await?;
+                return Ok((vec![(self.channel.clone(), bundle)], count));
             }
             // The rest of a digest follows at once.
             let hurry = "UPDATE alerts SET due_at_ms = 0 WHERE channel_hash = $1 AND change_id = $2";
@@ -185,18 +214,15 @@ impl<'a> Waiting<'a> {
             let change = alert.offer_change.as_ref().or(changes.get(&alert.change_id))?;
             Some((change.clone(), &alert.events))
         });
-        let bundle = if self.channel.webhook.is_some() {
+        let bundles = if self.channel.webhook.is_some() {
             let alerts = alerts.map(|(change, events)| Ok(Alert { events: row::parse(events)?, change }));
-            Bundle::Webhook(alerts.collect::<Result<_, DatabaseError>>()?)
+            vec![(self.channel.clone(), Bundle::Webhook(alerts.collect::<Result<_, DatabaseError>>()?))]
         } else {
-            let mut summary = ChangeSummary::default();
-            for (change, _) in alerts {
-                *summary.counts.entry(change.kind).or_default() += 1;
-                summary.first.push(change);
-            }
-            Bundle::Mail(summary)
+            let changes: Vec<_> = alerts.map(|(change, _)| change).collect();
+            let mails = told::tell(write, &self.channel, usual, &changes).await?;
+            mails.into_iter().map(|(channel, changes)| (channel, Bundle::Mail(changes))).collect()
         };
-        Ok((bundle, self.alerts.len() as u64))
+        Ok((bundles, self.alerts.len() as u64))
     }
 }
 
@@ -205,7 +231,9 @@ impl<'a> Waiting<'a> {
 async fn long_mail(write: &mut Write, channel_hash: &str, known: i64) -> Result<(Bundle, u64), DatabaseError> {
     let rows: Vec<ExampleRow> =
         write.session.run(EXAMPLES, &[&channel_hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;
-    let first = history::with_ids(write, &rows.iter().map(|row| row.id).collect::<Vec<_>>()).await?;
+    let ids: Vec<_> = rows.iter().filter(|row| row.offer_change.is_none()).map(|row| row.id).collect();
+    let mut first = history::with_ids(write, &ids).await?;
+    first.extend(rows.iter().filter_map(|row| row.offer_change.clone()));
     let summary = ChangeSummary { counts: rows.iter().map(|row| (row.kind, row.total)).collect(), first };
     let delete = "DELETE FROM alerts WHERE channel_hash = $1 AND held_for = '' AND change_id <= $2";
     let last = rows.last().map_or(known, |row| row.last);

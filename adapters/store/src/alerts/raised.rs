@@ -1,13 +1,13 @@
 //! The first stage of the outbox. An alert is written with its change, and later moves into a row of `mails`.
 //!
 //! Both steps are transactions under the fence, so no alert is lost and none is created twice. The second step bundles
-//! the alerts of a rule, so that a burst of changes causes few mails.
+//! the alerts of a channel, so that a burst of changes causes few mails.
 
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::new_low,
+    alert::{Channel, new_low},
     change::{Change, ChangeQuery},
     update::Raised,
 };
@@ -38,7 +38,8 @@ const WAITING_ITEM: &str = "
     SELECT COALESCE((SELECT item_id FROM changes WHERE id = alerts.change_id), '') AS item_id FROM alerts
     WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
 
-const SET_OFFER_CHANGE: &str = "UPDATE alerts SET offer_change = $3 WHERE channel_hash = $1 AND change_id = $2";
+const MERGE: &str =
+    "UPDATE alerts SET offer_change = NULLIF($3, ''), rank = $4 WHERE channel_hash = $1 AND change_id = $2";
 
 batch_row! {
     struct NewAlert<'a> for INSERT {
@@ -115,9 +116,8 @@ pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> 
             if let Some(item_id) = waiting_item {
                 let is_same_item = alert.offer_change.as_ref().is_none_or(|change| change.item_id == item_id);
                 if is_same_item && alert.channel.webhook.is_none() {
-                    if let Some(change) = &new.offer_change {
-                        write.session.run(SET_OFFER_CHANGE, &[&new.channel_hash, &new.change_id, change]).await?;
-                    }
+                    let offer_change = new.offer_change.as_deref();
+                    write.session.run(MERGE, &[&new.channel_hash, &new.change_id, &offer_change, &new.rank]).await?;
                     continue;
                 }
                 moved_hashes.insert(new.channel_hash.clone());
@@ -132,7 +132,7 @@ pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> 
     Ok(())
 }
 
-fn short_hash(text: &str) -> String {
+pub(super) fn short_hash(text: &str) -> String {
     hex::encode(Sha256::digest(text).get(..12).unwrap_or_default())
 }
 
@@ -156,19 +156,23 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
     let usual = channels::read(&mut write.session).await?;
     let mut rows = Vec::new();
     let mut receivers = HashMap::new();
-    for alert in alerts {
+    // Of the alerts about one change, a person gets the first. Only that of `cheaper_than` can name the rival.
+    let (with_rival, others): (Vec<_>, Vec<_>) = alerts.iter().partition(|alert| alert.channel.rival.is_some());
+    for alert in with_rival.into_iter().chain(others) {
         let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(place) => {
                 let split = alert.channel.split(usual.iter().filter(|it| it.alerts), alert.digest);
-                place.insert(split.iter().map(value::json).collect::<Result<Vec<_>, _>>()?)
+                let with_hash =
+                    |channel: &Channel| Ok((value::json(channel)?, short_hash(&value::json(&channel.bundled_by())?)));
+                place.insert(split.iter().map(with_hash).collect::<Result<Vec<_>, DatabaseError>>()?)
             }
         };
         let first_run = alert.new_on.as_deref().filter(|site| in_first_run.contains(site));
         let check = alert.product.as_deref().filter(|product| in_check.contains(product));
-        for channel in receivers {
+        for (channel, hash) in receivers {
             rows.push(NewAlert {
-                channel_hash: short_hash(channel),
+                channel_hash: hash.clone(),
                 channel: channel.clone(),
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,

@@ -70,6 +70,7 @@ const FILES: &[Files] = &[
     files!("0031_clock"),
     files!("0032_watchlist"),
     files!("0033_item_moves"),
+    files!("0034_told_news"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

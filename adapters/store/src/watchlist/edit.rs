@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use symphony_model::{
+    item::Money,
     records::Token,
     watchlist::{ExpectedProduct, Product, TrackedSite},
 };
@@ -35,6 +36,10 @@ pub enum ProductEdit {
     Variant(Option<String>),
     /// See [`Product::want_variant`].
     WantVariant(String),
+    /// See [`Product::set_ignored`].
+    Ignore(Money),
+    /// Takes that back.
+    CountAgain(Money),
     /// Removes the watches for the usual recipients, whose place the product's alert takes.
     DropWatches,
 }
@@ -99,6 +104,8 @@ async fn apply(write: &mut Write, name: &str, product: &mut Product, edit: &Prod
             product.choose_variant(variant.clone(), &facts);
         }
         ProductEdit::WantVariant(label) => product.want_variant(label.clone()),
+        ProductEdit::Ignore(price) => product.set_ignored(price, true),
+        ProductEdit::CountAgain(price) => product.set_ignored(price, false),
         ProductEdit::DropWatches => drop(write.session.run(DELETE_USUAL_WATCHES, &[&name]).await?),
     }
     Ok(())

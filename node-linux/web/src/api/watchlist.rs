@@ -11,7 +11,9 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_model::watchlist::{PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers, sort};
+use symphony_model::watchlist::{
+    IgnoredPrice, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers, sort,
+};
 use symphony_pipeline::{paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
 use symphony_service::{
@@ -75,6 +77,8 @@ struct ProductPrices {
     steps: Vec<PriceStep>,
     /// Null if it could not be bought in the 90 days before its last good check.
     recent: Option<PriceRange>,
+    /// The prices among the steps that count for nothing.
+    ignored: Vec<IgnoredPrice>,
 }
 
 impl WatchlistQuery {
@@ -103,13 +107,13 @@ impl WatchlistQuery {
         let skipped = self.cursor.as_deref().map_or(Ok(0), str::parse::<usize>);
         let skipped = skipped.map_err(|_| DatabaseError::Invalid("the cursor is not one of this list".into()))?;
 
-        let Products { mut views, now_ms } = products;
+        let mut views = products.views;
         let filter = self.filter();
-        views.retain(|product| filter.has(product) && self.show.has(product, now_ms));
+        views.retain(|product| filter.has(product) && self.show.has(product));
         if self.best {
             views = best_offers(views, &database.joined_items().await?);
         }
-        sort(&mut views, now_ms);
+        sort(&mut views);
 
         let total = views.len();
         let next = Some(skipped.saturating_add(limit)).filter(|end| *end < total).map(|end| end.to_string());
@@ -166,5 +170,5 @@ async fn prices(State(web): State<WebState>, Path(name): Path<String>) -> Result
     let mut histories = web.database.product_histories(&[&name]).await.map_err(|error| read_failed(&error))?;
     let history = histories.remove(&name).unwrap_or_default();
     let recent = product.checked_at_ms.and_then(|at_ms| history.recent_range(at_ms));
-    Ok(Json(ProductPrices { steps: history.steps, recent }))
+    Ok(Json(ProductPrices { steps: history.steps, recent, ignored: history.ignored }))
 }

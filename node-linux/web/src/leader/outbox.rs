@@ -6,12 +6,16 @@ mod rounds;
 use std::time::Duration;
 
 use symphony_model::{alert::Channel, records::Token};
-use symphony_store::{Bundle, DatabaseError, Store};
+use symphony_pipeline::preferences::MailServer;
+use symphony_store::{Bundle, DatabaseError};
 use tokio::time::Instant;
 
 use self::{pace::Pace, rounds::Rounds};
 use super::task::LeaderTask;
-use crate::{WebState, alerting::Alerting, watchlist::labels::Labels};
+use crate::{
+    WebState,
+    watchlist::{labels::Labels, verdicts::Verdicts},
+};
 
 /// Time between searches for alerts that are due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -31,7 +35,7 @@ pub(crate) async fn run(web: WebState) {
         };
         // One of the two may keep failing, which must not hold up the other.
         let summaries = Box::pin(close_summaries(&web, &token, &mut rounds)).await;
-        let has_more = bundle_alerts(&web.database, &web.alerting, &token, &mut pace).await;
+        let has_more = Box::pin(bundle_alerts(&web, &token, &mut pace)).await;
         if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
             task.run_again_now();
         }
@@ -64,12 +68,8 @@ async fn close_summaries(web: &WebState, token: &Token, rounds: &mut Rounds) -> 
 }
 
 /// Bundles the alerts of each channel that need not wait. Returns whether a webhook may have more.
-async fn bundle_alerts(
-    database: &Store,
-    alerting: &Alerting,
-    token: &Token,
-    pace: &mut Pace,
-) -> Result<bool, DatabaseError> {
+async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result<bool, DatabaseError> {
+    let WebState { database, alerting, .. } = web;
     let mut has_more = false;
     let mut due = database.due_channels().await?;
     pace.hold_back(&mut due, Instant::now());
@@ -77,16 +77,21 @@ async fn bundle_alerts(
         return Ok(false);
     }
     let labels = Labels::read(database).await?;
+    let verdicts = Verdicts::read(web).await?;
+    let usual = usual_recipients(web).await?;
     while !due.is_empty() {
         let word = |channel: &Channel, mut bundle| {
             let mut channel = channel.clone();
+            let mut notices = alerting.notices();
             if let Bundle::Mail(changes) = &mut bundle {
+                let judged = changes.first.iter().filter_map(|change| Some((change.id, verdicts.after(change)?)));
+                notices = notices.with_verdicts(judged.collect());
                 labels.apply_to_changes(&mut changes.first);
                 channel.rival.iter_mut().for_each(|site| labels.apply_to_site(site));
             }
-            alerting.notices().alerts(&channel, bundle)
+            notices.alerts(&channel, bundle)
         };
-        let bundled = database.bundle_alerts(token, &due, word).await?;
+        let bundled = database.bundle_alerts_for(token, &due, &usual, word).await?;
         for (hash, bundled) in due.drain(..bundled.len()).zip(bundled) {
             let Some((channel, count)) = bundled else { continue };
             metrics::counter!("symphony_alerts_total").increment(count);
@@ -98,4 +103,13 @@ async fn bundle_alerts(
         }
     }
     Ok(has_more)
+}
+
+/// Returns the addresses of the usual recipients; none if only the managers of a cluster know their `mail.to`.
+async fn usual_recipients(web: &WebState) -> Result<Vec<String>, DatabaseError> {
+    Ok(match web.database.preference::<MailServer>(MailServer::NAME).await? {
+        Some(server) => server.to,
+        None if web.is_standalone => web.config.mail.to.clone(),
+        None => Vec::new(),
+    })
 }

@@ -5,9 +5,10 @@ pub(super) mod done;
 mod facts;
 pub(super) mod list;
 pub(super) mod picture;
+mod prices;
 pub(super) mod product;
 mod row;
-mod settings;
+pub(super) mod settings;
 
 use axum::{
     Extension,

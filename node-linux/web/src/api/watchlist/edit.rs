@@ -8,7 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_model::{
     definition::{Catalog, Kind},
-    watchlist::{ProductAlert, ProductView, TrackedProduct, parse_target, target_text},
+    item::Money,
+    price::typed_percentage,
+    watchlist::{History, ProductAlert, ProductView, TrackedProduct, parse_target, target_text},
 };
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
@@ -35,6 +37,10 @@ pub(crate) struct ProductPatch {
     pub(crate) tags: Option<Vec<String>>,
     /// Replaces its alert, and the watches of its items for the usual recipients.
     pub(crate) alert: Option<AlertRequest>,
+    /// A price that it has had, such as `13 USD`. It is then neither the lowest nor the usual one.
+    pub(crate) ignore_price: Option<String>,
+    /// An ignored price that counts again.
+    pub(crate) count_price: Option<String>,
 }
 
 /// The conditions of an alert. Those that are left out are off.
@@ -45,6 +51,9 @@ pub(crate) struct AlertRequest {
     pub(crate) target: Option<String>,
     /// Reports any fall, but not a flapping cent.
     pub(crate) falls: bool,
+    /// With `falls`: the least fall in percent, or 0 for any. If it is left out, the percentage stays.
+    #[schemars(range(min = 0, max = 100))]
+    pub(crate) least_fall: Option<f64>,
     /// Reports any rise.
     pub(crate) rises: bool,
     /// Reports the return to stock.
@@ -56,6 +65,12 @@ pub(crate) fn own_title(text: &str) -> Option<String> {
     let words: Vec<_> = text.split_whitespace().collect();
     let title: String = words.join(" ").chars().filter(|char| !char.is_control()).take(TITLE_LEN_MAX).collect();
     (!title.is_empty()).then_some(title)
+}
+
+/// Reads the least fall of an alert. An empty text stands for any fall.
+pub(crate) fn parse_least_fall(text: &str) -> Result<f64, Problem> {
+    let percent = if text.is_empty() { Ok(0.0) } else { typed_percentage(text) };
+    percent.map_err(|reason| Problem::unprocessable(format!("least_fall: {reason}")))
 }
 
 pub(super) async fn patch(
@@ -79,6 +94,12 @@ pub(super) async fn patch(
     if let Some(variant) = patch.variant.filter(|id| id != product.variant.as_deref().unwrap_or_default()) {
         edits.push((site, ProductEdit::Variant(known_variant(&web, &name, variant).await?)));
     }
+    if let Some(text) = patch.ignore_price {
+        edits.push((site, ProductEdit::Ignore(known_price(&web, &product, "ignore_price", &text).await?)));
+    }
+    if let Some(text) = patch.count_price {
+        edits.push((site, ProductEdit::CountAgain(known_price(&web, &product, "count_price", &text).await?)));
+    }
     edits.extend(new_rule.is_some().then_some((site, ProductEdit::DropWatches)));
 
     let put = |tracked: &TrackedProduct<'_>, catalog: &mut Catalog| {
@@ -99,8 +120,25 @@ fn conditions(product: &ProductView, request: &AlertRequest) -> Result<ProductAl
         text => text.map(|text| parse_target(text, currency)).transpose(),
     };
     let target = target.map_err(|reason| Problem::unprocessable(format!("target: {reason}")))?;
+    let least_fall = request.least_fall.map(|least| parse_least_fall(&least.to_string())).transpose()?;
     let AlertRequest { falls, rises, back_in_stock, .. } = *request;
-    Ok(ProductAlert { target, falls, rises, back_in_stock })
+    Ok(ProductAlert { target, falls, least_fall, rises, back_in_stock })
+}
+
+/// Reads a price that the product's history has. `key` names it in an error.
+async fn known_price(web: &WebState, product: &ProductView, key: &str, text: &str) -> Result<Money, Problem> {
+    let refusal = |reason: String| Problem::unprocessable(format!("{key}: {reason}"));
+    let currency = product.price.as_ref().map(|price| price.currency.as_str());
+    let histories = web.database.product_histories(&[&product.name]).await.map_err(|error| read_failed(&error))?;
+    let prices = || histories.values().flat_map(History::prices);
+
+    // This spelling needs no rules for typed amounts, which refuse "1.299" and other currencies.
+    if let Some(price) = prices().find(|price| target_text(price) == text) {
+        return Ok(price.clone());
+    }
+    let typed = parse_target(text, currency).map_err(refusal)?;
+    let known = prices().find(|price| price.is_same(&typed)).cloned();
+    known.ok_or_else(|| refusal(format!("the product has not had the price {typed}")))
 }
 
 async fn known_variant(web: &WebState, name: &str, id: String) -> Result<Option<String>, Problem> {

@@ -19,10 +19,14 @@ pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<Pr
     // Retention may have deleted all changes, and a leader of an earlier release records none.
     let mut steps = Vec::new();
     if let Some(at_ms) = row.gone_at_ms {
-        prepend(&mut steps, PriceStep { at_ms, price: None, kind: StepKind::Gone });
+        prepend(&mut steps, PriceStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false });
     }
-    let present =
-        PriceStep { at_ms: item.scraped_at_ms, price: item.price().map(|(_, price)| price), kind: StepKind::Offered };
+    let present = PriceStep {
+        at_ms: item.scraped_at_ms,
+        price: item.price().map(|(_, price)| price),
+        kind: StepKind::Offered,
+        is_doubted: false,
+    };
     let mut present = Some(present);
     let mut before_all = None;
     loop {
@@ -40,11 +44,17 @@ pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<Pr
                     at_ms,
                     price: values.price.filter(|_| !is_gone),
                     kind: if is_gone { StepKind::Gone } else { StepKind::Offered },
+                    is_doubted: false,
                 },
             );
             // An item that is back was gone since an unknown time, so its old price has no end.
             let old = values.old_at_ms.zip(values.old_price).filter(|_| kind != ChangeKind::Back);
-            before_all = old.map(|(at_ms, price)| PriceStep { at_ms, price: Some(price), kind: StepKind::Offered });
+            before_all = old.map(|(at_ms, price)| PriceStep {
+                at_ms,
+                price: Some(price),
+                kind: StepKind::Offered,
+                is_doubted: false,
+            });
         }
         query.cursor = next;
         if query.cursor.is_none() {

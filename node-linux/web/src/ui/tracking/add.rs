@@ -34,7 +34,10 @@ use self::background::Jobs;
 pub(crate) use self::pick::{correct, correction};
 use super::{import, site};
 use crate::{
-    api::imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
+    api::{
+        imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
+        watchlist::edit::parse_least_fall,
+    },
     ui::{
         account::settings,
         forms::{
@@ -43,7 +46,10 @@ use crate::{
         },
         frame::{layout::Section, response::Page},
         products::items,
-        watchlist::done::Done,
+        watchlist::{
+            done::Done,
+            settings::{FALLS, LEAST_FALL, falls},
+        },
         widgets::{fields, list, offer},
     },
 };
@@ -61,7 +67,6 @@ const SITE: [Input; 2] = [
     Input::new("tags", "Tags", Control::Words, "Optional, with commas between them."),
 ];
 
-const FALLS: Input = Input::new("falls", "the price falls", Control::Checkbox, "");
 const RISES: Input = Input::new("rises", "the price rises", Control::Checkbox, "");
 const BACK: Input = Input::new("back", "it is back in stock", Control::Checkbox, "");
 const BELOW: Input = Input::new("below", "Only when it is below", Control::Text, "");
@@ -134,7 +139,9 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
     let target = data.filled(BELOW.key).map(|text| parse_target(text, currency)).transpose();
     let target = target.map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
     let falls = target.is_none() && data.has(FALLS.key);
-    let conditions = ProductAlert { target, falls, rises: data.has(RISES.key), back_in_stock: data.has(BACK.key) };
+    let least_fall = Some(parse_least_fall(data.get(LEAST_FALL.key))?).filter(|least| falls && *least > 0.0);
+    let conditions =
+        ProductAlert { target, falls, least_fall, rises: data.has(RISES.key), back_in_stock: data.has(BACK.key) };
 
     let mut rule = RuleTable::default();
     rule.set_conditions(&conditions);
@@ -167,7 +174,7 @@ async fn choices(operator: &Operator, data: &FormData, currency: Option<&str>) -
         fieldset {
             legend { "Tell me when…" }
             div.sentence {
-                (FALLS.render(data))
+                (falls(data))
                 @if let Some(currency) = currency {
                     span.amount {
                         label for=(BELOW.key) { "only below" }

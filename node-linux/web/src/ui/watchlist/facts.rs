@@ -4,13 +4,11 @@ use maud::{Markup, html};
 use symphony_model::{
     price::percent,
     stock::Stock,
-    watchlist::{Health, PriceRange, ProductView},
+    watchlist::{Health, ProductView, Rating, Verdict},
 };
+use symphony_notify::{verdict_label, verdict_reasons};
 
 use crate::ui::widgets::{offer, value};
-
-/// A price within this much of the usual one is usual, in hundredths of a percent.
-const USUAL_MARGIN: i64 = 200;
 
 /// Returns the health of a product, or the stock of a current one. A last known stock is never shown.
 pub(super) fn state(product: &ProductView) -> Markup {
@@ -39,16 +37,22 @@ pub(super) fn price(product: &ProductView) -> Markup {
         @if let Some(price) = &product.price {
             b.muted[!product.can_be_bought()] { (value::prominent(&price.to_string())) }
             @if product.health != Health::Current { " " small { "last known" } }
+            @else if product.is_price_ignored { " " small.remark { "ignored" } }
             @else if product.is_price_doubted { " " small.remark { "in doubt" } }
         }
     }
 }
 
-/// Returns the latest change of a current price.
+/// Returns the latest change of a current price. A fall to a price that is still high is not shown as good.
 pub(super) fn change(product: &ProductView) -> Markup {
+    let is_high = product.verdict.as_ref().is_some_and(|verdict| verdict.rating == Rating::High);
     html! {
         @if let Some(old) = product.old_price.as_ref().filter(|_| product.health == Health::Current) {
-            (offer::share(product.price_change())) " " small.was { "was " (old) }
+            @match product.price_change() {
+                Some(share @ ..0) if is_high => span.share.muted { (percent(share)) },
+                share => (offer::share(share)),
+            }
+            " " small.was { "was " (old) }
         }
     }
 }
@@ -65,28 +69,25 @@ pub(super) fn distance(product: &ProductView) -> Markup {
     }
 }
 
-/// Returns whether today's price is good, against those of 90 days.
-pub(super) fn verdict(product: &ProductView, range: &PriceRange) -> Markup {
-    let PriceRange { lowest, usual, highest } = range;
-    let Some(price) = product.price.as_ref().filter(|_| product.can_be_bought()) else { return html! {} };
-    if lowest.is_same(highest) {
-        return html! { p.banner.plain #verdict { "The price has not moved in the last 90 days, as far as Symphony has seen them." } };
-    }
+/// Returns whether today's price is good, and why.
+pub(super) fn verdict(verdict: &Verdict) -> Markup {
+    html! { p.banner.(tone(verdict)) #verdict { b { (verdict_label(verdict)) "." } " " (verdict_reasons(verdict)) } }
+}
 
-    let share = price.change_from(usual).unwrap_or_default();
-    let (tone, verdict) = match share {
-        _ if price.is_same(lowest) && share.abs() <= USUAL_MARGIN => {
-            ("good", "The lowest price of 90 days.".to_owned())
-        }
-        _ if share.abs() <= USUAL_MARGIN => ("plain", "The usual price.".to_owned()),
-        _ if price.is_same(lowest) => {
-            ("good", format!("A good price: the lowest of 90 days, {} below the usual one.", size(share)))
-        }
-        ..0 => ("good", format!("A good price: {} below the usual one.", size(share))),
-        _ => ("wait", format!("A high price: {} above the usual one.", size(share))),
-    };
+/// Returns the verdict for a list; nothing for a usual price.
+pub(super) fn verdict_badge(verdict: &Verdict) -> Markup {
     html! {
-        p.banner.(tone) #verdict { b { (verdict) } " In 90 days, the usual price was " (usual) " and the lowest " (lowest) "." }
+        @if verdict.rating != Rating::Usual {
+            span.badge.(tone(verdict)) title=(verdict_reasons(verdict)) { (verdict_label(verdict)) }
+        }
+    }
+}
+
+fn tone(verdict: &Verdict) -> &'static str {
+    match verdict.rating {
+        Rating::TargetReached | Rating::Good => "good",
+        Rating::Usual => "plain",
+        Rating::High => "wait",
     }
 }
 

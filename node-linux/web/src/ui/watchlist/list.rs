@@ -125,7 +125,7 @@ fn parts(query: &WatchlistQuery, products: &Products) -> Markup {
     html! {
         nav.parts aria-label="Parts of the watchlist" {
             @for (show, label, tone) in PARTS {
-                @let count = chosen.iter().filter(|product| show.has(product, products.now_ms)).count();
+                @let count = chosen.iter().filter(|product| show.has(product)).count();
                 @let url = list::url(PATH, WatchlistQuery { show, ..query.clone() }.parameters());
                 a href=(url) aria-current=[(show == query.show).then_some("true")] {
                     (label) " " b.(if count > 0 { tone } else { "plain" }) { (value::count(count as u64)) }
@@ -160,7 +160,7 @@ fn filter_form(query: &WatchlistQuery, products: &[ProductView]) -> Markup {
 fn nothing(show: Show) -> &'static str {
     match show {
         Show::All => "Nothing matches",
-        Show::Deals => "Nothing got cheaper",
+        Show::Deals => "No deal at present",
         Show::Near => "Nothing is near its target",
         Show::Problems => "No product has a problem",
     }

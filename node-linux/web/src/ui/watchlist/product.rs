@@ -21,7 +21,7 @@ use symphony_store::DatabaseError;
 use super::{
     actions,
     done::{Done, DoneQuery},
-    facts, picture, settings,
+    facts, picture, prices, settings,
 };
 use crate::{
     api, problems,
@@ -81,11 +81,16 @@ pub(crate) async fn page(
 /// `POST /app/products/{name}`.
 pub(crate) async fn submit(Path(name): Path<String>, Submitted(operator, data): Submitted) -> Response {
     let path = format!("{}/{}", api::watchlist::PATH, encoded(&name));
-    let Err(problem) = operator.send::<IgnoredAny>(Method::PATCH, &path, &settings::patch(&data)).await else {
-        return Done::Saved.redirect(&product_page(&name));
+    let price_patch = prices::patch(&data);
+    let typed = price_patch.is_none().then_some(&data);
+    let saved = async {
+        let patch = price_patch.map_or_else(|| settings::patch(&data), Ok)?;
+        operator.send::<IgnoredAny>(Method::PATCH, &path, &patch).await
     };
+    let Err(problem) = saved.await else { return Done::Saved.redirect(&product_page(&name)) };
+
     let page = ProductPage::new(&operator.console.frames, &operator.headers, &name);
-    ProductPage { typed: Some(&data), refusal: Some(&problem), ..page }.render().await.into_response()
+    ProductPage { typed, refusal: Some(&problem), ..page }.render().await.into_response()
 }
 
 impl<'a> ProductPage<'a> {
@@ -127,10 +132,10 @@ impl<'a> ProductPage<'a> {
         let alert = self.alert(product, session.as_ref()).await?;
 
         let now_ms = time::now_ms();
-        let range = product.checked_at_ms.and_then(|at_ms| history.recent_range(at_ms));
+        let steps = history.drawn_steps();
         let chart = Chart {
             source: &product.shop,
-            steps: history.up_to_last_good_check(),
+            steps: &steps,
             others: &parts.other_lines,
             target: product.alert.target.as_ref(),
             end_ms: product.checked_at_ms,
@@ -140,14 +145,15 @@ impl<'a> ProductPage<'a> {
                 a href="/app/" { "Watchlist" } " / " a href=(list::url(actions::PATH, [("shop", &*product.shop)])) { (product.shop) }
             }
             (self.done.notice(product.is_check_pending))
-            (form::refusal(self.refusal, &settings::INPUTS))
+            (form::refusal(self.refusal, &settings::all_inputs()))
             article.item.tracked {
                 (heading(product, now_ms))
                 @if let Some(problem) = &product.problem { p.banner.bad #problem { b { (problem.text) } " " (problem.remedy) } }
                 @if product.health == Health::Current { (parts.doubts) }
-                @if let Some(range) = &range { (facts::verdict(product, range)) }
+                @if let Some(verdict) = &product.verdict { (facts::verdict(verdict)) }
                 @if let Some(session) = &session { (actions::toolbar(&session.csrf_field(), product)) }
                 (chart.render(now_ms))
+                @if let Some(session) = &session { (prices::section(product, &history, &session.csrf_field(), now_ms)) }
                 section #alerts aria-labelledby="alerts-heading" { h2 #alerts-heading { "Alert and settings" } (alert) }
                 (parts.offers)
                 (parts.changes)

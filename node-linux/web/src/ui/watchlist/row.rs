@@ -39,7 +39,8 @@ pub(super) fn table(
 }
 
 fn row(product: &ProductView, history: Option<&History>, has_checkbox: bool, now_ms: i64) -> Markup {
-    let steps = history.and_then(|history| history.steps.rchunks(STEPS_DRAWN).next()).unwrap_or_default();
+    let steps = history.map(History::drawn_steps).unwrap_or_default();
+    let steps = steps.rchunks(STEPS_DRAWN).next().unwrap_or_default();
     html! {
         tr {
             td.pick {
@@ -71,6 +72,7 @@ fn description(product: &ProductView) -> Markup {
             (product.shop)
             @for tag in &product.tags { " " span.tag { (tag) } }
             @if facts::is_unusual(product) { " " (facts::state(product)) }
+            @if let Some(verdict) = &product.verdict { " " (facts::verdict_badge(verdict)) }
         }
         @if let Some(problem) = &product.problem { p.cause { (problem.text) } }
         @if !product.other_offers.is_empty() {

@@ -8,25 +8,33 @@ use symphony_model::{
     watchlist::{ProductView, target_text},
 };
 use symphony_notify::product_page;
+use symphony_protocols::http::Problem;
 
 use crate::{
-    api::watchlist::edit::{AlertRequest, ProductPatch},
+    api::watchlist::edit::{AlertRequest, ProductPatch, parse_least_fall},
     ui::forms::form::{Control, FormData, INTERVALS, Input},
 };
 
 const TARGET: Input = Input::new("price_below", "Target", Control::Text, "");
 
-const EVENTS: [Input; 3] = [
-    Input::new("falls", "the price falls", Control::Checkbox, ""),
+pub(crate) const FALLS: Input = Input::new("falls", "the price falls", Control::Checkbox, "");
+pub(crate) const LEAST_FALL: Input = Input::new("least_fall", "Least fall", Control::Text, "");
+
+const EVENTS: [Input; 2] = [
     Input::new("rises", "the price rises", Control::Checkbox, ""),
     Input::new("back", "it is back in stock", Control::Checkbox, ""),
 ];
 
-pub(super) const INPUTS: [Input; 3] = [
+const INPUTS: [Input; 3] = [
     Input::new("title", "Your own title", Control::Text, "Empty for the title of the shop."),
     Input::new("every", "How often", Control::Choice(INTERVALS), ""),
     Input::new("tags", "Tags", Control::Words, "With commas between them."),
 ];
+
+/// Returns the inputs of the form.
+pub(super) fn all_inputs() -> Vec<Input> {
+    [&[TARGET, FALLS, LEAST_FALL][..], &EVENTS, &INPUTS].concat()
+}
 
 /// Returns the fields that show a product as it is stored.
 pub(super) fn stored(product: &ProductView) -> FormData {
@@ -34,34 +42,50 @@ pub(super) fn stored(product: &ProductView) -> FormData {
     let settings = json!({
         "price_below": alert.target.as_ref().map(target_text),
         "falls": alert.falls,
+        "least_fall": alert.least_fall.map(|least| least.to_string()),
         "rises": alert.rises,
         "back": alert.back_in_stock,
         "title": product.own_title,
         "every": product.every,
         "tags": product.tags,
     });
-    let mut data = FormData::from_settings(&settings, &[&[TARGET][..], &EVENTS, &INPUTS].concat());
+    let mut data = FormData::from_settings(&settings, &all_inputs());
     data.set("variant", product.variant.clone().unwrap_or_default());
     data
 }
 
 /// Returns the request for a form that was sent.
-pub(super) fn patch(data: &FormData) -> ProductPatch {
+pub(super) fn patch(data: &FormData) -> Result<ProductPatch, Problem> {
     let sent = |key: &str| data.all(key).next().map(|text| text.trim().to_owned());
     let split =
         |tags: String| tags.split(',').map(str::trim).filter(|tag| !tag.is_empty()).map(str::to_owned).collect();
     let alert = AlertRequest {
         target: sent(TARGET.key),
         falls: data.has("falls"),
+        least_fall: sent(LEAST_FALL.key).map(|text| parse_least_fall(&text)).transpose()?,
         rises: data.has("rises"),
         back_in_stock: data.has("back"),
     };
-    ProductPatch {
+    Ok(ProductPatch {
         title: sent("title"),
         variant: sent("variant"),
         every: sent("every"),
         tags: sent("tags").map(split),
         alert: Some(alert),
+        ..ProductPatch::default()
+    })
+}
+
+/// Returns the checkbox for falls, with their least percentage.
+pub(crate) fn falls(data: &FormData) -> Markup {
+    html! {
+        (FALLS.render(data))
+        span.amount.least {
+            label for=(LEAST_FALL.key) { "by at least" }
+            input id=(LEAST_FALL.key) type="text" name=(LEAST_FALL.key) value=(data.verbatim(LEAST_FALL.key))
+                inputmode="decimal" placeholder="0" autocomplete="off" maxlength="8";
+            "%"
+        }
     }
 }
 
@@ -87,6 +111,7 @@ pub(super) fn form(
                     }
                     span.hint #target-hint { "and again at each new low below that" }
                 }
+                div.sentence { (falls(data)) }
                 div.sentence { @for event in &EVENTS { (event.render(data)) } }
                 (recipients)
             }

@@ -8,7 +8,7 @@ use symphony_protocols::http::Problem;
 use url::Url;
 
 use super::{
-    ADDRESSES, BELOW, SITE, choices, first_step, known,
+    ADDRESSES, BELOW, LEAST_FALL, SITE, choices, first_step, known,
     pick::{NEEDS_BROWSER, amounts, may_need_browser, pick},
     previewer::Previewer,
     save, summary, variants, with_choices,
@@ -151,7 +151,7 @@ async fn review(
     };
     html! {
         div.heading { h1 { "Add a product" } p { (value::source(url.as_str())) } }
-        (form::refusal(refusal, &[&SITE[..], &[BELOW, CURRENCY]].concat()))
+        (form::refusal(refusal, &[&SITE[..], &[BELOW, LEAST_FALL, CURRENCY]].concat()))
         form.card.panel method="post" action="/app/add" {
             (operator.csrf)
             (data.hidden(&[ADDRESSES.key, "browser"]))

@@ -1,0 +1,96 @@
+//! Remembers what each person has been told, and leaves that out of later mails and messages.
+
+use serde::Deserialize;
+use symphony_model::{
+    alert::{
+        Channel,
+        told::{self, News},
+    },
+    change::{Change, ChangeSummary},
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::alerts::raised::short_hash;
+use crate::query::value::{self, batch_row};
+use crate::write::Write;
+
+/// Time for which news are remembered. It covers a site that is read once a month.
+const KEPT_MS: i64 = 35 * 24 * 3_600_000;
+
+const SELECT: &str = "
+    SELECT receiver, news FROM told_news
+    WHERE subject = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+const INSERT: &str = "
+    INSERT INTO told_news (subject, receiver, change_id, news, told_at_ms)
+    SELECT value ->> 0 AS subject, value ->> 1 AS receiver, CAST(value ->> 2 AS BIGINT) AS change_id, value ->> 3 AS news,
+        CAST(value ->> 4 AS BIGINT) AS told_at_ms
+    FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (subject, receiver, change_id) DO NOTHING";
+
+const FORGET: &str = "
+    DELETE FROM told_news WHERE (subject, receiver, change_id) IN (
+        SELECT subject, receiver, change_id FROM told_news WHERE told_at_ms < $1 ORDER BY told_at_ms LIMIT 5000)";
+
+batch_row! {
+    struct NewRow<'a> for INSERT {
+        subject: String,
+        receiver: &'a str,
+        change_id: i64,
+        news: String,
+        told_at_ms: i64,
+    }
+}
+
+#[derive(Deserialize)]
+struct ToldRow {
+    receiver: String,
+    news: News,
+}
+
+/// Returns the mails or messages about some changes, and notes them as told. That is one for the whole channel, unless some of
+/// its receivers know some of the changes.
+pub(super) async fn tell(
+    write: &mut Write,
+    channel: &Channel,
+    usual: &[String],
+    changes: &[Change],
+) -> Result<Vec<(Channel, ChangeSummary)>, DatabaseError> {
+    let receivers: Vec<_> = channel.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
+    let news: Vec<_> = changes.iter().map(News::new).collect();
+
+    let subjects = value::keys(news.iter().map(|news| short_hash(&news.subject)))?;
+    let rows: Vec<ToldRow> = write.session.run(SELECT, &[&subjects]).await?.all()?;
+    let told_to =
+        |receiver: &String| rows.iter().filter(|row| row.receiver == *receiver).map(|row| &row.news).collect();
+    let shares = told::share(&news, &receivers.iter().map(told_to).collect::<Vec<_>>());
+
+    let mut new_rows = Vec::new();
+    let mut mails = Vec::new();
+    for share in shares {
+        for news in pick(&news, &share.news) {
+            for receiver in pick(&receivers, &share.receivers) {
+                new_rows.push(NewRow {
+                    subject: short_hash(&news.subject),
+                    receiver,
+                    change_id: news.change_id,
+                    news: value::json(news)?,
+                    told_at_ms: write.now_ms,
+                });
+            }
+        }
+
+        let mut own_channel = channel.clone();
+        if share.receivers.len() < receivers.len() {
+            own_channel.to = pick(channel.addresses(usual), &share.receivers).cloned().collect();
+        }
+        mails.push((own_channel, pick(changes, &share.news).cloned().collect()));
+    }
+
+    write.session.run(FORGET, &[&write.now_ms.saturating_sub(KEPT_MS)]).await?;
+    write.session.run(INSERT, &[&value::rows(&new_rows)?]).await?;
+    Ok(mails)
+}
+
+fn pick<'a, T>(all: &'a [T], places: &[usize]) -> impl Iterator<Item = &'a T> {
+    places.iter().filter_map(|place| all.get(*place))
+}

@@ -1,0 +1,191 @@
+//! Verdicts, the prices that count for them, and what a person is told.
+
+use super::*;
+
+impl Tracked {
+    fn with_falls() -> Self {
+        Self::with(Rule { events: vec![Event::AnyFall], ..Rule::default() })
+    }
+
+    fn stays(&mut self, page: &str, days: usize) {
+        self.reported(&vec![page; days]);
+    }
+
+    fn doubts(&mut self, price: &str, reason: &str) -> Vec<Event> {
+        let doubts = json!({"price": {"reason": reason, "value": money(price)}});
+        self.store(vec![item("0", "u", "Rug", &json!({"price": money(price), "stock": 1, "_doubts": doubts}))]);
+        self.check(&self.result(None))
+    }
+
+    /// Returns the verdict as the list has it. It must agree with the history.
+    fn verdict(&self) -> Option<Verdict> {
+        let mut row = ProductRow {
+            summary: self.product.summary.clone(),
+            last_check_at_ms: Some(self.now_ms),
+            ..ProductRow::default()
+        };
+        if row.lacks_recent_prices() {
+            row.derive_recent_prices(&self.product.history);
+        }
+        let alert = ProductAlert::new(Some(&self.rule), None);
+        let verdict = ProductView::new(&self.site, row, alert, self.now_ms).verdict?;
+        assert_eq!(verdict.recent, self.product.history.recent_range(self.now_ms));
+        Some(verdict)
+    }
+
+    fn lowest_and_usual(&self) -> [Money; 2] {
+        let recent = self.verdict().unwrap().recent.unwrap();
+        assert_eq!(self.view().lowest.as_ref(), Some(&recent.lowest));
+        [recent.lowest, recent.usual]
+    }
+}
+
+#[test]
+fn a_deal_is_a_reached_target_or_a_price_clearly_below_the_usual_one() {
+    for (pages, rating) in [
+        (&["€449", "€379"][..], Rating::High),
+        (&["€449", "€299"], Rating::Usual),
+        (&["€289"], Rating::Usual),
+        (&["€284"], Rating::Good),
+        (&["€255", "€260"], Rating::Good),
+        (&["€200", "€249"], Rating::TargetReached),
+    ] {
+        let mut vacuum = Tracked::with_target("€250");
+        vacuum.stays("€299", 10);
+        vacuum.reported(pages);
+        assert_eq!(vacuum.verdict().unwrap().rating, rating, "{pages:?}");
+        assert_eq!(Show::Deals.has(&vacuum.view()), rating <= Rating::Good, "{pages:?}");
+    }
+}
+
+#[test]
+fn a_deal_ends_when_its_price_has_become_the_usual_one() {
+    let mut rug = Tracked::default();
+    rug.stays("€100", 10);
+    for (days, rating) in [(10, Rating::Good), (2, Rating::Usual)] {
+        rug.stays("€80", days);
+        assert_eq!(rug.verdict().unwrap().rating, rating);
+    }
+}
+
+#[test]
+fn a_pause_is_no_time_that_was_seen() {
+    let mut rug = Tracked::default();
+    rug.stays("€100", 10);
+    rug.sees("€80");
+    for _ in 0..40 {
+        rug.fails(ProblemCause::Blocked);
+    }
+    rug.sees("€80");
+
+    let verdict = rug.verdict().unwrap();
+    assert_eq!((verdict.seen_ms / DAY_MS, verdict.rating), (12, Rating::Good));
+}
+
+#[test]
+fn a_person_hears_of_a_price_again_only_after_it_was_5_percent_higher() {
+    let pages = ["€100", "€98", "€100", "€98", "€102.80", "€99", "€98", "€97", "€101.85", "€97"];
+    assert_eq!(Tracked::with_falls().reported(&pages), ["€98", "€97", "€97"]);
+
+    let pages = ["€281", "€279", "€281", "€279", "€285", "€278", "€292", "€278"];
+    assert_eq!(Tracked::with_target("€280").reported(&pages), ["€279", "€278", "€278"]);
+}
+
+#[test]
+fn a_webhook_keeps_the_falls_that_a_phone_is_spared() {
+    let mut rug = Tracked::with_falls();
+    rug.rule.channel.webhook = Some("https://hook.example/".into());
+    rug.rule.channel.notify = vec!["ntfy://topic".into()];
+    let alerts = ["€100", "€98", "€100", "€98"].map(|page| rug.sees(page).len());
+    assert_eq!(alerts, [0, 2, 0, 1]);
+}
+
+#[test]
+fn small_falls_add_up_to_the_least_percentage() {
+    let mut rug = Tracked::with(Rule { price_fell: Some(1000), ..Rule::default() });
+    let pages = ["€100", "€96", "€92", "€90", "€85", "!€70", "€81", "€100", "€91"];
+    assert_eq!(rug.reported(&pages), ["€90", "€81"]);
+}
+
+#[test]
+fn a_passing_doubted_price_counts_for_nothing() {
+    let mut chair = Tracked::with_falls();
+    chair.sees("€260");
+    for _ in 0..5 {
+        chair.doubts("€13", "rival");
+    }
+
+    assert_eq!(chair.sees("€199"), [Event::AnyFall]);
+    assert_eq!(chair.offer_change.as_ref().unwrap().values.prices(), Some((&money("€260"), &money("€199"))));
+    assert_eq!(chair.lowest_and_usual(), [money("€199"), money("€260")]);
+    assert_eq!(chair.view().old_price, Some(money("€260")));
+    chair.assert_rebuilds();
+}
+
+#[test]
+fn a_doubted_price_counts_if_it_lasts_or_is_confirmed() {
+    for (days, next) in [(16, "€100"), (1, "€80")] {
+        let mut rug = Tracked::with_falls();
+        rug.sees("€100");
+        for _ in 0..days {
+            rug.doubts("€80", "declared");
+        }
+        assert!(rug.reported(&[next, "€100"]).is_empty());
+        assert_eq!(rug.view().lowest, Some(money("€80")));
+        rug.assert_rebuilds();
+    }
+}
+
+#[test]
+fn a_used_offer_is_no_deal() {
+    let mut cooker = Tracked::with_target("€80");
+    cooker.stays("€90", 3);
+    cooker.doubts("€60", "used");
+    assert_eq!(cooker.verdict(), None);
+}
+
+#[test]
+fn the_amounts_that_were_misread_before_a_pick_do_not_count() {
+    let mut telescope = Tracked::default();
+    telescope.reported(&["€430", "€430", "€120", "€120", "€120", "€115", "€110"]);
+    telescope.is_correction = true;
+    telescope.sees("€410");
+    assert_eq!(telescope.lowest_and_usual(), [money("€410"), money("€430")]);
+    telescope.assert_rebuilds();
+
+    telescope.product.set_ignored(&money("€115"), false);
+    assert_eq!(telescope.view().lowest, Some(money("€115")));
+    telescope.assert_rebuilds();
+}
+
+#[test]
+fn an_ignored_price_counts_again_when_the_user_or_the_shop_says_so() {
+    let mut rug = Tracked::with_falls();
+    rug.reported(&["€100 €200", "€100 €200", "€10 €200"]);
+    rug.product.set_ignored(&money("€10"), true);
+    assert_eq!((rug.verdict(), rug.view().lowest), (None, Some(money("€100"))));
+    assert!(rug.reported(&["€10 €199", "€100 €200"]).is_empty());
+
+    for variant in ["1", "0"] {
+        rug.product.choose_variant(Some(variant.into()), &rug.facts(0));
+    }
+    assert_eq!(rug.lowest_and_usual(), [money("€100"), money("€100")]);
+
+    let mut undone = rug.product.clone();
+    undone.set_ignored(&money("€10.00"), false);
+    assert_eq!(undone.summary.lowest, Some(money("€10")));
+
+    assert_eq!(rug.doubts("€10", "rival"), []);
+    assert_eq!(rug.reported(&["€100", "€10"]), ["€10"]);
+}
+
+#[test]
+fn another_site_gets_the_verdict_only_for_the_variant_that_counts() {
+    let mut rug = Tracked::with_target("€90");
+    rug.reported(&["€100", "€100", "€85"]);
+    let mut change = Change { site: "whole shop".into(), item_id: "other".into(), ..rug.changes.pop().unwrap() };
+    assert_eq!(rug.view().verdict_after(&change), rug.verdict());
+
+    change.values.title = "Rug, small".into();
+    assert_eq!(rug.view().verdict_after(&change), None);
+}

@@ -1,0 +1,118 @@
+//! The words of a verdict on a price. The pages, mails and messages all take them from here.
+
+use symphony_model::{
+    change::{Change, ChangeKind},
+    price::percent,
+    stock::Stock,
+    watchlist::{Rating, Verdict},
+};
+
+use crate::{
+    line::{new_stock, plain},
+    text::many,
+};
+
+/// The units of the time that was seen, each with its length in milliseconds.
+const UNITS: [(&str, i64); 3] = [("day", 86_400_000), ("hour", 3_600_000), ("minute", 60_000)];
+
+/// Returns the verdict in two or three words, such as "Good price".
+pub fn verdict_label(verdict: &Verdict) -> &'static str {
+    match verdict.rating {
+        Rating::TargetReached => "Target reached",
+        Rating::Good => "Good price",
+        Rating::Usual if verdict.above_usual().is_none_or(|share| share == 0) => "Usual price",
+        Rating::Usual => "Near the usual price",
+        Rating::High => "High price",
+    }
+}
+
+/// Returns the reasons, such as "Below your target of €280. 18 % below the usual €329. The lowest price in 35 days."
+pub fn verdict_reasons(verdict: &Verdict) -> String {
+    let mut sentences = Vec::new();
+    if let Some(target) = verdict.target.as_ref().filter(|_| verdict.rating == Rating::TargetReached) {
+        sentences.push(format!("Below your target of {}.", plain(target)));
+    }
+    let Some(recent) = &verdict.recent else { return sentences.join(" ") };
+
+    if let Some(share) = verdict.above_usual().filter(|share| *share != 0) {
+        let size = percent(share).trim_start_matches(['+', '−']).replace('\u{a0}', " ");
+        let side = if share < 0 { "below" } else { "above" };
+        sentences.push(format!("{size} {side} the usual {}.", plain(&recent.usual)));
+    }
+
+    let time = seen_time(verdict.seen_ms);
+    sentences.push(if verdict.is_lowest() {
+        format!("The lowest price {time}.")
+    } else if verdict.price.is_same(&recent.lowest) {
+        format!("No other price was seen {time}.")
+    } else {
+        format!("The lowest price {time} was {}.", plain(&recent.lowest))
+    });
+    sentences.join(" ")
+}
+
+/// Returns why a change is worth reading; none if it is not about a price at which the product can be bought.
+pub(crate) fn headline(change: &Change, verdict: &Verdict) -> Option<&'static str> {
+    let step = change.values.price_change().unwrap_or_default();
+    let is_back = change.kind == ChangeKind::Back || new_stock(&change.values) == Some(Stock::InStock);
+    let is_new = change.kind == ChangeKind::New;
+    match verdict.rating {
+        Rating::TargetReached | Rating::Good if step < 0 || is_new => Some(verdict_label(verdict)),
+        _ if is_back => Some("Back in stock"),
+        Rating::High if step < 0 => Some("Still high"),
+        _ if step < 0 => Some("Cheaper"),
+        _ if step > 0 => Some("Dearer"),
+        // A change of the currency may reach the target.
+        Rating::TargetReached if change.values.prices().is_some() => Some(verdict_label(verdict)),
+        _ => None,
+    }
+}
+
+/// Returns a price with what it is compared to, such as "€269, usually €329".
+pub(crate) fn price_in_context(verdict: &Verdict) -> String {
+    let price = plain(&verdict.price);
+    match verdict.recent.as_ref().filter(|recent| !recent.usual.is_same(&verdict.price)) {
+        Some(recent) => format!("{price}, usually {}", plain(&recent.usual)),
+        None => price,
+    }
+}
+
+/// Returns a time such as "in 35 days". It is rounded down, so that it claims no more than was seen.
+fn seen_time(seen_ms: i64) -> String {
+    let in_unit = |(unit, unit_ms): &(&str, i64)| {
+        let count = u64::try_from(seen_ms / unit_ms).ok().filter(|count| *count >= 2)?;
+        Some(format!("in {}", many(count, unit)))
+    };
+    UNITS.iter().find_map(in_unit).unwrap_or_else(|| "so far".to_owned())
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use symphony_model::watchlist::PriceRange;
+
+    use super::*;
+
+    const DAY_MS: i64 = 86_400_000;
+
+    /// Judges a price of headphones that usually cost €329, and once €299. The target is €280.
+    pub(crate) fn verdict(price: &str, seen_ms: i64) -> Verdict {
+        let [price, target, lowest, usual] = [price, "€280.00", "€299", "€329"].map(|text| text.parse().unwrap());
+        let recent = PriceRange { lowest, highest: "€449".parse().unwrap(), usual };
+        Verdict::new(&price, Some(&target), Some(&recent), seen_ms)
+    }
+
+    #[test]
+    fn the_reasons_name_only_the_time_that_was_seen() {
+        for (price, seen_ms, reasons) in [
+            (
+                "€269",
+                35 * DAY_MS + 5,
+                "Below your target of €280. 18 % below the usual €329. The lowest price in 35 days.",
+            ),
+            ("€379", 2 * DAY_MS - 1, "15 % above the usual €329. The lowest price in 47 hours was €299."),
+            ("€329", 10_000, "The lowest price so far was €299."),
+        ] {
+            assert_eq!(verdict_reasons(&verdict(price, seen_ms)), reasons);
+        }
+    }
+}
