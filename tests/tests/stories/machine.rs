@@ -78,6 +78,7 @@ impl Incident {
 pub(crate) struct Machine {
     pub(crate) user: User,
     pub(crate) mailbox: Mailbox,
+    program: String,
     process: Symphony,
     database: SqlitePool,
     address: String,
@@ -89,10 +90,15 @@ pub(crate) struct Machine {
 impl Machine {
     /// Starts the program, chooses a password, and names the mail server.
     pub(crate) async fn start(incidents: &[Incident]) -> Outcome<Self> {
+        Self::start_program(program(), incidents).await
+    }
+
+    /// Works like [`Machine::start`] with the program at this path.
+    pub(crate) async fn start_program(program: String, incidents: &[Incident]) -> Outcome<Self> {
         let folder = tempfile::tempdir()?;
         let clock = incidents.iter().any(|incident| incident.steps_clock()).then(FakeClock::start);
         let address = format!("127.0.0.1:{}", free_port());
-        let process = serve(folder.path(), &address, clock.as_ref())?;
+        let process = serve(&program, folder.path(), &address, clock.as_ref())?;
         let database = open_database(folder.path())?;
 
         let mailbox = Mailbox::start().await;
@@ -100,7 +106,7 @@ impl Machine {
         user.choose_password(&process.output()).await?;
         user.log_in().await?;
         user.name_mail_server(mailbox.port).await?;
-        Ok(Self { user, mailbox, process, database, address, clock, clock_error_s: 0, folder })
+        Ok(Self { user, mailbox, program, process, database, address, clock, clock_error_s: 0, folder })
     }
 
     /// Does the part of an incident that comes before the steps.
@@ -131,7 +137,7 @@ impl Machine {
         }
 
         if matches!(incident, Incident::Restart | Incident::Kill | Incident::Restore) {
-            self.process = serve(self.folder.path(), &self.address, self.clock.as_ref())?;
+            self.process = serve(&self.program, self.folder.path(), &self.address, self.clock.as_ref())?;
             self.database = open_database(self.folder.path())?;
             self.user = User::new(&self.address, &api_token(self.folder.path())?);
             self.user.log_in().await?;
@@ -184,26 +190,30 @@ impl Machine {
     }
 
     fn run(&self, arguments: &[&str]) {
-        block_in_place(|| launch(self.folder.path(), arguments, self.clock.as_ref()).succeed());
+        block_in_place(|| launch(&self.program, self.folder.path(), arguments, self.clock.as_ref()).succeed());
     }
 }
 
-fn serve(folder: &Path, address: &str, clock: Option<&FakeClock>) -> Outcome<Symphony> {
+/// Returns the path of the program under test.
+pub(crate) fn program() -> String {
+    env::var("STORIES_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_symphony-under-test").to_owned())
+}
+
+fn serve(program: &str, folder: &Path, address: &str, clock: Option<&FakeClock>) -> Outcome<Symphony> {
     let arguments = ["serve", "--listen", address, "--private-network", "--set", "manager.listen=127.0.0.1:0"];
-    let mut process = launch(folder, &arguments, clock);
+    let mut process = launch(program, folder, &arguments, clock);
     let has_printed =
         block_in_place(|| wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C")));
     if has_printed && process.is_running() { Ok(process) } else { Err(process.log().into()) }
 }
 
-fn launch(folder: &Path, arguments: &[&str], clock: Option<&FakeClock>) -> Symphony {
-    let program = env::var("STORIES_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_symphony-under-test").to_owned());
+fn launch(program: &str, folder: &Path, arguments: &[&str], clock: Option<&FakeClock>) -> Symphony {
     let mut variables = clock.map(FakeClock::variables).unwrap_or_default();
     // Reading the clock's file for every call is slow. A step may come a second late instead.
     variables.retain(|(name, _)| *name != "FAKETIME_NO_CACHE");
     variables.push(("FAKETIME_CACHE_DURATION", "1".to_owned()));
     variables.extend(["NO_PROXY", "no_proxy"].map(|name| (name, "127.0.0.0/8".to_owned())));
-    Symphony::start(&program, folder, arguments[0], arguments, &variables)
+    Symphony::start(program, folder, arguments[0], arguments, &variables)
 }
 
 fn api_token(folder: &Path) -> Outcome<String> {

@@ -4,10 +4,12 @@
 //! - `oracle`, `series`: what the user must see and be told. They use no code of the program.
 //! - `page`, `shop`, `user`, `machine`: the world around the program.
 //! - `notices`, `watchlist`: read mails and rows, and compare them.
+//! - `month`: one fixed story of five weeks, whose mails are counted.
 //!
 //! `STORIES=7` repeats one seed, and `STORIES=0..500` runs many. `STORIES_PROGRAM` names another program.
 
 mod machine;
+mod month;
 mod notices;
 mod oracle;
 mod page;

@@ -40,15 +40,16 @@ impl Series {
         self.cents.iter().copied().min()
     }
 
-    /// Returns whether a price crosses the target, or is a new low below it.
+    /// Returns whether a price is below the target, and no better one was told since the price was above it and 5 % higher.
     fn meets_target(&self, cents: u32, target: u32) -> bool {
-        let mut below = self.cents[self.target_since..].iter().rev().take_while(|earlier| **earlier < target);
+        let mut below =
+            self.cents[self.target_since..].iter().rev().take_while(|it| **it < target || **it * 100 < cents * 105);
         cents < target && below.all(|earlier| cents < *earlier)
     }
 
-    /// Returns whether a price falls, unless it has been this low before and not 1 % above that since.
+    /// Returns whether a price falls, unless it has been this low before and not 5 % above that since.
     fn is_fall(&self, cents: u32) -> bool {
-        let mut near = self.cents.iter().rev().take_while(|earlier| **earlier * 100 < cents * 101);
+        let mut near = self.cents.iter().rev().take_while(|earlier| **earlier * 100 < cents * 105);
         !self.cents.is_empty() && near.all(|earlier| cents < *earlier)
     }
 }
