@@ -7,7 +7,7 @@
 //! - `alert`: which rules report a change. `update` applies both to a batch of items.
 //! - `feed`: whether a price list is stored, held or outdated.
 //! - `definition`: how requests and files change sites, feeds and rules.
-//! - `schedule`, `run`: which scraper reads a site next, and what a message about a run means.
+//! - `schedule`, `run`: when a site is due, which scraper reads it, and what a message about a run means.
 //! - `health`: whether a site, a feed or a product is up to date.
 //! - `watchlist`: what a check means for a tracked product: its offer, its history and its alert.
 //! - `clock`: whether the wall clock has stepped.

@@ -56,6 +56,9 @@ pub struct RunResult {
     pub finished_at_ms: i64,
     /// When the next run is due, if there is one.
     pub next_at_ms: Option<i64>,
+    /// The interval of a tracked product. Its next check may be due sooner: with its shop, or as a retry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub every_ms: Option<i64>,
     /// Whether every page was visited, and every known item was seen or is gone.
     pub complete: bool,
     /// Items that the run has seen.
@@ -105,7 +108,7 @@ pub struct UnreadPage {
 impl RunResult {
     /// Returns why the run has not read its tracked product. Scrapers of release 0.2.1, and runs that could not start, have
     /// only findings.
-    pub(crate) fn product_failure(&self) -> Option<Failure> {
+    pub fn product_failure(&self) -> Option<Failure> {
         if let Some(product) = &self.product {
             return product.failure.clone();
         }

@@ -4,6 +4,7 @@
 //! are not stored: a site stays due until its run has ended, and the next leader keeps it for its last scraper until
 //! that one has polled or timed out.
 
+mod cadence;
 #[cfg(test)]
 mod tests;
 
@@ -11,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use serde::Deserialize;
 
+pub use self::cadence::{Cadence, CheckEnd};
 use super::work::{Ended, Grant, Orders, Poll, Running, SiteRef};
 use crate::lease::{RunProgress, SILENT_AFTER_MS};
 
@@ -22,6 +24,10 @@ const BALANCE_WAIT_MS: i64 = 2_000;
 
 /// Longest time for which a host rests.
 const REST_MAX_MS: u64 = 24 * 3600 * 1000;
+
+/// Longest time that a grant and a poll take together. A greater difference between the two due times of an [`Ended`] comes
+/// from a step of the clock.
+const TRANSIT_MAX_MS: u64 = 10_000;
 
 /// A site as its definition has it: the input of the schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -163,6 +169,14 @@ impl Schedule {
         running.iter().find(|run| run.site == site).map(|run| run.progress)
     }
 
+    /// Returns whether a run is due or in progress on a host of one of these sites.
+    pub fn has_work_beside<'a>(&self, sites: impl Iterator<Item = &'a String>, now_ms: i64) -> bool {
+        let hosts_of = |site: &String| self.sites.get(site).into_iter().flat_map(|wanted| &wanted.hosts);
+        let hosts: HashSet<_> = sites.flat_map(hosts_of).collect();
+        let due = self.queue.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms);
+        !hosts.is_empty() && due.flat_map(|(_, site)| hosts_of(site)).any(|host| hosts.contains(host))
+    }
+
     /// Returns the orders for a scraper; none if it has not declared its sites. The grants lack their settings.
     pub fn poll(&mut self, poll: &Poll, now_ms: i64) -> Option<Orders> {
         let scraper = self.scrapers.get_mut(&poll.scraper).filter(|it| it.process == Some(poll.process))?;
@@ -206,7 +220,7 @@ impl Schedule {
     }
 
     fn end(&mut self, scraper: &str, ended: &Ended, now_ms: i64) {
-        let Ended { run, was_stopped, wanted_at_ms, due_in_ms, is_large, started_at_ms, .. } = ended;
+        let Ended { run, was_stopped, wanted_at_ms, is_large, started_at_ms, .. } = ended;
         self.last_runs.remove(&run.site);
         let rest_until_ms = rest_end(run, now_ms);
         rest(&mut self.rests, &run.hosts, rest_until_ms);
@@ -226,7 +240,7 @@ impl Schedule {
         }
         self.give(&run.site, scraper);
         self.change(&run.site, |schedule| {
-            schedule.due_at_ms = due_in_ms.map(|ms| now_ms.saturating_add_unsigned(ms));
+            schedule.due_at_ms = next_run_at_ms(ended, now_ms);
             schedule.served_at_ms = wanted_at_ms.or(schedule.served_at_ms).or(Some(first_request_ms));
             schedule.is_large = *is_large;
         });
@@ -286,6 +300,7 @@ impl Schedule {
                     is_large,
                     settings: None,
                     product: None,
+                    cadence: None,
                     routine: None,
                 });
             }
@@ -369,6 +384,11 @@ impl Schedule {
     fn alive(&self, scraper: &str, now_ms: i64) -> Option<&Scraper> {
         self.scrapers.get(scraper).filter(|scraper| scraper.alive_until_ms > now_ms)
     }
+}
+
+fn next_run_at_ms(ended: &Ended, now_ms: i64) -> Option<i64> {
+    let about_ms = now_ms.saturating_add_unsigned(ended.due_in_ms?);
+    Some(ended.due_at_ms.filter(|at_ms| at_ms.abs_diff(about_ms) <= TRANSIT_MAX_MS).unwrap_or(about_ms))
 }
 
 fn rest_end(run: &Running, now_ms: i64) -> i64 {

@@ -10,8 +10,9 @@
 //! - `recent`: the usual price. `verdict`: whether a price is good. `history`: the prices that the product has had.
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
 //! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
-//! - `check`: the steps of a check. `outage`: which failures are worth a notice.
+//! - `check`: the steps of a check.
 //! - `view`: its form in the API. `selection`: the filters and the order of the list.
+//! - `outage`: which failures are worth a notice. A product only stores the kinds of its outages.
 //! - `tracked`: changes its site and its rule together.
 
 mod alert;
@@ -49,7 +50,7 @@ pub use self::{
     history::History,
     identity::Identity,
     offer::{ProductOffer, named_by},
-    outage::HealthNotice,
+    outage::{HealthNotice, Outage, OutageCheck, OutageReport, Outages},
     problem::ProductProblem,
     product::{ExpectedProduct, Product, ProductSummary},
     recent::PriceRange,

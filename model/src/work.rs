@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::definition::Source;
-use crate::{item::Item, lease::RunProgress, reach::Reach, run::RunResult, watchlist::ExpectedProduct};
+use crate::{
+    item::Item, lease::RunProgress, reach::Reach, run::RunResult, schedule::Cadence, watchlist::ExpectedProduct,
+};
 
 /// Largest request or answer, in bytes.
 pub const BODY_SIZE_MAX: usize = 8 * 1024 * 1024;
@@ -132,6 +134,9 @@ pub struct Ended {
     pub wanted_at_ms: Option<i64>,
     /// Time to the next run; none if the site has no interval.
     pub due_in_ms: Option<u64>,
+    /// The same as a time by the clock of [`Grant::cadence`]. The checks of a round then keep their order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub due_at_ms: Option<i64>,
     /// Whether the run needed much memory.
     pub is_large: bool,
     /// The start that its messages name, if it has reported its result.
@@ -174,6 +179,9 @@ pub struct Grant {
     /// What the run should find, if the site is a tracked product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub product: Option<ExpectedProduct>,
+    /// The rounds of its shop, if the site is a tracked product.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cadence: Option<Cadence>,
     /// What lets a routine run begin at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub routine: Option<Routine>,

@@ -123,6 +123,7 @@ mod products {
 mod watchlist {
     pub(crate) mod check;
     pub(crate) mod edit;
+    mod health;
     pub(crate) mod list;
     mod pictures;
     mod row;

@@ -1,20 +1,19 @@
-//! Stores the values of the Settings page.
+//! Stores the values of the Settings page, and other small values that have a name.
 
 use serde::{Serialize, de::DeserializeOwned};
 use symphony_model::records::Token;
 use symphony_protocols::sql::DatabaseError;
 
-use crate::query::{row, value};
+use crate::query::{row, session::Session, value};
 use crate::store::Store;
+use crate::write::Write;
 
 const SET: &str = "INSERT INTO preferences (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2";
 
 impl Store {
     /// Returns a preference, if it is set.
     pub async fn preference<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, DatabaseError> {
-        let json: Option<String> =
-            self.read("SELECT value FROM preferences WHERE name = $1", &[&name]).await?.value()?;
-        json.as_deref().map(row::parse).transpose()
+        read(&mut self.session().await?, name).await
     }
 
     /// Sets a preference.
@@ -24,11 +23,26 @@ impl Store {
         name: &str,
         preference: &(impl Serialize + Sync),
     ) -> Result<(), DatabaseError> {
-        self.write(token).await?.finish(SET, &[&name, &value::json(preference)?]).await.map(drop)
+        let mut write = self.write(token).await?;
+        set(&mut write, name, preference).await?;
+        write.commit().await
     }
 
     /// Removes a preference, if it is set.
     pub async fn remove_preference(&self, token: &Token, name: &str) -> Result<(), DatabaseError> {
         self.write(token).await?.finish("DELETE FROM preferences WHERE name = $1", &[&name]).await.map(drop)
     }
+}
+
+pub(crate) async fn read<T: DeserializeOwned>(session: &mut Session, name: &str) -> Result<Option<T>, DatabaseError> {
+    let json: Option<String> = session.run("SELECT value FROM preferences WHERE name = $1", &[&name]).await?.value()?;
+    json.as_deref().map(row::parse).transpose()
+}
+
+pub(crate) async fn set(
+    write: &mut Write,
+    name: &str,
+    preference: &(impl Serialize + Sync),
+) -> Result<(), DatabaseError> {
+    write.session.run(SET, &[&name, &value::json(preference)?]).await.map(drop)
 }

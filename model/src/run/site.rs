@@ -122,9 +122,9 @@ impl RunResult {
         SourceHealth::after(Some(self)).condition() == Condition::Works && self.unread.is_empty()
     }
 
-    /// Returns the time from the end of the run to the next one.
+    /// Returns the usual time between runs.
     pub(crate) fn interval_ms(&self) -> Option<i64> {
-        self.next_at_ms.map(|at_ms| at_ms.saturating_sub(self.finished_at_ms))
+        self.every_ms.or(self.next_at_ms.map(|at_ms| at_ms.saturating_sub(self.finished_at_ms)))
     }
 
     /// Returns how many changes the run should have caused.

@@ -215,8 +215,16 @@ fn only_an_unasked_repetition_by_the_same_scraper_under_the_same_leader_is_routi
         world.poll("1");
         meanwhile(&mut world);
         let ScheduledSite { site, version, .. } = world.sites[0].clone();
-        let grant =
-            Grant { site, version, wanted_at_ms, is_large: false, settings: None, product: None, routine: None };
+        let grant = Grant {
+            site,
+            version,
+            wanted_at_ms,
+            is_large: false,
+            settings: None,
+            product: None,
+            cadence: None,
+            routine: None,
+        };
         [(); 2].map(|()| world.schedule.take_previous_start(scraper, &grant))
     };
 
@@ -226,4 +234,33 @@ fn only_an_unasked_repetition_by_the_same_scraper_under_the_same_leader_is_routi
     assert_eq!(previous_starts("1", 9, |_| ()), [None; 2]);
     assert_eq!(previous_starts("1", 1, World::fail_over), [None; 2]);
     assert_eq!(previous_starts("1", 1, |world| world.edit(|sites| sites[0].version = 2)), [None; 2]);
+}
+
+#[test]
+fn a_round_keeps_its_order_however_long_its_polls_take_but_not_its_time_after_a_step_of_the_clock() {
+    let first_of_next_round = |step_ms: i64| {
+        let mut world = World::new(vec![wanted("a", "h"), wanted("b", "h")], &["1"]);
+        assert_eq!(world.poll("1"), "a");
+        for transit_ms in [900, 0] {
+            world.finish("1", 0);
+            let ended = &mut world.polls.get_mut("1").unwrap().ended[0];
+            ended.due_in_ms = Some(HOUR + transit_ms);
+            ended.due_at_ms = Some(HOUR.cast_signed() + step_ms);
+            world.poll("1");
+        }
+        world.now_ms += HOUR.cast_signed() + 1000;
+        world.poll("1")
+    };
+    assert_eq!([0, 600_000].map(first_of_next_round), ["a", "b"]);
+}
+
+#[test]
+fn a_host_has_work_until_its_last_due_run_has_ended() {
+    let mut world = World::new(vec![wanted("a", "h"), wanted("b", "h"), wanted("c", "other")], &["1"]);
+    let has_work = [(); 3].map(|()| {
+        world.poll("1");
+        world.finish("1", 0);
+        ["a", "c"].map(|site| world.schedule.has_work_beside([site.to_owned()].iter(), world.now_ms))
+    });
+    assert_eq!(has_work, [[true, true], [true, false], [false, false]]);
 }

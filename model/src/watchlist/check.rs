@@ -5,9 +5,10 @@
 use super::{
     check_log::{Effect, LoggedCheck},
     facts::Check,
-    failing::Failing,
+    failing::{FailedCheck, Failing},
     offer::ProductOffer,
     product::Product,
+    site::TrackedSite,
 };
 use crate::{
     alert::Limit,
@@ -20,10 +21,10 @@ use crate::{
 };
 
 impl Product {
-    /// Returns whether a result is the second in a row that finds no page. The product's items are gone then.
-    pub fn leaves_with(&self, result: &RunResult) -> bool {
-        let failures = self.summary.failing.as_ref().zip(result.product_failure());
-        failures.is_some_and(|(failing, next)| failing.is_missing_again(&next))
+    /// Returns whether the result of a run confirms that there is no page. The product's items are gone then.
+    pub fn leaves_with(&self, site: &TrackedSite, started_at_ms: i64, result: &RunResult) -> bool {
+        let next = result.product_failure().map(|failure| FailedCheck::new(failure, site, started_at_ms, result));
+        self.summary.failing.as_ref().zip(next).is_some_and(|(failing, next)| failing.is_missing_again(&next))
     }
 
     /// Applies a check, and the lost ones before it. Returns their alerts, the oldest first.
@@ -81,9 +82,10 @@ impl Product {
     }
 
     fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Vec<Raised> {
+        let failed = FailedCheck::new(failure, check.site, check.started_at_ms, check.result);
         let failing = match self.summary.failing.take() {
-            Some(failing) => failing.followed_by(failure),
-            None => Failing::new(failure, check.previous_at_ms),
+            Some(failing) => failing.followed_by(failed),
+            None => Failing::new(failed, check.previous_at_ms),
         };
         let failing = self.summary.failing.insert(failing);
         if failing.is_gone && self.summary.offer.is_some() {

@@ -36,7 +36,7 @@ impl From<&Failure> for ProductProblem {
             ),
             ProblemCause::Failed => (
                 "The page failed to load",
-                "Symphony tries again at each check. If it lasts, see whether the page opens in your browser.",
+                "Symphony tries again by itself. If it lasts, see whether the page opens in your browser.",
             ),
             ProblemCause::Missing => (
                 "The shop answers that the page is not found",

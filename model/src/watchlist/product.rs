@@ -11,6 +11,7 @@ use super::{
     history::History,
     identity::Identity,
     offer::ProductOffer,
+    outage::OutageKind,
     recent::RecentPrices,
     site::TrackedSite,
 };
@@ -98,6 +99,9 @@ pub struct ProductBaseline {
     pub(super) target: Option<Money>,
     /// Whether a notice has said that the target has another currency.
     pub(super) is_currency_reported: bool,
+    /// The stored outages of which the product is or was a part.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) outages: Vec<OutageKind>,
     pub(super) picture_source: Option<String>,
 }
 
@@ -111,6 +115,8 @@ pub struct ExpectedProduct {
     pub settings: SettingsHashes,
     /// Whether the user has changed how the price is read, so that another price is a correction.
     pub is_correction: bool,
+    /// Number of the failed checks since the last good one.
+    pub failures: u32,
     /// Where the stored picture is from.
     pub picture_source: Option<String>,
 }
@@ -123,6 +129,7 @@ impl Product {
             identity: before.and(self.baseline.identity.clone()),
             settings: site.hashes,
             is_correction: self.is_corrected_by(site.hashes),
+            failures: self.summary.failing.as_ref().map_or(0, |failing| failing.checks),
             picture_source: self.baseline.picture_source.clone(),
         }
     }
@@ -142,6 +149,7 @@ impl Product {
         self.baseline.target = None;
         self.baseline.picture_source = None;
         self.summary.picture = None;
+        self.baseline.outages.clear();
         if let Some(failing) = &mut self.summary.failing {
             failing.leave_outage();
         }

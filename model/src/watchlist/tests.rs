@@ -96,7 +96,7 @@ impl Tracked {
 
     fn fails(&mut self, cause: ProblemCause) -> Vec<Event> {
         let result = self.result(Some(cause));
-        if self.product.leaves_with(&result) {
+        if self.product.leaves_with(&self.site, self.now_ms + DAY_MS, &result) {
             self.store(Vec::new());
         }
         self.check(&result)
@@ -317,24 +317,6 @@ fn a_long_history_keeps_its_lowest_price_and_tells_the_usual_one() {
     assert_eq!((rug.product.history.steps.len(), rug.view().lowest), (1000, Some(money("€10"))));
     let range = PriceRange { lowest: money("€50"), usual: money("€70"), highest: money("€99") };
     assert_eq!(rug.product.history.recent_range(rug.now_ms), Some(range));
-}
-
-#[test]
-fn an_outage_of_a_shop_has_one_start_and_one_end() {
-    let mut shop = [(); 3].map(|()| Tracked::default());
-    let mut notices = Vec::new();
-    for is_blocked in [false, true, false, true, true, true, false, false] {
-        for place in 0..3 {
-            shop.rotate_left(1);
-            let [rug, others @ ..] = &mut shop;
-            let before = rug.product.summary.clone();
-            let _ = if is_blocked { rug.fails(ProblemCause::Blocked) } else { rug.sees("€5") };
-            let others: Vec<_> = others.iter().map(|other| &other.product.summary).collect();
-            notices.extend(rug.product.outage_notice(&before, &others, rug.now_ms + place));
-        }
-    }
-    let start = HealthNotice::Unreadable(5 * DAY_MS);
-    assert_eq!(notices, [start, start, start, HealthNotice::Recovered(5 * DAY_MS)]);
 }
 
 #[test]

@@ -1,7 +1,10 @@
 //! The wording of notices about the health of tracked products.
 
+use std::collections::HashSet;
+
 use symphony_model::{
     alert::Notice,
+    run::product::ProblemCause,
     watchlist::{HealthNotice, ProductView},
 };
 
@@ -14,36 +17,52 @@ use crate::{
 /// Longest title, in characters.
 const TITLE_LEN_MAX: usize = 80;
 
+const REFUSAL: &str =
+    "Refusals often come and go. Symphony keeps trying, and tells you when they have stayed away for a while.";
+
+const RECURRING: &str = "This problem comes and goes. You will hear of its end when it has stayed away for 30 days.";
+
 /// Returns the path of a tracked product's page.
 pub fn product_page(name: &str) -> String {
     format!("/app/products/{}", encoded(name))
 }
 
 impl Notices {
-    /// Returns a notice about a product. `others` are the other products of its shop that have a problem.
+    /// Returns a notice about a product. It also names those `others` that have the same problem.
     pub fn product_health(&self, notice: HealthNotice, product: &ProductView, others: &[ProductView]) -> Notice {
         let title = shorten(&product.title, TITLE_LEN_MAX);
         let shop = &product.shop;
         let cause = |product: &ProductView| product.problem.as_ref().map(|problem| problem.cause);
+        let mut affected = vec![product];
+        affected.extend(others.iter().filter(|other| cause(other) == cause(product)));
+
         let draft = match notice {
-            HealthNotice::Unreadable(_) => {
-                let mut all = vec![product];
-                all.extend(others.iter().filter(|other| cause(other) == cause(product)));
-                let what = if all.len() == 1 { title } else { many(all.len() as u64, "product") };
-                self.problems(format!("{what} at {shop} cannot be read"), &all)
+            HealthNotice::Unreadable { is_recurring } => {
+                let what = if affected.len() == 1 { title } else { many(affected.len() as u64, "product") };
+                let mut draft = self.problems(format!("{what} at {shop} cannot be read"), &affected);
+                if is_recurring {
+                    draft.paragraphs.push(RECURRING.to_owned());
+                } else if cause(product) == Some(ProblemCause::Blocked) {
+                    draft.paragraphs.push(REFUSAL.to_owned());
+                }
+                draft
+            }
+            HealthNotice::Disconnected { is_recurring } => {
+                let mut draft = self.disconnection(&affected);
+                draft.paragraphs.extend(is_recurring.then(|| RECURRING.to_owned()));
+                draft
             }
             HealthNotice::Currency => {
                 self.problems(format!("{title} has another currency than your target"), &[product])
             }
-            HealthNotice::Recovered(_) => Draft {
-                subject: format!("{shop} can be read again"),
-                paragraphs: vec![format!(
-                    "Symphony has read {title} again. No product of the earlier notice fails any more."
-                )],
-                notes: vec![Note { text: String::new(), label: "Watchlist", url: self.link("/app/") }],
-                reason: "Symphony sends this when a problem that it has reported has ended.".to_owned(),
-                ..Draft::default()
-            },
+            HealthNotice::Recovered => self.recovery(
+                format!("{shop} can be read again"),
+                format!("The problem has passed. The latest check has read {title}."),
+            ),
+            HealthNotice::Reconnected => self.recovery(
+                "Your shops can be read again".to_owned(),
+                "The connection is back. A shop that still fails gets a notice of its own.".to_owned(),
+            ),
         };
         draft.notice()
     }
@@ -52,6 +71,31 @@ impl Notices {
     pub fn overdue_products(&self, products: &[&ProductView]) -> Notice {
         self.problems(format!("The checks of {} are overdue", many(products.len() as u64, "product")), products)
             .notice()
+    }
+
+    /// Returns a draft about the products that have failed at nearly all shops.
+    fn disconnection(&self, products: &[&ProductView]) -> Draft {
+        let shops: HashSet<_> = products.iter().map(|product| &product.shop).collect();
+        // A later recipient gets the notice with the check of a single product.
+        let what = if shops.len() > 1 { many(shops.len() as u64, "shop") } else { "Your shops".to_owned() };
+        let mut draft = self.problems(format!("{what} cannot be read: is the connection down?"), products);
+
+        let cause = "The shops have stopped answering together, so the cause is probably not theirs.";
+        draft.paragraphs.insert(0, cause.to_owned());
+        let remedy = "Check the network, the DNS and the proxy of the machine on which Symphony runs.";
+        draft.notes = vec![Note { text: remedy.to_owned(), label: "Problems", url: self.link("/app/problems") }];
+        draft
+    }
+
+    /// Returns a draft about the end of a problem.
+    fn recovery(&self, subject: String, text: String) -> Draft {
+        Draft {
+            subject,
+            paragraphs: vec![text],
+            notes: vec![Note { text: String::new(), label: "Watchlist", url: self.link("/app/") }],
+            reason: "Symphony sends this when a problem that it has reported has ended.".to_owned(),
+            ..Draft::default()
+        }
     }
 
     /// Returns a draft about products that have the same kind of problem.

@@ -1,10 +1,11 @@
 //! One run over one site, in three steps: `begin` reads the site's state, which `baseline` compares with the database;
 //! `scrape` crawls the site and publishes what differs; and `finish` writes the state and the report. `product` checks a
-//! tracked product.
+//! tracked product, and `next_run` tells when the site is due again.
 
 mod baseline;
 mod begin;
 mod finish;
+mod next_run;
 mod product;
 mod scrape;
 
@@ -17,17 +18,20 @@ use std::{
 };
 
 use symphony_config::{Scraper, Site};
-use symphony_model::{run::RunResult, watchlist::ExpectedProduct, work::Routine};
+use symphony_model::{run::RunResult, schedule::Cadence, watchlist::ExpectedProduct, work::Routine};
 use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
-use tokio::sync::{Notify, watch};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::baseline::Comparison;
 use self::{
     baseline::Baseline,
     begin::Begun,
     finish::{Finished, StartTime},
 };
+pub(crate) use self::{baseline::Comparison, next_run::NextCheck};
 use crate::{
     LatestFindings, ScrapeError,
     fetch::{client::Fetcher, crawl::CrawlLimits, host_cache::HostCache, rate_limit::RateLimiter},
@@ -81,7 +85,7 @@ pub(crate) struct IdleSites {
 pub(crate) struct Job {
     pub(crate) name: String,
     pub(crate) folder: PathBuf,
-    /// Time to the next run.
+    /// Time between runs.
     pub(crate) every: Option<Duration>,
     /// Only the sites of the file have reports.
     pub(crate) is_from_file: bool,
@@ -91,6 +95,8 @@ pub(crate) struct Job {
     pub(crate) comparison: Option<Comparison>,
     /// None unless the site is a tracked product.
     pub(crate) product: Option<ExpectedProduct>,
+    /// The rounds of the product's shop, and when they came with the grant. A leader of release 0.2.3 sends none.
+    pub(crate) cadence: Option<(Cadence, Instant)>,
     pub(crate) pace: Arc<RateLimiter>,
     pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) stop: CancellationToken,
@@ -104,6 +110,8 @@ pub(crate) struct Outcome {
     pub(crate) started_at_ms: i64,
     /// Its result, if that has not gone into the queue.
     pub(crate) unchanged: Option<RunResult>,
+    /// None if the next run is due after the interval.
+    pub(crate) next_check: Option<NextCheck>,
 }
 
 /// A site, and what its run needs.
@@ -169,9 +177,9 @@ pub(crate) async fn run(site: Result<Site, String>, job: Arc<Job>, shared: Arc<S
 /// Publishes the end of a run, or leaves it to the next poll.
 async fn report_end(job: &Job, reporter: &RunReporter<'_>, mut end: RunEnd, skips_queue: bool) {
     let started_at_ms = reporter.started_at_ms;
-    reporter.add_times(&mut end.result, job.every.map(|every| every.max(job.pace.delay_left())));
+    let next_check = job.plan_next_run(reporter, &mut end.result);
     if skips_queue {
-        job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: Some(end.result) });
+        job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: Some(end.result), next_check });
         return;
     }
 
@@ -179,7 +187,7 @@ async fn report_end(job: &Job, reporter: &RunReporter<'_>, mut end: RunEnd, skip
     if !reporter.end(end, &job.stop).await {
         return;
     }
-    job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: None });
+    job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: None, next_check });
     if lists_all_gone {
         let folder = job.folder.clone();
         // If the file stays, its messages are repeated, which changes nothing.

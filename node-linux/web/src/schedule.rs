@@ -1,5 +1,6 @@
 //! Keeps the leader's [`Schedule`] in step with the definitions, and saves it in the database.
 
+mod cadences;
 mod held;
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -18,7 +19,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use self::held::HeldResults;
+use self::{cadences::Cadences, held::HeldResults};
 use crate::{
     alerting::Alerting,
     definitions::{Defined, DefinedSite, Definitions},
@@ -46,6 +47,7 @@ pub(crate) struct Scheduler {
 struct Loaded {
     schedule: Schedule,
     held: HeldResults,
+    cadences: Cadences,
     token: Token,
     /// The definitions that its sites come from.
     defined: Option<Arc<Defined>>,
@@ -104,7 +106,7 @@ impl Scheduler {
     ) -> Result<Option<Orders>, DatabaseError> {
         let mut loaded = self.load(token, true).await?;
         let now_ms = loaded.now_ms();
-        let Loaded { schedule, held, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
+        let Loaded { schedule, held, cadences, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
         let Some(mut orders) = schedule.poll(poll, now_ms) else { return Ok(None) };
 
         let repeated = repeated_runs(schedule, defined, &poll.scraper, &orders.start);
@@ -114,7 +116,8 @@ impl Scheduler {
             }
         }
         let unsaved = schedule.unsaved();
-        if poll.is_leaving || !held.may_wait(&unsaved, &orders.start, now_ms) {
+        let round_goes_on = schedule.has_work_beside(held.sites(), now_ms);
+        if poll.is_leaving || !held.may_wait(&unsaved, &orders.start, round_goes_on, now_ms) {
             let writer = RunWriter { database: &self.database, alerting, defined, fence: token };
             match held.take().as_slice() {
                 [] => self.database.save_schedules(token, &unsaved).await?,
@@ -124,6 +127,11 @@ impl Scheduler {
         }
 
         Box::pin(self.complete_grants(token, defined, repeated, &mut orders.start)).await?;
+        for grant in &mut orders.start {
+            if let Some(site) = defined.product(&grant.site.name) {
+                grant.cadence = Some(Box::pin(cadences.get(&self.database, token, &site.shop, now_ms)).await?);
+            }
+        }
         let preview_token = Some(symphony_pipeline::access::preview_token(&self.bearer));
         Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))
     }
@@ -197,6 +205,7 @@ impl Scheduler {
                 Loaded {
                     schedule,
                     held: HeldResults::default(),
+                    cadences: Cadences::default(),
                     token: token.clone(),
                     defined: None,
                     sources: BTreeSet::new(),
@@ -223,6 +232,7 @@ impl Loaded {
         if !self.defined.as_ref().is_some_and(|known| Arc::ptr_eq(known, &defined)) {
             self.schedule.set_sites(defined.sites().map(scheduled_site), self.now_ms());
             self.sources = defined.sites().flat_map(|site| &site.declared_by).map(|(id, _)| id.clone()).collect();
+            self.cadences.follow(&defined);
             self.defined = Some(defined);
         }
     }

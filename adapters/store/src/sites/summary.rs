@@ -80,6 +80,13 @@ struct DueRow {
     may_wait: bool,
 }
 
+impl RunSummary {
+    /// Returns whether [`Store::due_summaries`] returns no others until some of these are closed.
+    pub fn fill_a_batch(summaries: &[Self]) -> bool {
+        summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize
+    }
+}
+
 impl Store {
     /// Returns the summaries of the runs that have ended, and whose changes are stored.
     pub async fn due_summaries(&self) -> Result<Vec<RunSummary>, DatabaseError> {
@@ -111,7 +118,7 @@ impl Store {
             changes.counts.retain(|_, count| *count > 0);
             summaries.push(RunSummary { site, result, changes, after, last, run });
             // The changes of many sites would take much memory.
-            if summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize {
+            if RunSummary::fill_a_batch(&summaries) {
                 break;
             }
         }

@@ -27,6 +27,8 @@ struct PaceState {
     /// Start of the last request.
     last: Option<Instant>,
     paused_until: Instant,
+    /// The pause that the site has last asked for, with its start and its full length.
+    asked_pause: Option<(Instant, Duration)>,
     /// From then on, another scraper may get the site.
     lease_end: Option<Instant>,
 }
@@ -43,7 +45,13 @@ impl fmt::Display for Paused {
 
 impl Default for RateLimiter {
     fn default() -> Self {
-        let state = PaceState { delay: Duration::ZERO, last: None, paused_until: Instant::now(), lease_end: None };
+        let state = PaceState {
+            delay: Duration::ZERO,
+            last: None,
+            paused_until: Instant::now(),
+            asked_pause: None,
+            lease_end: None,
+        };
         Self { state: Mutex::new(state) }
     }
 }
@@ -91,6 +99,12 @@ impl RateLimiter {
     pub(crate) fn pause(&self, duration: Duration) {
         let mut state = self.lock();
         state.paused_until = state.paused_until.max(Instant::now() + duration.min(PAUSE_MAX));
+        state.asked_pause = Some((Instant::now(), duration));
+    }
+
+    /// Returns what is left of the last pause, also beyond the longest one that is kept.
+    pub(crate) fn asked_pause_left(&self) -> Duration {
+        self.lock().asked_pause.map_or(Duration::ZERO, |(start, length)| length.saturating_sub(start.elapsed()))
     }
 
     /// Returns the time before the next request may start, also one of another run.

@@ -133,6 +133,7 @@ impl Slots {
         let stop = self.shutdown.child_token();
         let name = site.name.clone();
         let product = grant.as_ref().and_then(|grant| grant.product.clone());
+        let cadence = grant.as_ref().and_then(|grant| Some((grant.cadence?, Instant::now())));
         let routine = grant.as_mut().and_then(|grant| grant.routine.take());
         let job = Arc::new(Job {
             name,
@@ -142,6 +143,7 @@ impl Slots {
             label,
             comparison,
             product,
+            cadence,
             pace,
             budget,
             stop,
@@ -189,13 +191,15 @@ impl Slot {
         let outcome = self.job.outcome.get();
         // A tracked product gets its price and its alert only with a result.
         let is_lost_check = self.job.product.is_some() && outcome.is_none();
+        let next_check = outcome.and_then(|outcome| outcome.next_check);
         Ended {
             started_at_ms: outcome.map(|outcome| outcome.started_at_ms),
             unchanged: outcome.and_then(|outcome| outcome.unchanged.clone()),
             run: self.running(),
             was_stopped: self.job.stop.is_cancelled() || is_lost_check,
             wanted_at_ms: self.grant.as_ref().map(|grant| grant.wanted_at_ms),
-            due_in_ms: self.job.every.map(millis),
+            due_in_ms: next_check.map(|next| next.wait_left()).or(self.job.every).map(millis),
+            due_at_ms: next_check.map(|next| next.at_ms),
             is_large: self.job.budget.is_large(),
         }
     }

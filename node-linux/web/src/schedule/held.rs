@@ -10,8 +10,11 @@ use symphony_model::{
     work::{Ended, Grant},
 };
 
-/// Longest wait of a result. Pages show the check this much later.
-const WAIT_MAX_MS: i64 = 5_000;
+/// Wait of a result. Pages show the check this much later.
+const WAIT_MS: i64 = 5_000;
+
+/// Longest wait while the round of its shop goes on. With `Crawl-delay: 10`, ten checks take 90 s.
+const ROUND_WAIT_MAX_MS: i64 = 120_000;
 
 /// Number of results that are stored without further waiting. Their transaction delays a poll.
 const RESULTS_MAX: usize = 50;
@@ -38,10 +41,22 @@ impl HeldResults {
         }
     }
 
+    /// Returns the ids of the sites whose results wait.
+    pub(super) fn sites(&self) -> impl Iterator<Item = &String> {
+        self.results.keys()
+    }
+
     /// Returns whether the results and the `unsaved` schedules may wait for a later poll. A result is stored before the next
     /// run of its site begins.
-    pub(super) fn may_wait(&self, unsaved: &[&SiteSchedule], grants: &[Grant], now_ms: i64) -> bool {
-        self.since_ms.is_some_and(|since_ms| now_ms - since_ms < WAIT_MAX_MS)
+    pub(super) fn may_wait(
+        &self,
+        unsaved: &[&SiteSchedule],
+        grants: &[Grant],
+        round_goes_on: bool,
+        now_ms: i64,
+    ) -> bool {
+        let wait_ms = if round_goes_on { ROUND_WAIT_MAX_MS } else { WAIT_MS };
+        self.since_ms.is_some_and(|since_ms| now_ms - since_ms < wait_ms)
             && self.results.len() < RESULTS_MAX
             && unsaved.iter().all(|schedule| self.results.contains_key(&schedule.site))
             && !grants.iter().any(|grant| self.results.contains_key(&grant.site.id))
@@ -72,12 +87,13 @@ mod tests {
             let schedule = SiteSchedule { site: unsaved.into(), ..SiteSchedule::default() };
             let grant =
                 json!({"site": {"id": granted, "name": ""}, "version": 1, "wanted_at_ms": 0, "is_large": false});
-            held.may_wait(&[&schedule], &[serde_json::from_value(grant).unwrap()], now_ms)
+            held.may_wait(&[&schedule], &[serde_json::from_value(grant).unwrap()], false, now_ms)
         };
 
         assert!(may_wait("lamp", "desk", 4_999));
         assert!(!may_wait("lamp", "desk", 5_000));
         assert!(!may_wait("desk", "desk", 0));
         assert!(!may_wait("lamp", "lamp", 0));
+        assert_eq!([119_999, 120_000].map(|now_ms| held.may_wait(&[], &[], true, now_ms)), [true, false]);
     }
 }

@@ -1,0 +1,149 @@
+//! Keeps the outages of shops, and adds the notices about the health of a tracked product to the outbox.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use symphony_model::{
+    alert::{Channel, Watch},
+    text::fnv,
+    watchlist::{
+        OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
+    },
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::mails::{channels, outbox};
+use crate::preferences;
+use crate::query::value;
+use crate::watchlist::check::ProductRun;
+use crate::watchlist::list::{self, ProductSet};
+use crate::write::Write;
+
+/// The outages of a shop are a preference, whose name is this and the shop.
+const SHOP_PREFIX: &str = "outages:";
+
+/// The preference with the latest loss of the connection.
+const CONNECTION: &str = "connection_outage";
+
+const WATCHES: &str = "
+    SELECT item_id, recipient, price_below, back_in_stock FROM watches
+    WHERE item_id IN (SELECT id FROM items WHERE site = $1) ORDER BY item_id DESC";
+
+/// The notices of a check.
+struct Reports {
+    reports: Vec<OutageReport>,
+    /// The other products that they may name.
+    others: Vec<ProductRow>,
+}
+
+impl ProductRun<'_> {
+    /// Adds the notices about the product's problems to the outbox. Returns whether there are any.
+    pub(super) async fn report_health(
+        &self,
+        write: &mut Write,
+        product: &mut Product,
+        before: &ProductSummary,
+    ) -> Result<bool, DatabaseError> {
+        let TrackedSite { name, shop, .. } = self.site;
+        let now_ms = write.now_ms;
+        let watches: Vec<Watch> = write.session.run(WATCHES, &[name]).await?.all()?;
+        let usual_watch = watches.iter().find(|watch| watch.recipient.is_empty());
+        let alert = ProductAlert::new(self.rules.product_alert(name), usual_watch);
+        let currency_notice = product.currency_notice(alert.target.as_ref());
+        if currency_notice.is_none() && !product.may_affect_outages(before) {
+            return Ok(false);
+        }
+
+        let receivers = self.receivers(write, &watches).await?;
+        let hashes = receivers.keys().copied().collect();
+        let Reports { mut reports, others } = self.update_outages(write, product, before, &hashes).await?;
+        let key = format!("currency-{name:.100}-{now_ms}");
+        reports.extend(currency_notice.map(|notice| OutageReport { notice, key, receivers: hashes }));
+        if reports.is_empty() {
+            return Ok(false);
+        }
+
+        let own = ProductRow {
+            name: name.clone(),
+            own_title: product.own_title.clone(),
+            summary: product.summary.clone(),
+            last_check_at_ms: Some(now_ms),
+            is_running: false,
+        };
+        let own = ProductView::new(self.site, own, alert, now_ms);
+        let view =
+            |row: ProductRow| Some(ProductView::new(self.sites.get(&row.name)?, row, ProductAlert::default(), now_ms));
+        let others: Vec<_> = others.into_iter().filter_map(view).collect();
+
+        for report in reports {
+            let notice = (self.word)(report.notice, &own, &others);
+            for (hash, receiver) in receivers.iter().filter(|(hash, _)| report.receivers.contains(hash)) {
+                let (text, envelope) = notice.to(receiver);
+                let key = format!("{}-{shop:.100}-{hash:08x}", report.key);
+                outbox::insert(write, &text.with_key(key), &envelope).await?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Applies the check to the stored outages.
+    async fn update_outages(
+        &self,
+        write: &mut Write,
+        product: &mut Product,
+        before: &ProductSummary,
+        receivers: &BTreeSet<u32>,
+    ) -> Result<Reports, DatabaseError> {
+        let shop = &self.site.shop;
+        let shop_preference = format!("{SHOP_PREFIX}{shop}");
+        let stored = Outages {
+            at_shop: preferences::read(&mut write.session, &shop_preference).await?.unwrap_or_default(),
+            connection: preferences::read(&mut write.session, CONNECTION).await?.flatten(),
+        };
+
+        let mut neighbours = Vec::new();
+        if product.needs_neighbours(before) {
+            neighbours = self.other_products(write, ProductSet::FailingAtShop(shop)).await?;
+        }
+        let check = OutageCheck { before, neighbours: &neighbours, receivers, now_ms: write.now_ms };
+
+        let mut disconnected = None;
+        if stored.suspects_connection(product, &check) {
+            let all = self.other_products(write, ProductSet::All).await?;
+            let with_shops = all.iter().filter_map(|row| Some((self.sites.get(&row.name)?.shop.as_str(), row)));
+            disconnected = stored.is_disconnected(product, shop, with_shops).then_some(all);
+        }
+
+        let mut outages = stored.clone();
+        let reports = outages.apply(product, &check, disconnected.is_some());
+        if outages.at_shop != stored.at_shop {
+            preferences::set(write, &shop_preference, &outages.at_shop).await?;
+        }
+        if outages.connection != stored.connection {
+            preferences::set(write, CONNECTION, &outages.connection).await?;
+        }
+        Ok(Reports { reports, others: disconnected.unwrap_or(neighbours) })
+    }
+
+    /// Returns the products of a set that are being checked, without this one.
+    async fn other_products(&self, write: &mut Write, set: ProductSet<'_>) -> Result<Vec<ProductRow>, DatabaseError> {
+        let mut rows = list::rows(&mut write.session, set).await?;
+        rows.retain(|row| row.name != self.site.name && self.sites.get(&row.name).is_some_and(|site| !site.is_paused));
+        Ok(rows)
+    }
+
+    /// Returns who hears of the product's problems, by their hashes. Those who wait for its alerts hear that none can come.
+    async fn receivers(&self, write: &mut Write, watches: &[Watch]) -> Result<BTreeMap<u32, Channel>, DatabaseError> {
+        let rule = self.rules.product_alert(&self.site.name);
+        let mut recipients = vec![Channel::default()];
+        recipients.extend(rule.map(|rule| Channel { rule: String::new(), webhook: None, ..rule.channel.clone() }));
+        recipients.extend(watches.iter().map(Watch::channel));
+
+        let usual = channels::read(&mut write.session).await?;
+        let split = |channel: &Channel| channel.split(usual.iter().filter(|it| it.problems), Duration::ZERO);
+        let with_hash = |receiver: Channel| Ok((fnv(value::json(&receiver)?.as_bytes()) as u32, receiver));
+        recipients.iter().flat_map(split).map(with_hash).collect()
+    }
+}

@@ -1,0 +1,147 @@
+//! What is stored about an outage that a notice has told of.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{HealthNotice, OutageReport};
+use crate::{run::product::ProblemCause, watchlist::product::Product};
+
+const DAY_MS: i64 = 86_400_000;
+
+/// An outage that returns within this time comes and goes. It then ends only after as long a calm.
+const RELAPSE_WITHIN_MS: i64 = 30 * DAY_MS;
+
+/// Intervals of calm that end a refusal. A shop that refuses one request in three often lets a few rounds pass.
+const REFUSAL_CALM_INTERVALS: i64 = 10;
+
+/// Intervals of calm that end the loss of the connection.
+const CONNECTION_CALM_INTERVALS: i64 = 2;
+
+/// Longest calm that an outage needs unless it has returned. Ten weekly checks would take too long.
+const CALM_MAX_MS: i64 = 14 * DAY_MS;
+
+/// What fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum OutageKind {
+    /// Nearly all shops.
+    Connection,
+    /// The requests to a shop. One that refuses often answers 403, 429 and 503 in turn.
+    Access,
+    /// The pages of some products.
+    Page(ProblemCause),
+}
+
+/// An outage. The database stores this as JSON.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
+pub struct Outage {
+    pub(super) kind: OutageKind,
+    /// Time of its notice.
+    pub(super) reported_at_ms: i64,
+    /// When a product has last entered or left it. The calm counts from here.
+    pub(super) changed_at_ms: i64,
+    pub(super) is_refusal: bool,
+    pub(super) is_recurring: bool,
+    /// Whether the connection was down when it was last looked at.
+    pub(super) is_down: bool,
+    pub(super) has_ended: bool,
+    /// The receivers that have had its notice.
+    told: BTreeSet<u32>,
+    /// The receivers that have had that notice or an earlier one, and none of an end.
+    awaiting_end: BTreeSet<u32>,
+}
+
+impl From<ProblemCause> for OutageKind {
+    fn from(cause: ProblemCause) -> Self {
+        if matches!(cause, ProblemCause::Blocked | ProblemCause::Failed) { Self::Access } else { Self::Page(cause) }
+    }
+}
+
+impl Outage {
+    /// Returns an outage that follows the `last` one of its kind.
+    pub(super) fn new(kind: OutageKind, now_ms: i64, is_recurring: bool, last: Option<Self>) -> Self {
+        let lasting = last.filter(|last| !last.has_ended);
+        Self {
+            kind,
+            reported_at_ms: now_ms,
+            changed_at_ms: now_ms,
+            is_refusal: false,
+            is_recurring,
+            is_down: false,
+            has_ended: false,
+            told: BTreeSet::new(),
+            awaiting_end: lasting.map(|last| last.awaiting_end).unwrap_or_default(),
+        }
+    }
+
+    /// Returns whether a product's failure of this kind is the same problem. A wrong page is a problem of its own.
+    pub(super) fn concerns(&self, product: &Product) -> bool {
+        !matches!(self.kind, OutageKind::Page(_)) || product.baseline.outages.contains(&self.kind)
+    }
+
+    /// Returns whether a product's failure is a relapse.
+    pub(super) fn returns_with(&self, product: &Product, now_ms: i64) -> bool {
+        self.concerns(product) && self.calm_ms(now_ms) < RELAPSE_WITHIN_MS
+    }
+
+    pub(super) fn is_forgotten(&self, now_ms: i64) -> bool {
+        self.has_ended && self.calm_ms(now_ms) >= RELAPSE_WITHIN_MS
+    }
+
+    /// Returns whether no product has entered or left it for long enough, by the interval of this one.
+    pub(super) fn is_calm(&self, product: &Product, now_ms: i64) -> bool {
+        let needed_ms = match self.kind {
+            _ if self.is_recurring => RELAPSE_WITHIN_MS,
+            OutageKind::Connection => product.intervals_ms(CONNECTION_CALM_INTERVALS).min(CALM_MAX_MS),
+            OutageKind::Access if self.is_refusal => product.intervals_ms(REFUSAL_CALM_INTERVALS).min(CALM_MAX_MS),
+            OutageKind::Access | OutageKind::Page(_) => 0,
+        };
+        self.calm_ms(now_ms) >= needed_ms
+    }
+
+    /// Returns the time since its last change; zero if the clock was set back to before that.
+    pub(super) fn calm_ms(&self, now_ms: i64) -> i64 {
+        now_ms.saturating_sub(self.changed_at_ms).max(0)
+    }
+
+    pub(super) fn end_if_calm(&mut self, product: &Product, now_ms: i64) {
+        self.has_ended |= self.is_calm(product, now_ms);
+    }
+
+    /// Notes that some receivers know of it. Returns those that did not.
+    pub(super) fn tell(&mut self, receivers: &BTreeSet<u32>) -> BTreeSet<u32> {
+        let untold = receivers - &self.told;
+        self.told.extend(receivers);
+        self.awaiting_end.extend(receivers);
+        untold
+    }
+
+    /// Returns its notice, for those receivers that have not had it.
+    pub(super) fn report_start(&mut self, receivers: &BTreeSet<u32>) -> OutageReport {
+        let is_recurring = self.is_recurring;
+        let notice = match self.kind {
+            OutageKind::Connection => HealthNotice::Disconnected { is_recurring },
+            OutageKind::Access | OutageKind::Page(_) => HealthNotice::Unreadable { is_recurring },
+        };
+        OutageReport { notice, key: self.key("unreadable"), receivers: self.tell(receivers) }
+    }
+
+    /// Returns the notice of its end, for those receivers that wait for it; none while it lasts.
+    pub(super) fn report_end(&mut self, receivers: &BTreeSet<u32>) -> Option<OutageReport> {
+        if !self.has_ended {
+            return None;
+        }
+        let notice = match self.kind {
+            OutageKind::Connection => HealthNotice::Reconnected,
+            OutageKind::Access | OutageKind::Page(_) => HealthNotice::Recovered,
+        };
+        let receivers = self.awaiting_end.extract_if(.., |receiver| receivers.contains(receiver)).collect();
+        Some(OutageReport { notice, key: self.key("recovered"), receivers })
+    }
+
+    fn key(&self, prefix: &str) -> String {
+        format!("{prefix}-{:?}-{}", self.kind, self.reported_at_ms)
+    }
+}
