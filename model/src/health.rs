@@ -138,7 +138,12 @@ impl SourceHealth {
 
     /// Returns the time after which a source is late. The database stores it, to find such sources by an index.
     pub fn late_at_ms(running_since_ms: Option<i64>, last_run: Option<&RunResult>) -> Option<i64> {
-        let next = || Some(last_run?.next_at_ms?.saturating_add(LATE_AFTER_MS));
+        // A check is due when its round begins, which may be long before its turn. So it has its whole interval.
+        let due_at_ms = |run: &RunResult| {
+            let after_interval_ms = run.finished_at_ms.saturating_add(run.interval_ms()?);
+            run.next_at_ms.max(Some(after_interval_ms))
+        };
+        let next = || Some(due_at_ms(last_run?)?.saturating_add(LATE_AFTER_MS));
         running_since_ms.map(|since_ms| since_ms.saturating_add(RUN_TIME_USUAL_MAX_MS)).or_else(next)
     }
 
@@ -163,6 +168,12 @@ mod tests {
     use super::*;
 
     const HOUR_MS: i64 = 3_600_000;
+
+    #[test]
+    fn the_last_check_of_a_long_round_is_not_late() {
+        let run = RunResult { next_at_ms: Some(HOUR_MS / 2), every_ms: Some(HOUR_MS), ..RunResult::default() };
+        assert_eq!(SourceHealth::late_at_ms(None, Some(&run)), Some(HOUR_MS + LATE_AFTER_MS));
+    }
 
     #[test]
     fn a_late_site_is_overdue_for_its_operator_before_its_offers_are() {

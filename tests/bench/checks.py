@@ -1,13 +1,15 @@
 #!/usr/bin/env -S python3 -B
 """Measures what a scheduled check of an unchanged product costs `symphony serve`, beside changedetection.io.
 
-Each program checks products with small pages every 20 s, ten at each shop. The costs include those of being idle.
-The ratio is that of the processor time to the first row's.
+Each program checks its products every minute, ten at each shop. A page has 290 KB, and a token that changes with each
+request. Symphony gets the products one by one over a minute, and keeps the pace of a public host. The costs include
+those of being idle. The ratio is that of the processor time to the first row's.
 """
 
 import argparse
 import json
 import os
+import secrets
 import subprocess
 import sys
 import time
@@ -20,14 +22,28 @@ from pathlib import Path
 from processes import counter, folder_on_disk, processor_seconds, start
 from table import Row, figure, markdown
 from waiting import free_port, wait_for
-from watchlist import requested_paths, start_shop, track
+from watchlist import Shop, product_urls, requested_paths, start_serve, start_shop, track, wait_for_first_checks
 
 COUNTS = [30, 300]
 PRODUCTS_PER_SHOP = 10
-EVERY_SECONDS = 20
+EVERY_SECONDS = 60
+
+# A menu, styles and the state of scripts make up most of a real page.
+MENU = "".join(f'<li class="menu-item"><a href="/c/{it}"><span>Department {it}</span></a></li>' for it in range(1200))
+STYLES = "".join(f".tile-{it} > a:hover {{ margin: {it % 9}px; color: #{it:06x} }}" for it in range(1200))
+STATE = json.dumps({"messages": {f"checkout.hint.{it}": f"Please check the entry in step {it}" for it in range(2300)}})
 
 # Starts a program with this many products of these shops, waits for their first checks, and returns its process id.
 Tracker = Callable[[list[str], int, ExitStack], int]
+
+
+class RealSizedShop(Shop):
+    def page(self, product: str) -> str:
+        token = secrets.token_hex(16)
+        head = f'<title>Tools</title><meta name="csrf-token" content="{token}"><style>{STYLES}</style>{product}'
+        form = f'<form><input type="hidden" name="token" value="{token}"><button>Add to cart</button></form>'
+        body = f"<nav><ul>{MENU}</ul></nav><main>{form}</main><script>window.state = {STATE}</script>"
+        return f'<!doctype html><html lang="en"><head>{head}</head><body>{body}</body></html>'
 
 
 @dataclass
@@ -45,15 +61,22 @@ def usage(process: int) -> Usage:
 
 
 def start_symphony(program: Path, shops: list[str], count: int, stack: ExitStack) -> int:
-    return track(program, shops, count, {"every": f"{EVERY_SECONDS}s"}, stack).process
+    serve = start_serve(program, stack)
+    began = time.monotonic()
+    # One shop after the other, so that their rounds do not share commits by chance.
+    for number, url in enumerate(sorted(product_urls(shops, count))):
+        time.sleep(max(0, began + number * EVERY_SECONDS / count - time.monotonic()))
+        track(serve, [url], {"every": f"{EVERY_SECONDS}s", "delay": "1s"})
+    wait_for_first_checks(serve, count)
+    return serve.process
 
 
 def start_changedetection(program: Path, shops: list[str], count: int, stack: ExitStack) -> int:
     interval = {"weeks": None, "days": None, "hours": None, "minutes": None, "seconds": EVERY_SECONDS}
     settings = {"processor": "restock_diff", "time_between_check": interval, "time_between_check_use_default": False}
     watches = []
-    for number in range(count):
-        watches += ["-u", f"{shops[number % len(shops)]}/{number}", f"-u{number}", json.dumps(settings)]
+    for number, url in enumerate(product_urls(shops, count)):
+        watches += ["-u", url, f"-u{number}", json.dumps(settings)]
     variables = ["DISABLE_VERSION_CHECK=yes", "ALLOW_IANA_RESTRICTED_ADDRESSES=true"]
     options = ["-d", ".", "-h", "127.0.0.1", "-p", str(free_port()), "-l", "ERROR"]
 
@@ -65,8 +88,9 @@ def start_changedetection(program: Path, shops: list[str], count: int, stack: Ex
 
 def cost_of_a_check(tracker: Tracker, count: int, rounds: int) -> Usage:
     with ExitStack() as stack:
-        process = tracker([start_shop(number) for number in range(count // PRODUCTS_PER_SHOP)], count, stack)
-        time.sleep(EVERY_SECONDS / 2)
+        shops = [start_shop(number, RealSizedShop) for number in range(count // PRODUCTS_PER_SHOP)]
+        process = tracker(shops, count, stack)
+        time.sleep(EVERY_SECONDS * 3 / 4)
         before = usage(process)
         time.sleep(rounds * EVERY_SECONDS)
         after = usage(process)
@@ -94,17 +118,18 @@ def main() -> None:
     parser.add_argument("symphony", type=Path, nargs="+", help="one or more builds of the program symphony")
     parser.add_argument("--changedetection", type=Path, help="the program changedetection.io")
     parser.add_argument("--rounds", type=int, default=3, help="checks of each product that count (default: 3)")
+    parser.add_argument("--products", type=int, nargs="+", default=COUNTS, help="their numbers (default: 30 300)")
     options = parser.parse_args()
 
     cases: list[tuple[str, Tracker, int]] = []
     for program in options.symphony:
         name = str(program) if len(options.symphony) > 1 else "`symphony serve`"
-        cases += [(name, partial(start_symphony, program.resolve()), count) for count in COUNTS]
+        cases += [(name, partial(start_symphony, program.resolve()), count) for count in options.products]
     if options.changedetection:
         isolate()
         version = subprocess.check_output([options.changedetection, "--version"], text=True).split()[-1]
         peer = partial(start_changedetection, options.changedetection.absolute())
-        cases.append((f"changedetection.io {version}", peer, COUNTS[0]))
+        cases.append((f"changedetection.io {version}", peer, options.products[0]))
 
     costs = [cost_of_a_check(tracker, count, options.rounds) for _, tracker, count in cases]
     table: list[Row] = [["each check by", "products", "written to disk", "requests", "processor time", "ratio"]]

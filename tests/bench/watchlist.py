@@ -40,15 +40,19 @@ class Shop(BaseHTTPRequestHandler):
             offer = {"@type": "Offer", "price": 20 + number % 97, "priceCurrency": "EUR", "availability": "InStock"}
             names = {"name": f"Cordless drill {number // 3}, with case", "brand": "Acme", "mpn": f"AC-{number // 3}"}
             data = json.dumps({"@type": "Product", "offers": offer} | names)
-            self.wfile.write(f'<script type="application/ld+json">{data}</script>'.encode())
+            self.wfile.write(self.page(f'<script type="application/ld+json">{data}</script>').encode())
+
+    def page(self, product: str) -> str:
+        """Returns the page around the markup of a product."""
+        return product
 
     def log_message(self, *_: object) -> None:
         pass
 
 
-def start_shop(number: int) -> str:
+def start_shop(number: int, handler: type[Shop] = Shop) -> str:
     host = f"127.0.1.{number + 1}"
-    server = ThreadingHTTPServer((host, 0), Shop)
+    server = ThreadingHTTPServer((host, 0), handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     return f"http://{host}:{server.server_port}"
 
@@ -58,30 +62,39 @@ class Serve:
     process: int
     url: str
     token: str
-    first_name: str
 
 
-def track(program: Path, shops: list[str], count: int, settings: dict[str, str], stack: ExitStack) -> Serve:
-    """Starts `serve`, adds products with these settings, and waits for their first checks."""
+def start_serve(program: Path, stack: ExitStack) -> Serve:
     folder = folder_on_disk(stack)
     address = f"127.0.0.1:{free_port()}"
     url = f"http://{address}"
     options = ["--listen", address, "--private-network", "--set=manager.listen=127.0.0.1:0"]
     process = start(stack, folder, program, "serve", *options)
     wait_for("serve", lambda: fetch(f"{url}/leader"), despite=[OSError])
-    token = (folder / "symphony-data/api.token").read_text()
+    return Serve(process.pid, url, (folder / "symphony-data/api.token").read_text())
 
-    sites = [{"start": [f"{shops[number % len(shops)]}/{number}"], "products_only": True} for number in range(count)]
+
+def product_urls(shops: list[str], count: int) -> list[str]:
+    return [f"{shops[number % len(shops)]}/{number}" for number in range(count)]
+
+
+def track(serve: Serve, urls: list[str], settings: dict[str, str]) -> list[str]:
+    """Adds products with these settings, and returns their names."""
+    sites = [{"start": [url], "products_only": True} for url in urls]
     wanted = [{"site": site | settings, "rule": {"per_product": True, "target": "30 EUR"}} for site in sites]
-    for first in range(0, count, IMPORTED_AT_ONCE):
-        report = json.loads(fetch(f"{url}/v1/imports", token, {"sites": wanted[first : first + IMPORTED_AT_ONCE]}))
+    names: list[str] = []
+    for first in range(0, len(urls), IMPORTED_AT_ONCE):
+        report = fetch(f"{serve.url}/v1/imports", serve.token, {"sites": wanted[first : first + IMPORTED_AT_ONCE]})
+        names += json.loads(report)["added"]
+    return names
 
+
+def wait_for_first_checks(serve: Serve, count: int) -> None:
     def is_checked() -> bool:
         time.sleep(2)
-        return json.loads(fetch(f"{url}/v1/watchlist?search=drill&limit=1", token))["total"] == count
+        return json.loads(fetch(f"{serve.url}/v1/watchlist?search=drill&limit=1", serve.token))["total"] == count
 
     wait_for("the first checks", is_checked, seconds=60 + count)
-    return Serve(process.pid, url, token, report["added"][0])
 
 
 def median_ms(url: str, token: str) -> float:
@@ -95,14 +108,16 @@ def median_ms(url: str, token: str) -> float:
 
 
 def main(program: Path, count: int, stack: ExitStack) -> None:
-    serve = track(program, [start_shop(number) for number in range(SHOPS)], count, {}, stack)
+    serve = start_serve(program, stack)
+    names = track(serve, product_urls([start_shop(number) for number in range(SHOPS)], count), {})
+    wait_for_first_checks(serve, count)
     url, token = serve.url, serve.token
     plain_ms = median_ms(f"{url}/v1/items", token)
     pages = {
         "the watchlist": "/app/",
         "its deals": "/app/watchlist?show=deals",
         "`/v1/watchlist`": "/v1/watchlist",
-        "a product": f"/app/products/{serve.first_name}",
+        "a product": f"/app/products/{names[0]}",
         "Changes": "/app/changes",
         "Compare": "/app/compare",
     }

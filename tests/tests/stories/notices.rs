@@ -50,6 +50,10 @@ impl Notice {
         Expected { notice: self, is_required: false }
     }
 
+    fn is_about_outage(self) -> bool {
+        matches!(self, Self::Unreadable { .. } | Self::Readable { .. })
+    }
+
     fn is_alert(self) -> bool {
         matches!(self, Self::Offer { .. } | Self::Gone { .. } | Self::Returned { .. })
     }
@@ -64,6 +68,9 @@ pub(crate) struct Notices {
     rounds: Vec<Vec<Notice>>,
     /// The story's notices in each mail of the mailbox.
     mails: Vec<Vec<Notice>>,
+    /// Whether a mail has blamed the connection. That depends on the shops of all stories of the machine, so from then on
+    /// the notices about outages are left to the program.
+    is_connection_blamed: bool,
 }
 
 impl Notices {
@@ -79,7 +86,11 @@ impl Notices {
     pub(crate) fn receive(&mut self, mailbox: &Mailbox, shops: &[Shop], pages: &[Page]) -> Outcome {
         for mail in mailbox.mails_after(self.mails.len()) {
             let mut notices = Vec::new();
+            self.is_connection_blamed |= mail.subject.contains("is the connection down");
             for (notice, words) in parse(&mail, shops, pages)? {
+                if self.is_connection_blamed && notice.is_about_outage() {
+                    continue;
+                }
                 let place = self.awaited.iter().position(|expected| expected.notice == notice);
                 self.awaited.remove(place.ok_or_else(|| format!("a false or repeated notice, {notice:?}: {words}"))?);
                 notices.push(notice);
@@ -91,6 +102,7 @@ impl Notices {
 
     /// Fails if a notice is missing, or a round was told in several mails. The program must have sent everything.
     pub(crate) fn close(&mut self) -> Outcome {
+        self.awaited.retain(|expected| !(self.is_connection_blamed && expected.notice.is_about_outage()));
         if let Some(missing) = self.awaited.drain(..).find(|expected| expected.is_required) {
             return Err(format!("a notice is missing: {:?}", missing.notice).into());
         }

@@ -8,11 +8,11 @@ use crate::{
     series::{Series, Wishes},
 };
 
-/// Checks in a row after which a failure is told.
+/// Checks in a row after which a failure is told. An early retry is none of them.
 const FAILURES_TOLD: usize = 2;
 
 /// Why a check has not read the product.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
     Blocked,
     Failed,
@@ -63,23 +63,38 @@ pub(crate) struct History {
     by_currency: BTreeMap<Currency, Series>,
 }
 
-/// A failure at a shop of which the user has been told.
-#[derive(Clone)]
+/// The latest failure of one kind at a shop of which the user has been told.
+#[derive(Clone, Default)]
 struct Outage {
-    shop: usize,
-    cause: Cause,
     /// The products that have had a good check since.
     read_since: BTreeSet<usize>,
+    /// The failing products that its notice covers.
+    covered: BTreeSet<usize>,
+    /// The failing products that an earlier notice covers.
+    covered_earlier: BTreeSet<usize>,
+    /// The products that it or an earlier one has hit.
+    hit: BTreeSet<usize>,
+    /// Whether it is a refusal, or has returned. The calm that ends it then is longer than a story.
+    comes_and_goes: bool,
+    has_ended: bool,
 }
 
 /// The tracked products of a story, by their numbers. A clone is a backup.
 #[derive(Clone, Default)]
 pub(crate) struct Oracle {
     pub(crate) products: BTreeMap<usize, Tracked>,
-    outages: Vec<Outage>,
+    /// By shop and [kind](Cause::kind).
+    outages: BTreeMap<(usize, Cause), Outage>,
     /// The shops at which a failing product has been paused or removed, or has changed its cause. Which mail covers
     /// such a product is left to the program.
     tangled_shops: BTreeSet<usize>,
+}
+
+impl Cause {
+    /// Returns the cause that stands for all that are one problem with this one.
+    fn kind(self) -> Self {
+        if self == Self::Blocked { Self::Failed } else { self }
+    }
 }
 
 impl Oracle {
@@ -108,12 +123,12 @@ impl Oracle {
     }
 
     /// Takes the product on a page as the successor. That may end an outage, of which the user need not hear.
-    pub(crate) fn accept(&mut self, product: usize, page: &Page) -> Option<Expected> {
-        let notice = self.recover(product).map(|expected| expected.notice.optional());
+    pub(crate) fn accept(&mut self, product: usize, page: &Page) -> Vec<Expected> {
+        let notices = self.recover(product).iter().map(|expected| expected.notice.optional()).collect();
         let tracked = self.product(product);
         tracked.title = page.title().to_owned();
         tracked.history = History::default();
-        notice
+        notices
     }
 
     fn fail(&mut self, product: usize, cause: Cause) -> Option<Expected> {
@@ -124,46 +139,69 @@ impl Oracle {
         let shop = tracked.shop;
         tracked.history.failures.push(cause);
         if tracked.history.failures.ends_with(&[Cause::Missing; FAILURES_TOLD]) {
-            return tracked.vanish(product);
+            let notice = tracked.vanish(product);
+            // Its return is an alert, and no end of an outage.
+            self.outages.values_mut().for_each(|outage| _ = outage.hit.remove(&product));
+            return notice;
         }
-        if tracked.history.failures.len() < FAILURES_TOLD {
+        let is_confirmed = tracked.history.failures.len() >= FAILURES_TOLD;
+
+        let key = (shop, cause.kind());
+        if let Some(outage) = self.outages.get_mut(&key).filter(|outage| !outage.has_ended) {
+            outage.comes_and_goes |= cause == Cause::Blocked;
+        }
+        if !is_confirmed {
             return None;
         }
-
         if self.tangled_shops.contains(&shop) {
             return Some(Notice::Unreadable { shop }.optional());
         }
-        if self.outages.iter().any(|outage| self.covers(outage, product)) {
+
+        let is_first = !self.outages.contains_key(&key);
+        let outage = self.outages.entry(key).or_default();
+        let was_hit = !outage.hit.insert(product);
+        let is_same_problem = !is_first && (was_hit || cause.kind() == Cause::Failed);
+        if outage.covered.contains(&product) || outage.covered_earlier.contains(&product) {
             return None;
         }
-        self.outages.push(Outage { shop, cause, read_since: BTreeSet::new() });
+        if !outage.has_ended && !outage.covered.is_empty() && !outage.read_since.contains(&product) {
+            outage.covered.insert(product);
+            return None;
+        }
+        if !outage.has_ended && outage.comes_and_goes && is_same_problem {
+            return None;
+        }
+
+        outage.covered_earlier.append(&mut outage.covered);
+        outage.covered.insert(product);
+        outage.read_since.clear();
+        outage.comes_and_goes = is_same_problem || cause == Cause::Blocked;
+        outage.has_ended = false;
         Some(Notice::Unreadable { shop }.required())
     }
 
-    fn recover(&mut self, product: usize) -> Option<Expected> {
+    fn recover(&mut self, product: usize) -> Vec<Expected> {
         let tracked = self.product(product);
         let shop = tracked.shop;
-        let has_failed = !std::mem::take(&mut tracked.history.failures).is_empty();
+        tracked.history.failures.clear();
         if self.tangled_shops.contains(&shop) {
-            return has_failed.then(|| Notice::Readable { shop }.optional());
+            return vec![Notice::Readable { shop }.optional()];
         }
 
-        for outage in &mut self.outages {
+        let mut notices = Vec::new();
+        for ((_, kind), outage) in self.outages.iter_mut().filter(|((at, _), _)| *at == shop) {
             outage.read_since.insert(product);
-        }
-        let has_ended =
-            |outage: &Outage| outage.shop == shop && !self.products.keys().any(|it| self.covers(outage, *it));
-        // Outages that end with the same check share their notice.
-        let (ended, lasting): (Vec<_>, Vec<_>) = self.outages.iter().cloned().partition(has_ended);
-        self.outages = lasting;
-        (!ended.is_empty()).then(|| Notice::Readable { shop }.required())
-    }
+            outage.covered.remove(&product);
+            outage.covered_earlier.remove(&product);
 
-    fn covers(&self, outage: &Outage, product: usize) -> bool {
-        let tracked = &self.products[&product];
-        tracked.shop == outage.shop
-            && tracked.history.failures.last() == Some(&outage.cause)
-            && !outage.read_since.contains(&product)
+            let fails = |it: &Tracked| it.shop == shop && it.history.failures.last().map(|it| it.kind()) == Some(*kind);
+            let lasts = self.products.iter().any(|(other, it)| fails(it) && !outage.covered_earlier.contains(other));
+            if outage.hit.contains(&product) && !outage.has_ended && !outage.comes_and_goes && !lasts {
+                outage.has_ended = true;
+                notices.push(Notice::Readable { shop }.required());
+            }
+        }
+        notices
     }
 
     fn tangle(&mut self, product: usize) {

@@ -140,8 +140,8 @@ impl Story {
             }
             Step::AcceptSuccessor => {
                 machine.user.press("accept", &self.names(&[product])).await?;
-                let notice = self.oracle.accept(product, &self.pages[product]);
-                self.expect(notice.as_slice());
+                let notices = self.oracle.accept(product, &self.pages[product]);
+                self.expect(&notices);
                 self.follow_checks(machine, shop, &[product]).await?;
             }
         }
@@ -155,6 +155,9 @@ impl Story {
             self.oracle = self.backup.clone();
         }
         for shop in 0..self.shops.len() {
+            if matches!(incident, Incident::ClockStep(1..)) {
+                self.follow_retries(machine, shop).await?;
+            }
             let due = if incident == Incident::NextWeek { self.active(&products_of(shop)) } else { Vec::new() };
             self.follow_checks(machine, shop, &due).await?;
             self.compare_rows(machine, shop).await?;
@@ -304,6 +307,15 @@ impl Story {
         }
         self.expect(&round);
         Ok(())
+    }
+
+    /// Waits for the early retries at a shop. Only a failing product has one, and it finds the same page, which is no news.
+    async fn follow_retries(&mut self, machine: &Machine, shop: usize) -> Outcome {
+        machine.wait_for_checks(&self.shops[shop].host).await?;
+        let visited = self.shops[shop].take_visited();
+        self.log.push(format!("    serves the retries of {visited:?}"));
+        let is_failing = |product: &usize| !self.oracle.products[product].history.failures.is_empty();
+        if visited.iter().all(is_failing) { Ok(()) } else { Err("a product that works was checked early".into()) }
     }
 
     async fn compare_rows(&self, machine: &Machine, shop: usize) -> Outcome {

@@ -29,6 +29,9 @@ pub(crate) fn trials() -> Vec<Trial> {
         trial("lives::a_check_whose_result_the_queue_has_not_taken_is_repeated", &servers, || {
             block_on(cluster::untaken_result());
         }),
+        trial("lives::products_that_were_added_apart_are_one_round_and_their_sale_one_mail", &servers, || {
+            block_on(cluster::one_round());
+        }),
     ];
 
     // Each of these takes a minute or two, so they run only on request.

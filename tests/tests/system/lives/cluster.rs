@@ -81,6 +81,30 @@ pub(super) async fn vanished_result() {
     assert_eq!(world.reported_prices().await, [80]);
 }
 
+pub(super) async fn one_round() {
+    let mut world = World::start(vec![page_at(100); NAMES.len()], "1day").await;
+    world.fleet.launch("scraper-2");
+    for (product, name) in NAMES.into_iter().enumerate() {
+        let url = format!("{}/product/{name}", world.shop.url);
+        let site = json!({"name": name, "start": [url], "products_only": true, "delay": "1s"});
+        let rule = json!({"per_product": true, "any_fall": true});
+        world.send(Method::POST, "imports", json!({"sites": [{"site": site, "rule": rule}]})).await;
+        world.until_checked(product).await;
+    }
+    let due_times = async || world.fleet.sql("SELECT due_at_ms FROM turns WHERE due_at_ms IS NOT NULL").await;
+    let round = until("the schedules", async || Some(due_times().await).filter(|it| it.len() == NAMES.len())).await;
+    assert_eq!(round, [round[0]; NAMES.len()]);
+
+    world.shop.shelves.send_modify(|shelves| shelves.pages.fill(page_at(80)));
+    world.send(Method::POST, "watchlist/actions", json!({"action": "check", "products": NAMES})).await;
+    for product in 0..NAMES.len() {
+        world.until_checked(product).await;
+    }
+    until("the alerts", async || (world.fleet.sql(UNSENT).await == [0]).then_some(())).await;
+    assert_eq!(world.fleet.sql("SELECT COUNT(*) FROM mails WHERE key LIKE 'alert-%' AND webhook IS NULL").await, [1]);
+    assert_eq!(due_times().await, round);
+}
+
 impl World {
     async fn start(pages: Vec<Page>, every: &'static str) -> Self {
         let mut fleet = Fleet::start(PROGRAM, 1, 1).await;
