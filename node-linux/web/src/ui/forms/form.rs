@@ -99,11 +99,13 @@ impl FormData {
         html! { @for key in keys.iter().filter(|key| self.has(key)) { input type="hidden" name=(key) value=(self.get(key)); } }
     }
 
-    /// Returns the settings `before` with the values of the inputs. The API checks them.
+    /// Returns the settings `before` with the values of the inputs that the user has changed. The API checks them.
     pub(crate) fn apply_to(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
         let number = |text: &str| text.parse::<u64>().map_or_else(|_| text.into(), Value::from);
         let mut keys = before.as_object().cloned().unwrap_or_default();
-        for &Input { key, control, .. } in inputs {
+        // A text does not give every value back, such as a list with a comma in an element.
+        let shown = Self::from_settings(before, inputs);
+        for &Input { key, control, .. } in inputs.iter().filter(|it| self.verbatim(it.key) != shown.verbatim(it.key)) {
             keys.remove(key);
             let Some(text) = self.filled(key) else { continue };
             let parts =
@@ -210,7 +212,7 @@ mod tests {
             input("password", Control::Secret),
         ];
         let settings = json!({
-            "start": ["https://a.example/1,2", "https://a.example/3"], "tags": ["living room", "oak"], "rows": [3, 4],
+            "start": ["https://a.example/1,2", "https://a.example/3"], "tags": ["living room", "oak, oiled"], "rows": [3, 4],
             "no_rows": [], "port": 25, "browser": true, "password": " spaced ", "retries": 1,
         });
         assert_eq!(json!(FormData::from_settings(&settings, &inputs).apply_to(&settings, &inputs)), settings);

@@ -1,5 +1,7 @@
 //! The page `/app/rules`, and the form that creates, edits and tries a rule.
 
+mod cheaper;
+
 use axum::{
     extract::{Path, Query},
     http::Method,
@@ -36,20 +38,7 @@ use crate::{
 
 const NAME: [Input; 1] = [Input::new("name", "Name", Control::Text, "")];
 
-const EVENTS: [Input; 11] = [
-    Input::new(
-        "price_fell",
-        "The price falls by at least",
-        Control::Text,
-        "In percent, such as 10. With 0, any fall counts.",
-    ),
-    Input::new("price_below", "The price comes below", Control::Text, "With its currency, such as 200 EUR."),
-    Input::new(
-        "target",
-        "The price meets a target",
-        Control::Text,
-        "Such as 200 EUR. Each new low below it counts too.",
-    ),
+const EVENTS: [Input; 7] = [
     Input::new("price_rose", "The price rises by at least", Control::Text, "In percent. With 0, any rise counts."),
     Input::new(
         "cheaper_than",
@@ -58,7 +47,6 @@ const EVENTS: [Input; 11] = [
         "The name of a site or list. Products match as on the page Compare.",
     ),
     Input::new("changed", "One of these fields changes", Control::Words, "Such as `price, title`, or `*` for all."),
-    Input::new("any_fall", "The price falls, and is not just flapping", Control::Checkbox, ""),
     Input::new("back_in_stock", "An item is back in stock", Control::Checkbox, ""),
     Input::new("out_of_stock", "An item runs out of stock", Control::Checkbox, ""),
     Input::new("new", "An item is new", Control::Checkbox, ""),
@@ -97,7 +85,7 @@ const RECIPIENTS: [Input; 4] = [
 ];
 
 fn all_inputs() -> Vec<Input> {
-    [&NAME[..], &EVENTS, &CHOICES, &RECIPIENTS].concat()
+    [&NAME[..], &cheaper::INPUTS, &EVENTS, &CHOICES, &RECIPIENTS].concat()
 }
 
 /// `GET /app/rules`.
@@ -152,6 +140,7 @@ pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(don
 
 fn form_data(rule: &DefinitionView) -> FormData {
     let mut data = FormData::from_settings(&rule.settings, &all_inputs());
+    cheaper::fold_any_fall(&mut data);
     data.set("saved_as", &rule.name);
     data.set("version", rule.version.to_string());
     data
@@ -166,7 +155,7 @@ pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response
             stored = Some(operator.definition(Kind::Rule, name).await?);
         }
         let before = stored.as_ref().map_or(&Value::Null, |rule| &rule.settings);
-        let request = SettingsRequest(data.apply_to(before, &all_inputs()));
+        let request = SettingsRequest(cheaper::unfold_any_fall(&data, before).apply_to(before, &all_inputs()));
         if action == "try" {
             return Ok(Some(trial(&operator.send(Method::POST, "/v1/previews/rule", &request).await?)));
         }
@@ -210,6 +199,7 @@ async fn show(
     outcome: Result<Markup, Problem>,
 ) -> Page {
     let title = stored.map_or("New rule", |rule| &rule.name);
+    let conditions: Vec<_> = cheaper::shown(data).chain(EVENTS).collect();
     let is_own = stored.is_none_or(|rule| rule.declared_by.is_empty());
     let main = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/rules" { "Rules" } }
@@ -220,7 +210,7 @@ async fn show(
             (operator.csrf)
             (data.hidden(&["saved_as", "version"]))
             (form::inputs(&NAME, data))
-            fieldset { legend { "Tell me when…" } (form::inputs(&EVENTS, data)) }
+            fieldset { legend { "Tell me when…" } (form::inputs(&conditions, data)) }
             fieldset { legend { "Only for these items" } (form::inputs(&CHOICES, data)) }
             fieldset { legend { "Send to" } (form::inputs(&RECIPIENTS, data)) }
             div.toolbar {
