@@ -25,6 +25,7 @@ mod history;
 mod identity;
 mod lost_checks;
 mod offer;
+mod order;
 mod outage;
 mod problem;
 mod product;
@@ -50,6 +51,7 @@ pub use self::{
     history::History,
     identity::Identity,
     offer::{ProductOffer, named_by},
+    order::Order,
     outage::{HealthNotice, Outage, OutageCheck, OutageReport, Outages},
     problem::ProductProblem,
     product::{ExpectedProduct, Product, ProductSummary},

@@ -1,3 +1,4 @@
+mod orders;
 mod verdicts;
 
 use std::collections::HashMap;

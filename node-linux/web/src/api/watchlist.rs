@@ -12,7 +12,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_model::watchlist::{
-    IgnoredPrice, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers, sort,
+    IgnoredPrice, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
 };
 use symphony_pipeline::{paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
@@ -50,6 +50,8 @@ pub(crate) struct WatchlistQuery {
     pub(crate) tag: Option<String>,
     /// Words of the title.
     pub(crate) search: Option<String>,
+    /// The order of the rows.
+    pub(crate) sort: Order,
     /// Whether a product at several shops is one row, with its best offer.
     pub(crate) best: bool,
     /// `next` of the previous answer.
@@ -62,7 +64,7 @@ pub(crate) struct WatchlistQuery {
 /// A page of the watchlist.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct WatchlistPage {
-    /// Deals first, then products near their target, then problems, then the others by title.
+    /// In the order that `sort` names.
     pub(crate) rows: Vec<ProductView>,
     /// Cursor of the next page; null on the last.
     pub(crate) next: Option<String>,
@@ -86,7 +88,7 @@ impl WatchlistQuery {
         WatchlistFilter { shop: self.shop.clone(), tag: self.tag.clone(), words: self.search.clone() }
     }
 
-    /// Returns the parameters that choose the products.
+    /// Returns the parameters that choose the products and their order.
     pub(crate) fn parameters(&self) -> Vec<(&str, &str)> {
         let show = (self.show != Show::All).then(|| self.show.name());
         let all = [
@@ -94,6 +96,7 @@ impl WatchlistQuery {
             ("shop", self.shop.as_deref()),
             ("tag", self.tag.as_deref()),
             ("search", self.search.as_deref()),
+            ("sort", (self.sort != Order::default()).then(|| self.sort.name())),
         ];
         all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
@@ -113,7 +116,7 @@ impl WatchlistQuery {
         if self.best {
             views = best_offers(views, &database.joined_items().await?);
         }
-        sort(&mut views);
+        self.sort.sort(&mut views);
 
         let total = views.len();
         let next = Some(skipped.saturating_add(limit)).filter(|end| *end < total).map(|end| end.to_string());

@@ -9,7 +9,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_model::watchlist::{Health, ProductView, Show};
+use symphony_model::watchlist::{Health, Order, ProductView, Show};
 use symphony_pipeline::access::session::Session;
 use symphony_store::DatabaseError;
 
@@ -39,6 +39,18 @@ const PARTS: [(Show, &str, &str); 4] = [
     (Show::Problems, "Problems", "bad"),
 ];
 
+/// The orders of the list, each with its label.
+const ORDERS: [(Order, &str); 8] = [
+    (Order::Deals, "Deals first"),
+    (Order::Title, "By title"),
+    (Order::Shop, "By shop"),
+    (Order::Price, "Lowest price"),
+    (Order::PriceDescending, "Highest price"),
+    (Order::Change, "Largest fall"),
+    (Order::Target, "Nearest to target"),
+    (Order::Changed, "Latest change"),
+];
+
 /// Query of the URL. Unknown parameters are ignored, because links from other sites may add some.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -47,7 +59,10 @@ pub(crate) struct ListQuery {
     shop: Option<String>,
     tag: Option<String>,
     search: Option<String>,
+    sort: Order,
     cursor: Option<String>,
+    /// Whether all rows are ticked. A link can do that without a script.
+    select_all: bool,
 }
 
 /// `GET /app/watchlist`.
@@ -59,11 +74,12 @@ pub(crate) async fn page(
     Query(done): Query<DoneQuery>,
 ) -> Page {
     let [shop, tag, search, cursor] = [query.shop, query.tag, query.search, query.cursor].map(list::filled);
-    let query = WatchlistQuery { show: query.show, shop, tag, search, cursor, best: true, limit: None };
+    let ListQuery { show, sort, select_all, .. } = query;
+    let query = WatchlistQuery { show, shop, tag, search, sort, cursor, best: true, limit: None };
     let csrf = Session::from_headers(&web.bearer, &headers).map(|session| session.csrf_field());
 
     let (frame, content) =
-        tokio::join!(frames.read(Section::Watchlist), Box::pin(content(&web, &query, csrf.as_ref(), done)));
+        tokio::join!(frames.read(Section::Watchlist), Box::pin(content(&web, &query, csrf.as_ref(), select_all, done)));
     match content {
         Ok(Content { main, reloads }) => {
             Page { reloads, is_personal: csrf.is_some(), ..Page::ok(layout::page(&frame, "Watchlist", &main)) }
@@ -81,6 +97,7 @@ async fn content(
     web: &WebState,
     query: &WatchlistQuery,
     csrf: Option<&Markup>,
+    select_all: bool,
     done: DoneQuery,
 ) -> Result<Content, DatabaseError> {
     let products = watchlist::all(web).await?;
@@ -91,9 +108,10 @@ async fn content(
     let page = query.page(&web.database, products).await?;
     let names: Vec<_> = page.rows.iter().map(|product| product.name.as_str()).collect();
     let histories = web.database.product_histories(&names).await?;
-    let table = row::table(&page.rows, &histories, csrf.is_some(), now_ms);
-    let own_url =
-        list::url(PATH, query.parameters().into_iter().chain(query.cursor.as_deref().map(|it| ("cursor", it))));
+    let table = row::table(&page.rows, &histories, csrf.map(|_| select_all), now_ms);
+    let parameters = || query.parameters().into_iter().chain(query.cursor.as_deref().map(|it| ("cursor", it)));
+    let own_url = list::url(PATH, parameters());
+    let has_pages = query.cursor.is_some() || page.next.is_some();
     let is_check_pending =
         page.rows.iter().any(|product| product.is_check_pending && product.health != Health::Overdue);
 
@@ -106,12 +124,21 @@ async fn content(
         } @else if page.rows.is_empty() {
             div.notice { h2 { (nothing(query.show)) } p { a.button href=(PATH) { "All products" } } }
         } @else if let Some(csrf) = csrf {
+            p.select-all {
+                @if select_all {
+                    a href=(own_url) { "Select none" }
+                } @else {
+                    a href=(list::url(PATH, parameters().chain([("select_all", "true")]))) {
+                        "Select all" @if has_pages { " on this page" }
+                    }
+                }
+            }
             (actions::list_form(csrf, &own_url, &table))
         } @else {
             (table)
             p.legend { a href=(list::url("/app/login", [("next", own_url.as_str())])) { "Log in" } " to check, pause, tag or remove products." }
         }
-        @if query.cursor.is_some() || page.next.is_some() {
+        @if has_pages {
             (list::pages(PATH, &query.parameters(), query.cursor.is_none(), page.next.as_deref()))
         }
     };
@@ -152,6 +179,9 @@ fn filter_form(query: &WatchlistQuery, products: &[ProductView]) -> Markup {
             input type="search" name="search" value=[&query.search] placeholder="Search" aria-label="Search" maxlength="200";
             (choice("shop", &shops, query.shop.as_ref()))
             @if !tags.is_empty() { (choice("tag", &tags, query.tag.as_ref())) }
+            select name="sort" aria-label="Sort" {
+                @for (order, label) in ORDERS { option value=(order.name()) selected[order == query.sort] { (label) } }
+            }
             button.small { "Show" }
         }
     }

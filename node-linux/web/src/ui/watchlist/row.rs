@@ -18,11 +18,11 @@ const STEPS_DRAWN: usize = 40;
 /// Other shops that a row names.
 const OTHERS_SHOWN: usize = 3;
 
-/// Returns the table. With `has_checkboxes`, its rows can be chosen.
+/// Returns the table. If `ticked` is given, its rows have checkboxes in that state.
 pub(super) fn table(
     products: &[ProductView],
     histories: &HashMap<String, History>,
-    has_checkboxes: bool,
+    ticked: Option<bool>,
     now_ms: i64,
 ) -> Markup {
     html! {
@@ -33,20 +33,20 @@ pub(super) fn table(
                     @for heading in ["Price", "Change", "Target", "Lowest", "Chart", "Checked"] { th scope="col" { (heading) } }
                 }
             }
-            tbody { @for product in products { (row(product, histories.get(&product.name), has_checkboxes, now_ms)) } }
+            tbody { @for product in products { (row(product, histories.get(&product.name), ticked, now_ms)) } }
         }
     }
 }
 
-fn row(product: &ProductView, history: Option<&History>, has_checkbox: bool, now_ms: i64) -> Markup {
+fn row(product: &ProductView, history: Option<&History>, ticked: Option<bool>, now_ms: i64) -> Markup {
     let steps = history.map(History::drawn_steps).unwrap_or_default();
     let steps = steps.rchunks(STEPS_DRAWN).next().unwrap_or_default();
     html! {
         tr {
             td.pick {
-                @if has_checkbox {
+                @if let Some(is_ticked) = ticked {
                     label {
-                        input type="checkbox" name="product" value=(product.name) aria-label={ "Choose " (product.title) };
+                        input type="checkbox" name="product" value=(product.name) checked[is_ticked] aria-label={ "Choose " (product.title) };
                         (picture::thumbnail(product))
                     }
                 } @else {
