@@ -111,7 +111,7 @@ def test_pages_show_the_work_of_dev(browser):
             dev.store(str(hours), scraped_at_ms=at_ms, fields={"price": {"amount": amount, "currency": "EUR"}})
         page.goto(f"{dev.manager}/app/items/1")
         assert [point.get_attribute("cy") for point in page.locator("circle").all()] == ["0.00%", "100.00%", "50.00%"]
-        expect(page.locator(".scale span")).to_have_text(["€20.00", "€10.00"])
+        expect(page.locator(".scale span")).to_have_text(["€20", "€15", "€10"])
         screenshot(page, "prices")
 
         activate(page, "Changes")

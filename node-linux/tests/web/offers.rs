@@ -69,8 +69,11 @@ async fn the_chart_has_the_whole_history_and_no_line_while_the_item_is_gone() {
     leader.store(1, &[back]).await.unwrap();
     assert_eq!(path().await, "M0.0 0.0H10.0V100.0H20.0V50.0H50.0M70.0 50.0H100.0");
     assert_eq!(texts(&leader.html("/app/items/1").await, "#lowest b, circle.lowest"), ["€10", "€10"]);
+    let month = leader.html("/app/items/1?range=month").await;
+    assert_eq!(texts(&month, ".tabs [aria-current], #lowest b"), ["30 days", "€20"]);
+    assert!(texts(&month, ".dates text").len() >= 4 && texts(&month, "circle.lowest").is_empty());
     leader.store(1, &[offer(1, "5 USD", "in_stock", 100)]).await.unwrap();
-    assert_eq!(texts(&leader.html("/app/items/1").await, ".scale span"), ["$5"]);
+    assert_eq!(texts(&leader.html("/app/items/1").await, ".scale span"), ["$5.40", "$5.20", "$5.00", "$4.80", "$4.60"]);
 }
 
 #[tokio::test]

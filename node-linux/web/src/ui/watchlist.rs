@@ -21,10 +21,7 @@ use axum::{
 use self::product::ProductPage;
 use super::{
     frame::layout::Frames,
-    products::{
-        item::{self, ItemView},
-        items,
-    },
+    products::{chart::ChartView, item, items},
 };
 use crate::WebState;
 
@@ -44,7 +41,7 @@ pub(super) async fn item_page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
     Path(id): Path<String>,
-    Query(view): Query<ItemView>,
+    Query(view): Query<ChartView>,
     headers: HeaderMap,
 ) -> Response {
     match product_of(&web, &id).await {

@@ -1,5 +1,9 @@
 //! The chart of an item's price.
 
+mod price_axis;
+mod time_axis;
+mod view;
+
 use std::ops::Range;
 
 use maud::{Markup, html};
@@ -8,6 +12,11 @@ use symphony_model::{
     watchlist::{PriceStep, StepKind},
 };
 
+pub(crate) use self::view::ChartView;
+use self::{
+    price_axis::PriceAxis,
+    time_axis::{TICKS_MAX, Tick},
+};
 use super::price_history;
 use crate::ui::widgets::{time, value};
 
@@ -38,6 +47,10 @@ pub(crate) struct Chart<'a> {
     pub(crate) steps: &'a [PriceStep],
     pub(crate) others: &'a OtherLines,
     pub(crate) target: Option<&'a Money>,
+    pub(crate) usual: Option<&'a Money>,
+    /// The path of the page with the chart, and its query.
+    pub(crate) page: &'a str,
+    pub(crate) view: ChartView,
     /// The last time at which the price is known, unless that is now.
     pub(crate) end_ms: Option<i64>,
 }
@@ -50,23 +63,22 @@ pub(crate) struct OtherLines {
 }
 
 /// The times and the prices that a chart covers.
-struct Axes<'a> {
+struct Axes {
     start_ms: i64,
     end_ms: i64,
-    bottom: &'a Money,
-    top: &'a Money,
+    prices: PriceAxis,
 }
 
-impl<'a> Axes<'a> {
-    /// Returns none if there is no level.
-    fn new(levels: &[&Level<'a>], target: Option<&'a Money>, end_ms: i64) -> Option<Self> {
-        let prices = || levels.iter().map(|level| level.price).chain(target);
-        let start_ms = levels.iter().map(|level| level.start_ms).min()?;
+impl Axes {
+    /// Covers the levels, as far as they are in the `period`, and the `marks`. Returns none if there is no level.
+    fn new(levels: &[&Level<'_>], marks: &[&Money], period: Range<i64>) -> Option<Self> {
+        let start_ms = levels.iter().map(|level| level.start_ms).min()?.max(period.start);
+        let marks = marks.iter().filter_map(|price| price.micros());
+        let amounts: Vec<_> = levels.iter().map(|level| level.micros).chain(marks).collect();
         Some(Self {
             start_ms,
-            end_ms: end_ms.max(start_ms.saturating_add(1)),
-            bottom: prices().min_by_key(|price| price.micros())?,
-            top: prices().max_by_key(|price| price.micros())?,
+            end_ms: period.end.max(start_ms.saturating_add(1)),
+            prices: PriceAxis::around(&amounts)?,
         })
     }
 
@@ -75,72 +87,100 @@ impl<'a> Axes<'a> {
     }
 
     fn y(&self, price: &Money) -> f64 {
-        let amount = |price: &Money| price.micros().unwrap_or_default() as f64;
-        100.0 - position(amount(price), amount(self.bottom), amount(self.top))
+        let PriceAxis { bottom, top } = self.prices;
+        100.0 - position(price.micros().unwrap_or_default() as f64, bottom as f64, top as f64)
     }
 
     fn path(&self, levels: &[Level<'_>]) -> String {
         let end = |level: &Level<'_>| level.end_ms.map_or(100.0, |at_ms| self.x(at_ms));
         line(levels.iter().map(|level| (self.x(level.start_ms), end(level), self.y(level.price), level.is_last)))
     }
+
+    /// Returns the path of a line across the chart.
+    fn across(&self, price: &Money) -> String {
+        format!("M0 {:.1}H100", self.y(price))
+    }
 }
 
 impl Chart<'_> {
-    /// Returns the section with the chart; nothing if there is no price.
+    /// Returns the section with the chart; nothing if there has never been a price.
     pub(crate) fn render(&self, now_ms: i64) -> Markup {
         let Self { source, steps, others, .. } = *self;
-        let lines: Vec<_> = others.lines.iter().map(|(_, steps)| levels(steps)).collect();
-        let levels = levels(steps);
-        // Of equal prices, the latest is marked.
-        let Some(low) = levels.iter().rev().min_by_key(|level| (level.is_sold_out, level.micros)) else {
-            return html! {};
-        };
-        let target = self.target.filter(|target| target.currency == low.price.currency);
+        let Some(latest) = price_history::latest(steps) else { return html! {} };
         let end_ms = self.end_ms.unwrap_or(now_ms).max(steps.last().map_or(i64::MIN, |step| step.at_ms));
-        let all: Vec<_> = lines.iter().flatten().chain(&levels).collect();
-        let Some(axes) = Axes::new(&all, target, end_ms) else { return html! {} };
-
-        let is_flat = levels.iter().all(|level| level.micros == low.micros);
-        let has_range = !axes.bottom.is_same(axes.top);
-        let gone = gone_spans(steps, |at_ms| axes.x(at_ms));
+        let has_other_currency =
+            steps.iter().flat_map(|step| &step.price).any(|price| price.currency != latest.currency);
         html! {
             section aria-labelledby="prices" {
-                h2 #prices { "Price" }
-                p #lowest {
-                    @if is_flat { "The only price so far: " } @else { "Lowest price: " }
-                    b { (low.price) } @if low.end_ms.is_some() { " on " } @else { " since " } (time::full(low.start_ms))
+                div.heading.compact { h2 #prices { "Price" } (self.view.ranges(self.page)) }
+                @match self.figure(self.view.range.start_ms(end_ms)..end_ms) {
+                    Some(figure) => (figure),
+                    None => p.legend { "It had no price in this time." },
                 }
-                div.chart {
-                    div.scale.flat[!has_range] { span { (axes.top) } @if has_range { span { (axes.bottom) } } }
-                    svg role="img" aria-label={ "The price over time, between " (axes.bottom) " and " (axes.top) } {
-                        @for Range { start, end } in gone.iter().filter(|span| (span.end - span.start) * COLUMNS >= 100.0) {
-                            rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
-                        }
-                        svg viewBox="0 0 100 100" preserveAspectRatio="none" {
-                            @for (number, levels) in (1..).zip(&lines) { path.other.{ "line-" (number) } d=(axes.path(levels)) {} }
-                            @if let Some(target) = target { path.target d=(format!("M0 {:.1}H100", axes.y(target))) {} }
-                            path d=(axes.path(&levels)) {}
-                        }
-                        @if let Some(target) = target { text.target x="8" y=(percent(axes.y(target))) dy="-6" { "Target " (target) } }
-                        @for level in &levels {
-                            @let is_lowest = !is_flat && std::ptr::eq(level, low);
-                            @if is_lowest || levels.len() <= DOTS_MAX { (dot(&axes, level, is_lowest)) }
-                        }
-                    }
-                    p.axis {
-                        (time::clock(axes.start_ms, now_ms))
-                        span { @if self.end_ms.is_some() { (time::clock(end_ms, now_ms)) } @else { "now" } }
-                    }
-                }
-                @if !lines.is_empty() { (legend(source, &others.lines)) }
+                @if !others.lines.is_empty() { (legend(source, &others.lines)) }
                 @if !others.switch.0.is_empty() { p.legend { (others.switch) } }
-                @if !gone.is_empty() { p.legend { "The line ends where the item was gone." } }
-                @if steps.iter().filter(|step| step.price.is_some()).count() > levels.len() {
-                    p.legend { "The chart has only the prices in " (low.price.currency) "." }
-                }
+                @if has_other_currency { p.legend { "The chart has only the prices in " (latest.currency) "." } }
                 (list(steps))
             }
         }
+    }
+
+    /// Returns the drawing of a period, with its lowest price; none if it has no price.
+    fn figure(&self, period: Range<i64>) -> Option<Markup> {
+        let shown = |steps| {
+            let mut levels = levels(steps);
+            levels.retain(|level| level.end_ms.is_none_or(|at_ms| at_ms > period.start));
+            levels
+        };
+        let lines: Vec<_> = self.others.lines.iter().map(|(_, steps)| shown(steps)).collect();
+        let levels = shown(self.steps);
+        // Of equal prices, the latest is marked.
+        let low = levels.iter().rev().min_by_key(|level| (level.is_sold_out, level.micros))?;
+        let is_flat = levels.iter().all(|level| level.micros == low.micros);
+        let is_cut = self.steps.first().is_some_and(|step| step.at_ms < period.start);
+
+        let currency = &low.price.currency;
+        let target = self.target.filter(|target| target.currency == *currency);
+        let usual = self.usual.filter(|usual| usual.currency == *currency);
+        let all: Vec<_> = lines.iter().flatten().chain(&levels).collect();
+        let mut axes = Axes::new(&all, &Vec::from_iter(target.into_iter().chain(usual)), period)?;
+        let ticks = axes.prices.round(currency);
+        let gone = gone_spans(self.steps, |at_ms| axes.x(at_ms));
+
+        Some(html! {
+            p #lowest {
+                @if is_flat { "The only price" } @else { "Lowest price" }
+                @if is_cut { " in this time: " } @else if is_flat { " so far: " } @else { ": " }
+                b { (low.price) } @if low.end_ms.is_some() { " on " } @else { " since " } (time::full(low.start_ms))
+            }
+            div.chart {
+                div.scale { @for tick in &ticks { span { (tick) } } }
+                svg role="img" aria-label="The price over time. The list below has its values." {
+                    @for Range { start, end } in gone.iter().filter(|span| (span.end - span.start) * COLUMNS >= 100.0) {
+                        rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
+                    }
+                    (dates(&axes))
+                    svg viewBox="0 0 100 100" preserveAspectRatio="none" {
+                        path.grid d=(ticks.iter().map(|tick| axes.across(tick)).collect::<String>()) {}
+                        @for (number, levels) in (1..).zip(&lines) { path.other.{ "line-" (number) } d=(axes.path(levels)) {} }
+                        @if let Some(usual) = usual { path.usual d=(axes.across(usual)) {} }
+                        @if let Some(target) = target { path.target d=(axes.across(target)) {} }
+                        path d=(axes.path(&levels)) {}
+                    }
+                    @for level in &levels {
+                        @let is_lowest = !is_flat && std::ptr::eq(level, low);
+                        @let has_dot = levels.len() <= DOTS_MAX && level.start_ms >= axes.start_ms;
+                        @if is_lowest || has_dot { (dot(&axes, level, is_lowest)) }
+                    }
+                }
+            }
+            ul.keys aria-label="Marks of the chart" {
+                @if let Some(usual) = usual { li.usual { (key_line()) "Usual " (usual) } }
+                @if let Some(target) = target { li.target { (key_line()) "Target " (target) } }
+                li.period { (time::period(axes.start_ms, axes.end_ms)) }
+            }
+            @if gone.iter().any(|span| span.end > 0.0) { p.legend { "The line ends where the item was gone." } }
+        })
     }
 }
 
@@ -148,18 +188,36 @@ impl Chart<'_> {
 pub(crate) fn sparkline(steps: &[PriceStep], end_ms: i64) -> Markup {
     let levels = levels(steps);
     html! {
-        @if let Some(axes) = Axes::new(&Vec::from_iter(&levels), None, end_ms) {
+        @if let Some(axes) = Axes::new(&Vec::from_iter(&levels), &[], i64::MIN..end_ms) {
             svg.sparkline viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true" { path d=(axes.path(&levels)) {} }
         }
     }
 }
 
-fn dot(axes: &Axes<'_>, level: &Level<'_>, is_lowest: bool) -> Markup {
+/// Returns the ticks of the time axis.
+fn dates(axes: &Axes) -> Markup {
+    let ticks = time_axis::ticks(axes.start_ms, axes.end_ms);
     html! {
-        circle.lowest[is_lowest] cx=(percent(axes.x(level.start_ms))) cy=(percent(axes.y(level.price))) r=(if is_lowest { 6 } else { 4 }) {
+        g.dates.dense[ticks.len() > TICKS_MAX / 2] {
+            @for Tick { at_ms, label } in &ticks {
+                @let x = percent(axes.x(*at_ms));
+                g { line x1=(x) x2=(x) y2="100%" {} text x=(x) y="100%" dy="1.6em" { (label) } }
+            }
+        }
+    }
+}
+
+fn dot(axes: &Axes, level: &Level<'_>, is_lowest: bool) -> Markup {
+    html! {
+        circle.lowest[is_lowest] cx=(percent(axes.x(level.start_ms))) cy=(percent(axes.y(level.price))) r=(if is_lowest { 6 } else { 3 }) {
             title { (level.price) }
         }
     }
+}
+
+/// Returns the sample of a line in a legend.
+fn key_line() -> Markup {
+    html! { svg aria-hidden="true" { path d="M0 4H28" {} } }
 }
 
 /// Returns where `value` is on an axis, from 0 to 100.
@@ -183,7 +241,7 @@ fn legend(site: &str, others: &[(String, Vec<PriceStep>)]) -> Markup {
     html! {
         ul.keys aria-label="Lines" {
             @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| site.as_str())).enumerate() {
-                li.{ "line-" (number) } { svg aria-hidden="true" { path d="M0 4H28" {} } (site) }
+                li.{ "line-" (number) } { (key_line()) (site) }
             }
         }
     }

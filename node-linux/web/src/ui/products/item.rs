@@ -7,7 +7,6 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
-use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
     change::ChangeQuery,
@@ -19,7 +18,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     changes,
-    chart::{Chart, OtherLines},
+    chart::{Chart, ChartView, OtherLines},
     item_trace, items, price_history, same_product,
     watch::{Refusal, WatchSection},
 };
@@ -48,20 +47,12 @@ const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
 /// Most offers of other sources in the chart.
 const OTHERS_DRAWN: usize = 5;
 
-/// The query of the page.
-#[derive(Clone, Copy, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct ItemView {
-    /// Whether the chart has the prices of other sources too.
-    others: bool,
-}
-
 /// Returns the page, with the reason if its form was refused.
 pub(crate) async fn respond(
     web: &WebState,
     frames: &Frames,
     id: &str,
-    view: ItemView,
+    view: ChartView,
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Response {
@@ -86,7 +77,7 @@ pub(crate) async fn respond(
 async fn content(
     web: &WebState,
     id: &str,
-    view: ItemView,
+    view: ChartView,
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Result<Option<(String, Markup)>, DatabaseError> {
@@ -101,7 +92,8 @@ async fn content(
     let labels = Labels::read_some(&web.database, &[&item.site]).await?;
     let source = labels.shop(&item.site).unwrap_or(&item.site);
     let others = other_lines(web, item, &offers, view).await?;
-    let chart = Chart { source, steps: &steps, others: &others, target: None, end_ms: None };
+    let page = &items::item_url(id);
+    let chart = Chart { source, steps: &steps, others: &others, target: None, usual: None, page, view, end_ms: None };
     let changes = latest_changes(web, id).await?;
     let origin = origin(web, &row).await?;
 
@@ -134,14 +126,14 @@ pub(crate) async fn other_lines(
     web: &WebState,
     item: &Item,
     offers: &[ListedItem],
-    view: ItemView,
+    view: ChartView,
 ) -> Result<OtherLines, DatabaseError> {
     let currency = |item: &Item| item.price().map(|(_, price)| price.currency);
     let is_rival = |other: &Item| other.id != item.id && currency(other).is_some() && currency(other) == currency(item);
     let rivals: Vec<_> = offers.iter().filter(|other| is_rival(&other.stored.item)).take(OTHERS_DRAWN).collect();
-    let url = items::item_url(&item.id);
+    let url = ChartView { others: !view.others, ..view }.url(&items::item_url(&item.id));
     if !view.others {
-        let switch = html! { @if !rivals.is_empty() { a href={ (url) "?others=true#prices" } { "Show the other sources too" } } };
+        let switch = html! { @if !rivals.is_empty() { a href=(url) { "Show the other sources too" } } };
         return Ok(OtherLines { lines: Vec::new(), switch });
     }
 
@@ -152,7 +144,7 @@ pub(crate) async fn other_lines(
         let site = &rival.stored.item.site;
         lines.push((labels.shop(site).unwrap_or(site).to_owned(), price_history::history(&web.database, rival).await?));
     }
-    Ok(OtherLines { lines, switch: html! { a href={ (url) "#prices" } { "Show only this source" } } })
+    Ok(OtherLines { lines, switch: html! { a href=(url) { "Show only this source" } } })
 }
 
 /// Returns the section with the fields of an item.

@@ -11,6 +11,7 @@ use symphony_pipeline::access::session::Session;
 use symphony_protocols::http::Problem;
 
 use super::{
+    chart::ChartView,
     item, items,
     watch::{Refusal, WatchForm},
 };
@@ -106,7 +107,7 @@ async fn respond(
         Ok(()) => Redirect::to(&format!("{}#alerts", items::item_url(id))).into_response(),
         Err(problem) => {
             let refusal = Refusal { status: operator::status(&problem), reason: explain(&problem), form };
-            item::respond(web, frames, id, item::ItemView::default(), headers, Some(&refusal)).await
+            item::respond(web, frames, id, ChartView::default(), headers, Some(&refusal)).await
         }
     }
 }

@@ -36,9 +36,8 @@ use crate::{
             response::Page,
         },
         products::{
-            chart::{Chart, OtherLines},
-            item::{self, ItemView},
-            items, same_product,
+            chart::{Chart, ChartView, OtherLines},
+            item, items, same_product,
             watch::WatchSection,
         },
         widgets::{fields, list, rule_summary, time, value},
@@ -51,7 +50,7 @@ pub(super) struct ProductPage<'a> {
     pub(super) frames: &'a Frames,
     pub(super) headers: &'a HeaderMap,
     pub(super) name: &'a str,
-    pub(super) view: ItemView,
+    pub(super) view: ChartView,
     pub(super) done: DoneQuery,
     /// A form that was refused, and why.
     pub(super) typed: Option<&'a FormData>,
@@ -73,9 +72,10 @@ pub(crate) async fn page(
     Extension(frames): Extension<Frames>,
     Path(name): Path<String>,
     Query(done): Query<DoneQuery>,
+    Query(view): Query<ChartView>,
     headers: HeaderMap,
 ) -> Page {
-    ProductPage { done, ..ProductPage::new(&frames, &headers, &name) }.render().await
+    ProductPage { view, done, ..ProductPage::new(&frames, &headers, &name) }.render().await
 }
 
 /// `POST /app/products/{name}`.
@@ -99,7 +99,7 @@ impl<'a> ProductPage<'a> {
             frames,
             headers,
             name,
-            view: ItemView::default(),
+            view: ChartView::default(),
             done: DoneQuery::default(),
             typed: None,
             refusal: None,
@@ -138,6 +138,9 @@ impl<'a> ProductPage<'a> {
             steps: &steps,
             others: &parts.other_lines,
             target: product.alert.target.as_ref(),
+            usual: range.as_ref().map(|range| &range.usual),
+            page: &product_page(self.name),
+            view: self.view,
             end_ms: product.checked_at_ms,
         };
         Ok(html! {

@@ -14,14 +14,15 @@ use tz::TimeZone;
 
 use crate::WebState;
 
-const MINUTE_MS: i64 = 60_000;
-const HOUR_MS: i64 = 60 * MINUTE_MS;
-const DAY_MS: i64 = 24 * HOUR_MS;
+pub(crate) const MINUTE_MS: i64 = 60_000;
+pub(crate) const HOUR_MS: i64 = 60 * MINUTE_MS;
+pub(crate) const DAY_MS: i64 = 24 * HOUR_MS;
 
 const SHORT: &[BorrowedFormatItem<'_>] = format_description!("[day padding:none] [month repr:short] [year]");
 const FULL: &[BorrowedFormatItem<'_>] =
     format_description!("[day padding:none] [month repr:short] [year], [hour]:[minute]:[second]");
 const CLOCK: &[BorrowedFormatItem<'_>] = format_description!("[hour]:[minute]:[second]");
+const MINUTE: &[BorrowedFormatItem<'_>] = format_description!("[hour]:[minute]");
 const MACHINE: &[BorrowedFormatItem<'_>] = format_description!("[year]-[month]-[day]T[hour]:[minute]:[second]Z");
 
 /// The regions of the zones that are offered. Other names are old spellings.
@@ -96,6 +97,27 @@ pub(crate) fn clock(moment_ms: i64, now_ms: i64) -> Markup {
     element(moment_ms, &with_zone(moment_ms, if is_today { CLOCK } else { FULL }))
 }
 
+/// Returns a period: "26 Nov 2026 to 31 Dec 2026", or within one day "31 Dec 2026, 16:20 to 16:29 UTC".
+pub(crate) fn period(start_ms: i64, end_ms: i64) -> Markup {
+    let first_day = format(start_ms, SHORT);
+    let last_day = format(end_ms, SHORT);
+    let first_minute = format(start_ms, MINUTE);
+    html! {
+        @if first_day != last_day {
+            (element(start_ms, &first_day)) " to " (element(end_ms, &last_day))
+        } @else {
+            (first_day) ", "
+            @if first_minute != format(end_ms, MINUTE) { (element(start_ms, &first_minute)) " to " }
+            (element(end_ms, &with_zone(end_ms, MINUTE)))
+        }
+    }
+}
+
+/// Returns how far the zone's clocks are ahead of UTC at a time.
+pub(crate) fn offset_ms(moment_ms: i64) -> i64 {
+    i64::from(offset(moment_ms).0.whole_seconds()) * 1000
+}
+
 /// Returns the time between two moments; zero if the clocks of two machines put them in the wrong order.
 pub(crate) fn between(start_ms: i64, end_ms: i64) -> String {
     symphony_cluster::operate::format_span(u64::try_from(end_ms.saturating_sub(start_ms)).unwrap_or(0))
@@ -135,7 +157,8 @@ fn with_zone(moment_ms: i64, form: &[BorrowedFormatItem<'_>]) -> String {
     format!("{} {name}", at_offset(moment_ms, offset, form))
 }
 
-fn format(moment_ms: i64, form: &[BorrowedFormatItem<'_>]) -> String {
+/// Formats a time in the zone.
+pub(crate) fn format(moment_ms: i64, form: &[BorrowedFormatItem<'_>]) -> String {
     at_offset(moment_ms, offset(moment_ms).0, form)
 }
 
@@ -145,6 +168,12 @@ fn at_offset(moment_ms: i64, offset: UtcOffset, form: &[BorrowedFormatItem<'_>])
         .ok()
         .and_then(|moment| moment.checked_to_offset(offset)?.format(form).ok())
         .unwrap_or_else(|| moment_ms.to_string())
+}
+
+/// Runs a test in a zone.
+#[cfg(test)]
+pub(crate) fn in_zone<T>(name: &str, test: impl FnOnce() -> T) -> T {
+    ZONE.sync_scope(zone(name), test)
 }
 
 #[cfg(test)]
@@ -173,7 +202,7 @@ mod tests {
 
     #[test]
     fn a_zone_follows_its_summer_time_and_machines_get_utc() {
-        let shown = |moment_ms| ZONE.sync_scope(zone("Europe/Berlin"), || full(moment_ms).into_string());
+        let shown = |moment_ms| in_zone("Europe/Berlin", || full(moment_ms).into_string());
         assert!(shown(1_800_000_000_000).ends_with(">15 Jan 2027, 09:00:00 CET</time>"));
         let summer = shown(1_814_400_000_000 - HOUR_MS);
         assert!(
