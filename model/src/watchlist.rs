@@ -2,16 +2,20 @@
 //!
 //! A module uses only those above it:
 //!
-//! - `site`: the settings of a product. `identity`: whether a page still shows it. `target`: reads a typed target.
+//! - `site`: the settings of a product. `target`: reads a typed target.
+//! - `titles`: compares titles. `identity`: whether a page still shows the product.
 //! - `strangers`: other products that an earlier release has stored in its place.
-//! - `renumbering`: finds a chosen variant under a new SKU. `variant_label`: names one before it has an id.
+//! - `variant_label`: names a variant before it has an id.
 //! - `facts`: the inputs of a check. `check_log`: which changes each check has brought. `failing`: failed checks.
 //! - `offer`: which variant counts. `step`: one price of the product. `exclusion`: the prices that do not count.
 //! - `recent`: the usual price. `verdict`: whether a price is good. `history`: the prices that the product has had.
+//! - `renumbering`: finds a chosen variant under a new SKU.
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
+//! - `same_product`: asks whether another title or address is the same product, and takes the user's answer.
 //! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
 //! - `check`: the steps of a check.
 //! - `view`: its form in the API. `selection`: the filters and the order of the list.
+//! - `order`: the other orders of the list.
 //! - `outage`: which failures are worth a notice. A product only stores the kinds of its outages.
 //! - `tracked`: changes its site and its rule together.
 
@@ -33,6 +37,7 @@ mod recent;
 mod recognition;
 mod renumbering;
 mod replay;
+mod same_product;
 mod selection;
 mod site;
 mod step;
@@ -40,6 +45,7 @@ mod strangers;
 mod target;
 #[cfg(test)]
 mod tests;
+mod titles;
 mod tracked;
 mod variant_label;
 mod verdict;

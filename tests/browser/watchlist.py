@@ -7,6 +7,7 @@ import json
 import random
 from contextlib import contextmanager
 from html import escape
+from quopri import decodestring
 from urllib.parse import urlsplit
 from urllib.request import ProxyHandler, Request, build_opener
 
@@ -135,7 +136,8 @@ def test_the_watchlist_tells_deals_targets_and_problems(browser):
         inspect(page, "watchlist")
 
         page.get_by_role("link", name="Oak dining table").click()
-        expect(page.locator("text.target")).to_have_text("Target €359.00")
+        expect(page.locator(".keys .target")).to_have_text("Target €359.00")
+        expect(page.locator(".keys .usual")).to_contain_text("Usual €")
         inspect(page, "product")
         product = urlsplit(page.url).path
         fill(page, {"the price is below": "$300", "Your own title": HOSTILE})
@@ -146,7 +148,7 @@ def test_the_watchlist_tells_deals_targets_and_problems(browser):
         visit(page, f"{url}/app/add")
         read(page, f"Look: https://www.{SHOPS[0]}/p/oak-dining-table/?utm_source=app.")
         expect(page.locator("h1")).to_have_text(HOSTILE)
-        expect(page.locator("text.target")).to_have_text("Target €300.00")
+        expect(page.locator(".keys .target")).to_have_text("Target €300.00")
 
         for path in ["/app/", product, "/app/changes", "/app/compare", "/app/problems", "/app/items"]:
             visit(page, url + path)
@@ -156,6 +158,60 @@ def test_the_watchlist_tells_deals_targets_and_problems(browser):
         login = {"storage_state": page.context.storage_state(), "java_script_enabled": False}
         with window(browser, f"{url}/app/watchlist?show=problems", NARROW, **login) as plain:
             mend_the_problems(plain, url)
+            plain.get_by_label("Sort").select_option(label="Highest price")
+            press(plain, "Show")
+            expect(plain.locator("td.cost").first).to_have_text("€469.00")
+
+
+def test_a_product_keeps_its_history_under_a_new_title_and_at_a_new_address(browser):
+    products = dict(list(catalogue().items())[:7:3])
+    port = free_port()
+    with Serve() as serve, serving(Shops, products=products) as shops, mail_server(f"127.0.0.1:{port}") as mailbox:
+        mailbox.is_open = True
+        tracker = Tracker(serve, list(products.values()))
+        mail = {"host": "127.0.0.1", "port": port, "encryption": "none", "to": ["me@localhost"]}
+        tracker.api("settings/mail", mail, "PUT")
+        site = {"products_only": True, "proxy": shops.url, "delay": "0s", "every": "1h"}
+        rules = {url: {"target": f"{it['usual'] - 10} EUR", "per_product": True} for url, it in products.items()}
+        tracker.api("imports", {"sites": [{"site": site | {"start": [url]}, "rule": rules[url]} for url in products]})
+        tracker.settled()
+
+        def wait_for_mail(text):
+            wait_for(f"a mail with {text}", lambda: text.encode() in decodestring(mailbox.received))
+
+        for product in tracker.products:
+            product |= {"name": f"Mellandagsrea: {product['name']}", "price": round(product["usual"] * 0.6)}
+        tracker.check()
+        for product in tracker.products:
+            wait_for_mail(f"€{product['price']}.00")
+        assert mailbox.received.count(b"Message-ID") == 1
+
+        with window(browser, serve.link, NARROW, tolerated=REFUSALS, java_script_enabled=False) as page:
+            choose_password(page)
+            page.get_by_role("link", name="Oak dining table").click()
+            expect(page.locator("#problem")).to_contain_text("“Mellandagsrea: Oak dining table” at €269.00")
+            mailbox.received = b""
+            press(page, "This is the same product")
+            expect(page.locator(".now")).to_contain_text("was €449.00")
+            wait_for_mail("€269")
+
+            old, taken, _ = products
+            new = "http://other.example/table"
+            products[new] = products.pop(old) | {"name": "Table Oslo", "price": 250}
+            for address in [taken, f"Look: {new}?utm_source=app"]:
+                page.get_by_text("Has the product moved?").click()
+                fill(page, {"New address": address})
+                press(page, "This is its new address")
+                expect(page.get_by_role("alert")).to_have_count(1 if address == taken else 0)
+            expect(page.locator(".now")).to_contain_text("€269.00 last known")
+            press(page, "This is the same product")
+            expect(page.locator("h1")).to_have_text("Table Oslo")
+            wait_for_mail("€250")
+
+            [row] = tracker.api("watchlist?shop=other.example")["rows"]
+            steps = tracker.api(f"watchlist/{row['name']}/prices")["steps"]
+            assert [step["price"]["amount"] for step in steps] == ["449.00", "269.00", "250.00"]
+            assert (row["url"], row["health"], float(row["alert"]["target"]["amount"])) == (new, "current", 439)
 
 
 def mend_the_problems(page, url):
@@ -167,8 +223,11 @@ def mend_the_problems(page, url):
     for query, action in [("show=problems", "Add tag"), ("tag=broken", "Pause"), ("tag=broken", "Remove")]:
         visit(page, f"{url}/app/watchlist?{query}")
         expect(page.locator("tbody .badge", has_text="Paused")).to_have_count(3 if action == "Remove" else 0)
-        for checkbox in page.get_by_role("checkbox").all():
-            checkbox.press("Space")
+        if action == "Pause":
+            page.get_by_role("link", name="Select all").click()
+        else:
+            for checkbox in page.get_by_role("checkbox").all():
+                checkbox.press("Space")
         page.get_by_label("Tag for the chosen").fill("broken")
         press(page, action)
     press(page, "Remove")

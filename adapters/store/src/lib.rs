@@ -127,6 +127,7 @@ mod watchlist {
     pub(crate) mod list;
     mod pictures;
     mod row;
+    mod same_product;
 }
 
 /// Files from the FTP server.

@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::watchlist::Identity;
+
 /// What a scraper has found at the address of a tracked product.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -13,6 +15,9 @@ pub struct ProductResult {
     pub failure: Option<Failure>,
     /// Id of the item of the variant that the address names.
     pub named_variant: Option<String>,
+    /// What the address has shown in place of the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other: Option<Box<Identity>>,
 }
 
 /// Shows that a user has changed how a product is read.
@@ -30,7 +35,7 @@ pub struct Failure {
     /// The kind of the failure.
     #[schemars(with = "String")]
     pub cause: ProblemCause,
-    /// The error, or the title of the other product. It may be empty.
+    /// The error, or the title and the price of the other product. It may be empty.
     pub detail: String,
 }
 

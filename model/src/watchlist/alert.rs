@@ -4,10 +4,10 @@ use super::{
     check_log::{Effect, LoggedCheck, split_after},
     facts::Check,
     history::EarlierPrices,
-    identity::is_same_title,
     offer::ProductOffer,
     product::Product,
     step::PriceStep,
+    titles::is_same_title,
 };
 use crate::{
     alert::{Event, OfferMove, PriceMove, Rule, Scope},
@@ -85,9 +85,10 @@ impl Product {
                 if self.history.would_ignore(&step) { PriceMove::default() } else { moved.prices.told_once() };
         }
 
-        // The item of a renumbered variant has no earlier state to compare with, so its change has raised nothing.
-        let is_renumbered = cause.kind == ChangeKind::New && self.summary.variant.is_some();
-        let is_decided_here = |event: &Event| is_renumbered || rule.decides_per_product(*event);
+        // The item of a renumbered variant, or of a product that has moved, has no earlier state to compare with.
+        let is_new_item =
+            cause.kind == ChangeKind::New && (self.summary.variant.is_some() || self.arrives_with(check.result));
+        let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
         let is_raised = |event: &Event| rule.scope == Scope::Product && moved.raises(*event, rule);
         let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(Event::PER_PRODUCT);
         let mut events: Vec<_> = candidates.filter(is_decided_here).filter(is_raised).collect();

@@ -30,6 +30,7 @@ impl Product {
     /// Applies a check, and the lost ones before it. Returns their alerts, the oldest first.
     pub fn check(&mut self, check: &Check<'_>) -> Vec<Raised> {
         self.note_interval_and_target(check);
+        self.baseline.other = check.result.product.as_ref().and_then(|result| result.other.clone());
         match check.result.product_failure() {
             Some(failure) => self.check_unread_page(failure, check),
             None if check.items.is_empty() => self.check_unread_page(ProblemCause::NoProduct.into(), check),
@@ -44,12 +45,16 @@ impl Product {
 
         self.recognise(check);
         self.follow_renumbered_variant(check);
+        self.adopt_variant_of_address(check);
         // Before a correction, a lost check may have misread its price, too.
         let mut alerts = if effect == Effect::Adds { self.catch_up(check) } else { Vec::new() };
         alerts.extend(match self.trusted_offer(check, has_same_settings) {
             Ok(offer) => self.succeed(offer, effect, check),
             Err(failure) => self.fail(failure, check),
         });
+        if self.arrives_with(check.result) {
+            self.baseline.confirmed_address = None;
+        }
         alerts
     }
 

@@ -35,6 +35,9 @@ pub(crate) struct Failing {
     pub(super) reported_at_ms: Option<i64>,
     /// Whether that notice covers these failures.
     pub(super) is_told: bool,
+    /// Whether the user was asked about what the latest check has found. The question replaces the notice about an outage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_asked: bool,
 }
 
 /// A check that has failed.
@@ -64,6 +67,7 @@ impl Failing {
             is_repeated: false,
             reported_at_ms: None,
             is_told: false,
+            is_asked: false,
         }
     }
 

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::titles::{has_gained_words, is_jump, is_reworded, is_same_title, resembles};
 use crate::{
     change::product,
     gtin,
@@ -16,33 +17,6 @@ use crate::{
 /// Most variants whose numbers are kept, and most whose titles and prices are.
 const NUMBERS_MAX: usize = 250;
 const TITLES_MAX: usize = 10;
-
-/// Share of its words, in percent, that a reworded title keeps. "Acme oak table" is not "Acme oak chair".
-const KEPT_WORDS_PERCENT: usize = 75;
-
-/// A new SKU, or a title with more or fewer words, is another product's if the price moves by more than this, in
-/// hundredths of a percent.
-const PRICE_JUMP: i64 = 3000;
-
-const SALE_WORDS: [&str; 14] = [
-    "aktion",
-    "angebot",
-    "bestseller",
-    "clearance",
-    "deal",
-    "hot",
-    "neu",
-    "new",
-    "oferta",
-    "off",
-    "offer",
-    "promo",
-    "sale",
-    "soldes",
-];
-
-/// Scripts from here on, such as Chinese, have no spaces. Each of their characters counts as a word.
-const FIRST_IDEOGRAPH: char = '\u{2e80}';
 
 /// The numbers, titles, pages and price of a product's variants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -56,7 +30,13 @@ pub struct Identity {
     /// Those of some dearer variants.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     other_prices: Vec<Money>,
+    /// The price that the page has crossed out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    crossed_out: Option<Money>,
     titles: BTreeSet<String>,
+    /// The titles that the product has had before, the latest first. They return at the end of a campaign.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    former_titles: Vec<String>,
     pages: BTreeSet<String>,
 }
 
@@ -65,7 +45,9 @@ impl Identity {
     pub fn from_items<'a>(items: impl IntoIterator<Item = &'a Item>) -> Self {
         let mut identity = Self::default();
         let mut prices = Vec::new();
+        let mut crossed_out = Vec::new();
         for item in items.into_iter().take(NUMBERS_MAX) {
+            crossed_out.extend(item.fields.get("old_price").and_then(Money::of));
             identity.gtins.extend(gtin::from_item(item));
             identity.mpns.extend(product::mpn(item));
             prices.extend(item.price().map(|(_, price)| price));
@@ -76,6 +58,7 @@ impl Identity {
             }
         }
 
+        identity.crossed_out = crossed_out.into_iter().min_by_key(Money::micros);
         prices.sort_by_key(Money::micros);
         prices.dedup();
         let mut prices = prices.into_iter().take(TITLES_MAX);
@@ -113,7 +96,27 @@ impl Identity {
         }
 
         let has_moved = self.pages.is_disjoint(&other.pages);
-        self.titles.iter().any(|old| other.titles.iter().any(|new| is_reworded(old, new, has_moved, price_change)))
+        // The page itself says that the last known price has been cut.
+        let is_sale = !has_moved && self.is_crossed_out_by(other);
+        self.any_titles(other, |old, new| {
+            is_reworded(old, new, has_moved, price_change) || (is_sale && has_gained_words(old, new))
+        })
+    }
+
+    /// Returns the price of another identity if that may be this product in a sale, under a title with a campaign.
+    pub(super) fn possible_sale<'a>(&self, other: &'a Self) -> Option<&'a Money> {
+        let is_cheaper = self.price_change(other).is_some_and(i64::is_negative);
+        other.price.as_ref().filter(|_| is_cheaper && self.any_titles(other, resembles))
+    }
+
+    /// Returns whether a present or former title of this product and a title of the other pass a test.
+    fn any_titles(&self, other: &Self, test: impl Fn(&str, &str) -> bool) -> bool {
+        self.titles.iter().chain(&self.former_titles).any(|old| other.titles.iter().any(|new| test(old, new)))
+    }
+
+    fn is_crossed_out_by(&self, later: &Self) -> bool {
+        let mut known = self.price.iter().chain(&self.crossed_out);
+        later.crossed_out.as_ref().is_some_and(|crossed_out| known.any(|price| price.is_same(crossed_out)))
     }
 
     pub(super) fn shares_title(&self, other: &Self) -> bool {
@@ -123,7 +126,7 @@ impl Identity {
     fn has_same_page_and_title(&self, other: &Self) -> bool {
         let has_moved = self.pages.is_disjoint(&other.pages)
             && self.pages_without_numbers().is_disjoint(&other.pages_without_numbers());
-        !has_moved && self.titles.iter().any(|old| other.titles.iter().any(|new| is_same_title(old, new)))
+        !has_moved && self.any_titles(other, is_same_title)
     }
 
     /// Returns the parts of each URL, without the parameters that number a variant, as in `?sku=7025`.
@@ -142,7 +145,7 @@ impl Identity {
         later.price.as_ref()?.change_from(self.price.as_ref()?)
     }
 
-    /// Takes the identity of the latest check, and keeps the numbers of variants that may return. A new SKU counts only
+    /// Takes the identity of the latest check, and keeps the numbers and titles that may return. A new SKU counts only
     /// when a price has confirmed it, because a successor may first appear without one.
     pub(super) fn follow(&mut self, latest: Self) {
         let is_renumbered = !self.skus.is_empty() && !latest.skus.is_empty() && self.skus.is_disjoint(&latest.skus);
@@ -153,58 +156,16 @@ impl Identity {
 
         let earlier = std::mem::replace(self, latest);
         self.price = self.price.take().or(earlier.price);
+        let titles = earlier.titles.into_iter().chain(earlier.former_titles);
+        self.former_titles = titles.filter(|title| !self.titles.contains(title)).take(TITLES_MAX).collect();
         self.gtins.extend(earlier.gtins.into_iter().take(NUMBERS_MAX));
         self.skus.extend(earlier.skus.into_iter().take(NUMBERS_MAX));
     }
 }
 
-/// Returns whether a change of the price, in hundredths of a percent, hints at another product.
-pub(super) fn is_jump(price_change: Option<i64>) -> bool {
-    price_change.is_some_and(|change| change.abs() > PRICE_JUMP)
-}
-
-/// Returns whether two titles differ only in case, accents and the word "sale". "Galaxy S24+" is not "Galaxy S24".
-pub(super) fn is_same_title(old: &str, new: &str) -> bool {
-    let lasts = |word: &&str| word.trim_matches(|char: char| !char.is_alphanumeric()) != "sale";
-    fold(old).split_whitespace().filter(lasts).eq(fold(new).split_whitespace().filter(lasts))
-}
-
 fn declared_sku(item: &Item) -> Option<String> {
     let is_guessed = item.source("sku").is_some_and(|source| source == Source::Url || source.is_guess());
     item.fields.get("sku").and_then(Value::as_str).filter(|_| !is_guessed).map(fold)
-}
-
-/// Returns whether two titles name one product. A relative, such as "Camera case" or "Kettle 2", looks like a reworded title,
-/// so the price must bear it out. `price_change` is in hundredths of a percent.
-pub(super) fn is_reworded(old: &str, new: &str, has_moved: bool, price_change: Option<i64>) -> bool {
-    let old = lasting_words(old);
-    let new = lasting_words(new);
-    let has_digit = |word: &String| word.contains(char::is_numeric);
-    let lost_number = old.difference(&new).any(has_digit);
-    let gained_number = new.difference(&old).any(has_digit);
-
-    let is_similar = old.intersection(&new).count() * 100 >= old.len().min(new.len()) * KEPT_WORDS_PERCENT;
-    let has_replaced_word = !old.is_subset(&new) && !new.is_subset(&old);
-    let fits_price =
-        if has_moved || gained_number || has_replaced_word { price_change == Some(0) } else { !is_jump(price_change) };
-    old == new || (is_similar && fits_price && !(lost_number && gained_number))
-}
-
-/// Returns the words of a title without those that come and go with a sale.
-fn lasting_words(title: &str) -> BTreeSet<String> {
-    let title = title.replace(" %", "%");
-    let without_percentages = title.split_whitespace().filter(|word| !word.contains('%'));
-    without_percentages.flat_map(words).filter(|word| !SALE_WORDS.contains(&word.as_str())).collect()
-}
-
-/// Returns the words and the numbers of a title. "1.7L" has those of "1,7 l".
-pub(super) fn words(title: &str) -> BTreeSet<String> {
-    let chars: Vec<_> = fold(title).chars().collect();
-    let is_one_word = |one: &char, next: &char| {
-        let are_letters = one.is_alphabetic() && next.is_alphabetic() && *one.max(next) < FIRST_IDEOGRAPH;
-        are_letters || (one.is_numeric() && next.is_numeric())
-    };
-    chars.chunk_by(is_one_word).map(String::from_iter).filter(|word| word.starts_with(char::is_alphanumeric)).collect()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-use super::identity::words;
+use super::titles::words;
 use crate::{
     change::{Change, ChangeKind},
     item::{Doubt, Item, Money},
@@ -123,12 +123,15 @@ pub fn named_by<'a>(url: &str, items: &'a [Item]) -> Option<&'a Item> {
     let values = url.query_pairs().map(|(_, value)| value.into_owned()).chain(url.fragment().map(str::to_owned));
     // `quantity=1` does not name "1 kg", and a random token has all sorts of letters.
     let values = values.filter(|value| value != "1" && value.split(|char: char| !char.is_alphanumeric()).all(is_word));
-    let named: BTreeSet<_> = values.flat_map(|value| words(&value)).collect();
+    named_in(&values.flat_map(|value| words(&value)).collect(), items)
+}
 
+/// Returns the only variant whose own words, which not all variants have, are all among the `named` ones.
+pub(super) fn named_in<'a>(named: &BTreeSet<String>, items: &'a [Item]) -> Option<&'a Item> {
     let titles: Vec<_> = items.iter().map(|item| words(&item.title)).collect();
     let common = titles.iter().cloned().reduce(|common, title| &common & &title)?;
     let mut matches =
-        items.iter().zip(&titles).filter(|(_, title)| **title != common && (*title - &common).is_subset(&named));
+        items.iter().zip(&titles).filter(|(_, title)| **title != common && (*title - &common).is_subset(named));
     let (item, _) = matches.next()?;
     matches.next().is_none().then_some(item)
 }

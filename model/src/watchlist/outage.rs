@@ -39,6 +39,8 @@ pub enum HealthNotice {
     Reconnected,
     /// The price has another currency than the target.
     Currency,
+    /// The address shows a similar title at a lower price. See [`Product::ask_about_sale`].
+    PossibleSale,
 }
 
 /// A notice about an outage, and who still has to get it.
@@ -276,9 +278,9 @@ impl Product {
 }
 
 impl ProductSummary {
-    /// Returns the failures, unless the page was read. One that lacks the chosen variant was.
+    /// Returns the failures, unless the page was read. One that lacks the chosen variant was, and so was one that has raised a question.
     fn unread(&self) -> Option<&Failing> {
-        self.failing.as_ref().filter(|failing| failing.failure.cause != ProblemCause::VariantGone)
+        self.failing.as_ref().filter(|failing| failing.failure.cause != ProblemCause::VariantGone && !failing.is_asked)
     }
 
     /// Returns whether the product is gone, and has been there.

@@ -17,6 +17,9 @@ pub struct ProductProblem {
     pub text: String,
     /// What the user can do, in sentences.
     pub remedy: String,
+    /// See [`Failure::detail`].
+    #[serde(skip)]
+    pub detail: String,
 }
 
 impl ProductProblem {
@@ -40,11 +43,11 @@ impl From<&Failure> for ProductProblem {
             ),
             ProblemCause::Missing => (
                 "The shop answers that the page is not found",
-                "If the product has moved, add its new address. Otherwise remove it, or wait for its return.",
+                "If the product has moved, give it its new address on its page. Otherwise remove it, or wait for its return.",
             ),
             ProblemCause::NoProduct => (
                 "The address shows a list, or no product that Symphony can read",
-                "Open it in the shop. If the product is still there, pick its price. If it has moved, add its new address.",
+                "Open it in the shop. If the product is still there, pick its price. If it has moved, give it its new address.",
             ),
             ProblemCause::NoPrice => {
                 ("The page shows no price that Symphony can read", "Pick the price from the page.")
@@ -52,7 +55,8 @@ impl From<&Failure> for ProductProblem {
             ProblemCause::PickLost => ("The amount that you picked is no longer the price", "Pick the price again."),
             ProblemCause::OtherProduct => (
                 "The address shows another product",
-                "If that is its successor, track it instead. Otherwise remove this product, or wait for its return.",
+                "That price is not stored. If only the title is new, press “This is the same product” on the product’s page. \
+                 If it is the successor, track that instead.",
             ),
             ProblemCause::VariantGone => {
                 ("The shop no longer lists the chosen variant", "Choose another variant, or wait for its return.")
@@ -68,6 +72,6 @@ impl From<&Failure> for ProductProblem {
         };
         let detail = detail.trim_end_matches('.');
         let text = if detail.is_empty() { format!("{text}.") } else { format!("{text}: {detail}.") };
-        Self { cause: *cause, text, remedy: remedy.to_owned() }
+        Self { cause: *cause, text, remedy: remedy.to_owned(), detail: detail.to_owned() }
     }
 }

@@ -77,6 +77,16 @@ pub struct ProductSummary {
     pub(super) picture: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) failing: Option<Failing>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) question: Option<Question>,
+}
+
+/// The latest question whether a similar title at a lower price is this product.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Question {
+    pub(super) price: Money,
+    /// When its notice leaves. The products of one notice share it.
+    pub(super) due_at_ms: i64,
 }
 
 /// What the next check of a product is compared with.
@@ -86,6 +96,12 @@ pub struct ProductBaseline {
     pub(super) identity: Option<Identity>,
     /// The settings of the last good check. Without them, the next check accepts any product.
     pub(super) settings: Option<SettingsHashes>,
+    /// What the last check has found in place of the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) other: Option<Box<Identity>>,
+    /// Hash of the address at which the user has said that the product is, until a check has read it there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) confirmed_address: Option<u32>,
     /// The changes up to this id are those of a predecessor.
     pub(super) predecessor_change_id: i64,
     /// The last change before the end of the last check that has read the product, or found it gone.
@@ -124,9 +140,8 @@ pub struct ExpectedProduct {
 impl Product {
     /// Returns what the next check should find.
     pub fn expected(&self, site: &TrackedSite) -> ExpectedProduct {
-        let before = self.baseline.settings.filter(|before| before.address == site.hashes.address);
         ExpectedProduct {
-            identity: before.and(self.baseline.identity.clone()),
+            identity: self.baseline.identity.clone().filter(|_| self.is_expected_at(site.hashes.address)),
             settings: site.hashes,
             is_correction: self.is_corrected_by(site.hashes),
             failures: self.summary.failing.as_ref().map_or(0, |failing| failing.checks),
@@ -138,12 +153,14 @@ impl Product {
     pub fn accept_successor(&mut self) {
         if self.summary.cause() == Some(ProblemCause::OtherProduct) {
             self.baseline.settings = None;
+            self.baseline.confirmed_address = None;
         }
     }
 
     /// Begins again after a removal. The history stays if the address still has the same product.
     pub fn track_again(&mut self) {
         self.baseline.wanted_variant = None;
+        self.baseline.confirmed_address = None;
         self.baseline.settings = None;
         self.baseline.is_currency_reported = false;
         self.baseline.target = None;
@@ -191,6 +208,12 @@ impl Product {
     /// Returns whether its last check has shown a problem.
     pub fn has_problem(&self) -> bool {
         self.summary.failing.is_some() || self.baseline.is_currency_reported
+    }
+
+    /// Returns whether a check of this address must find the known product.
+    pub(super) fn is_expected_at(&self, address: u32) -> bool {
+        let is_confirmed = self.baseline.confirmed_address == Some(address);
+        self.baseline.settings.is_some_and(|before| before.address == address || is_confirmed)
     }
 
     /// Returns whether another price under these settings is a correction. After failed checks, it may well have changed.

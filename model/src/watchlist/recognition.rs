@@ -22,9 +22,10 @@ use crate::{
 
 impl Product {
     /// Returns the ids of the predecessor's items that a run has left behind, if it has accepted whichever product it found.
+    /// A product that has moved leaves the items of its old page.
     pub fn left_behind<'a>(&self, result: &'a RunResult) -> Vec<&'a String> {
         let has_accepted = self.baseline.settings.is_none() && result.product_failure().is_none();
-        result.unread.iter().filter(|_| has_accepted).map(|item| &item.id).collect()
+        result.unread.iter().filter(|_| has_accepted || self.arrives_with(result)).map(|item| &item.id).collect()
     }
 
     /// Lets the next good check choose the variant with this label.
@@ -44,7 +45,9 @@ impl Product {
             let id = variant_label::find(label, items).map_or(label, |item| &item.id);
             return (result.product_failure().is_none() && !items.is_empty()).then_some(id);
         }
-        let result = result.product.as_ref().filter(|_| !self.baseline.is_variant_settled)?;
+        // The variants at a new address have no changes from which the history could be derived.
+        let is_open = !self.baseline.is_variant_settled && self.baseline.confirmed_address.is_none();
+        let result = result.product.as_ref().filter(|_| is_open)?;
         result.named_variant.as_ref().or_else(|| Some(&offer::named_by(&site.url, items)?.id))
     }
 
@@ -59,7 +62,7 @@ impl Product {
             None => self.baseline.identity = Some(seen),
         }
 
-        if self.is_variant_void(check, result) {
+        if !self.arrives_with(check.result) && self.is_variant_void(check, result) {
             self.take_named_variant(result);
         }
         self.baseline.settings = Some(result.settings);
@@ -67,7 +70,7 @@ impl Product {
 
     /// Returns whether the scraper was told which product to expect, so that it has published no other.
     pub(super) fn is_verified_by(&self, check: &Check<'_>) -> bool {
-        self.baseline.settings.zip(check.settings()).is_some_and(|(old, new)| old.address == new.address)
+        check.settings().is_some_and(|settings| self.is_expected_at(settings.address))
     }
 
     /// Follows the chosen variant to its new item. The id of a variant changes with its SKU.
@@ -86,7 +89,8 @@ impl Product {
             gtin: summary.gtin.as_ref(),
         };
         let are_all_new = check.items.iter().all(|item| change(&item.id, ChangeKind::New).is_some());
-        let Some(item) = chosen.successor(check.items, are_all_new) else { return };
+        let confirmed = || chosen.on_confirmed_page(check.items).filter(|_| self.arrives_with(check.result));
+        let Some(item) = chosen.successor(check.items, are_all_new).or_else(confirmed) else { return };
 
         let old_item_id = offer.item_id.clone();
         let arrival = check.changes.iter().find(|it| it.item_id == item.id && it.values.title == item.title);
@@ -111,6 +115,7 @@ impl Product {
         let last_change_id = self.log().end();
         self.history = History::default();
         self.summary.offer = None;
+        self.summary.question = None;
         self.baseline.identity = Some(identity);
         self.baseline.is_currency_reported = false;
         self.baseline.predecessor_change_id = last_change_id;

@@ -1,6 +1,9 @@
 //! Finds a chosen variant after its shop has renumbered it. The id of a variant changes with its SKU.
 
-use super::identity::{is_jump, is_same_title};
+use super::{
+    offer::named_in,
+    titles::{is_jump, is_same_title, words},
+};
 use crate::{
     gtin,
     item::{Item, Money},
@@ -32,6 +35,15 @@ impl ChosenVariant<'_> {
         let by_name = by_gtin.or_else(|| only(&has_title).filter(is_near)).filter(|_| items.len() > 1);
         let by_price = || only(&|item| has_title(item) && price_change(item) == Some(0)).filter(|_| are_all_new);
         by_name.or_else(by_price).filter(|item| item.id != self.id && has_gtin(item) != Some(false))
+    }
+
+    /// Returns this variant on a page that the user has called that of the same product. Its price may be any.
+    pub(super) fn on_confirmed_page<'i>(&self, items: &'i [Item]) -> Option<&'i Item> {
+        match items {
+            _ if items.iter().any(|item| item.id == self.id) => None,
+            [only] => Some(only).filter(|item| words(self.title).is_subset(&words(&item.title))),
+            _ => named_in(&words(self.title), items),
+        }
     }
 }
 

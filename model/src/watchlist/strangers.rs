@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{identity::is_reworded, site::TrackedSite};
+use super::{site::TrackedSite, titles::is_reworded};
 use crate::{change::Change, item::Item, page_url, run::UnreadItem};
 
 /// Returns the ids of the items that are not the product. `items` are those that are not gone, of which the last run has

@@ -1,4 +1,5 @@
 mod orders;
+mod same_product;
 mod verdicts;
 
 use std::collections::HashMap;

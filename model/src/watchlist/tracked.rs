@@ -1,9 +1,13 @@
 //! A tracked product with the two definitions that it owns. A change of both is one decision, and one transaction.
 
 use serde_json::{Value, json};
+use url::Url;
 
 use super::{site::TrackedSite, target::target_text, view::ProductAlert};
-use crate::definition::{Catalog, Definition, Expected, Kind, Refusal, RuleTable, SiteTable, name_key};
+use crate::{
+    definition::{Catalog, Definition, Expected, Kind, Refusal, RuleTable, SiteTable, name_key},
+    shop,
+};
 
 /// A tracked product, as the author of a change has seen it.
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +36,14 @@ impl TrackedProduct<'_> {
         table.set_conditions(alert);
         table.make_per_product();
         table
+    }
+
+    /// Gives the next `settings` of the site another address. A picked price means nothing at another shop.
+    pub fn move_settings(&self, settings: &mut SiteTable, url: &Url) {
+        settings.start = Some(vec![url.to_string()]);
+        if shop::name(url.as_str()) != self.site.shop {
+            settings.remove_pick();
+        }
     }
 
     /// Replaces the settings of the site by checked ones.

@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    history::History, identity::is_same_title, problem::ProductProblem, product::ProductSummary, recent::RecentPrices,
-    site::TrackedSite, verdict::Verdict,
+    history::History, problem::ProductProblem, product::ProductSummary, recent::RecentPrices, site::TrackedSite,
+    titles::is_same_title, verdict::Verdict,
 };
 use crate::{
     alert::{Event, Limit, Rule, Watch},

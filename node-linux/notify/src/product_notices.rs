@@ -63,6 +63,7 @@ impl Notices {
                 "Your shops can be read again".to_owned(),
                 "The connection is back. A shop that still fails gets a notice of its own.".to_owned(),
             ),
+            HealthNotice::PossibleSale => self.possible_sales(product, others),
         };
         draft.notice()
     }
@@ -95,6 +96,37 @@ impl Notices {
             notes: vec![Note { text: String::new(), label: "Watchlist", url: self.link("/app/") }],
             reason: "Symphony sends this when a problem that it has reported has ended.".to_owned(),
             ..Draft::default()
+        }
+    }
+
+    /// Returns the question whether lower prices under new titles are those of these products of one shop.
+    fn possible_sales(&self, product: &ProductView, others: &[ProductView]) -> Draft {
+        let found = |product: &ProductView| product.problem.as_ref().map(|it| it.detail.clone()).unwrap_or_default();
+        let entry = |product: &ProductView| Entry {
+            title: shorten(&product.title, TITLE_LEN_MAX),
+            description: match &product.price {
+                Some(price) => format!("last at {price}; in doubt, its page now shows {}", found(product)),
+                None => format!("in doubt, its page now shows {}", found(product)),
+            },
+            site: product.shop.clone(),
+            url: product.url.clone(),
+            page: self.link(&product_page(&product.name)),
+        };
+        let more = if others.is_empty() { String::new() } else { format!(", and {} more", others.len()) };
+        Draft {
+            subject: format!("A sale, or another product? {}{more}", found(product)),
+            paragraphs: vec![
+                "The title has changed, and the price is lower. Symphony cannot tell whether it is still your product, so it \
+                 has not stored that price."
+                    .to_owned(),
+            ],
+            entries: [product].into_iter().chain(others).take(LISTED_MAX).map(entry).collect(),
+            notes: vec![Note {
+                text: "If it is, press “This is the same product”. Its history and its target stay.".to_owned(),
+                label: "Watchlist",
+                url: self.link("/app/watchlist?show=problems"),
+            }],
+            reason: "Symphony sends this once, and again if that price falls further.".to_owned(),
         }
     }
 

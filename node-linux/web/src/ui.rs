@@ -90,6 +90,7 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/items/{id}/match", get(same_product::choices).post(same_product::submit))
         .route("/app/watchlist", post(watchlist::actions::submit))
         .route("/app/products/{name}", post(watchlist::product::submit))
+        .route("/app/products/{name}/address", post(watchlist::address::submit))
         .route("/app/add", get(add::page).post(add::submit))
         .route(add::background::ROUTE, get(add::background::page).post(add::background::cancel))
         .route("/app/import", get(import::page).post(import::submit).layer(with_file))

@@ -63,7 +63,8 @@ impl Tracked {
 
     async fn end_run(&self, at_ms: i64, cause: Option<ProblemCause>) {
         let Self { store, token, site, rules, .. } = self;
-        let product = ProductResult { settings: site.hashes, failure: cause.map(Into::into), named_variant: None };
+        let product =
+            ProductResult { settings: site.hashes, failure: cause.map(Into::into), ..ProductResult::default() };
         let result =
             &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
         let message = &run(at_ms, &[], Some(result.clone()));

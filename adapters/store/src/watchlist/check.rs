@@ -13,6 +13,7 @@ use crate::alerts::raised;
 use crate::items::update;
 use crate::query::value;
 use crate::watchlist::row;
+use crate::watchlist::same_product;
 use crate::write::Write;
 
 /// The last message of a tracked product's run, and what its effects depend on.
@@ -63,6 +64,12 @@ impl ProductRun<'_> {
             rule,
         });
         raised::insert_after_check(write, &alerts).await?;
+        if before.arrives_with(self.result) {
+            same_product::move_watches(write, &before, &product, &items).await?;
+        }
+        if product.note_possible_sale(&before.summary, write.now_ms) {
+            self.ask_about_sale(write, &mut product).await?;
+        }
         let has_notices = self.report_health(write, &mut product, &before.summary).await?;
 
         let has_changed = product != before;

@@ -30,6 +30,10 @@ pub enum ProductEdit {
     TrackAgain,
     /// See [`Product::accept_successor`].
     AcceptSuccessor,
+    /// See [`Product::confirm_same`].
+    ConfirmSame,
+    /// See [`Product::move_to_address`].
+    Move(u32),
     /// Sets or removes the user's title.
     Title(Option<String>),
     /// Follows the variant with this item, or any.
@@ -56,7 +60,7 @@ impl Store {
             history::lock(&mut write).await?;
             for (site, edit) in step {
                 let mut product = row::read_or_create(&mut write, site).await?;
-                apply(&mut write, &site.name, &mut product, edit).await?;
+                apply(&mut write, site, &mut product, edit).await?;
                 row::save(&mut write, site, &product).await?;
             }
             write.commit().await?;
@@ -93,11 +97,19 @@ impl Store {
     }
 }
 
-async fn apply(write: &mut Write, name: &str, product: &mut Product, edit: &ProductEdit) -> Result<(), DatabaseError> {
+async fn apply(
+    write: &mut Write,
+    site: &TrackedSite,
+    product: &mut Product,
+    edit: &ProductEdit,
+) -> Result<(), DatabaseError> {
+    let name = site.name.as_str();
     match edit {
         ProductEdit::Create => {}
         ProductEdit::TrackAgain => product.track_again(),
         ProductEdit::AcceptSuccessor => product.accept_successor(),
+        ProductEdit::ConfirmSame => product.confirm_same(site.hashes.address),
+        ProductEdit::Move(address) => product.move_to_address(*address),
         ProductEdit::Title(title) => product.own_title.clone_from(title),
         ProductEdit::Variant(variant) => {
             let facts = row::facts(&mut write.session, name, product.first_change_id()).await?;

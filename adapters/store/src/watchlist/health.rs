@@ -6,10 +6,11 @@ use std::{
 };
 
 use symphony_model::{
-    alert::{Channel, Watch},
+    alert::{Channel, UsualChannel, Watch},
     text::fnv,
     watchlist::{
-        OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
+        HealthNotice, OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary,
+        ProductView, TrackedSite,
     },
 };
 use symphony_protocols::sql::DatabaseError;
@@ -19,6 +20,7 @@ use crate::preferences;
 use crate::query::value;
 use crate::watchlist::check::ProductRun;
 use crate::watchlist::list::{self, ProductSet};
+use crate::watchlist::same_product::WaitingNotice;
 use crate::write::Write;
 
 /// The outages of a shop are a preference, whose name is this and the shop.
@@ -56,7 +58,7 @@ impl ProductRun<'_> {
             return Ok(false);
         }
 
-        let receivers = self.receivers(write, &watches).await?;
+        let receivers = self.receivers(write, &watches, |usual| usual.problems).await?;
         let hashes = receivers.keys().copied().collect();
         let Reports { mut reports, others } = self.update_outages(write, product, before, &hashes).await?;
         let key = format!("currency-{name:.100}-{now_ms}");
@@ -65,18 +67,8 @@ impl ProductRun<'_> {
             return Ok(false);
         }
 
-        let own = ProductRow {
-            name: name.clone(),
-            own_title: product.own_title.clone(),
-            summary: product.summary.clone(),
-            last_check_at_ms: Some(now_ms),
-            is_running: false,
-        };
-        let own = ProductView::new(self.site, own, alert, now_ms);
-        let view =
-            |row: ProductRow| Some(ProductView::new(self.sites.get(&row.name)?, row, ProductAlert::default(), now_ms));
-        let others: Vec<_> = others.into_iter().filter_map(view).collect();
-
+        let own = self.own_view(product, alert, now_ms);
+        let others = self.other_views(others, now_ms);
         for report in reports {
             let notice = (self.word)(report.notice, &own, &others);
             for (hash, receiver) in receivers.iter().filter(|(hash, _)| report.receivers.contains(hash)) {
@@ -86,6 +78,35 @@ impl ProductRun<'_> {
             }
         }
         Ok(true)
+    }
+
+    /// Tells those who wait for the product's alerts of the lower price under another title. That is both an alert and a problem.
+    pub(super) async fn ask_about_sale(&self, write: &mut Write, product: &mut Product) -> Result<(), DatabaseError> {
+        let waiting = WaitingNotice::join(write, self.site, product).await?;
+        let own = self.own_view(product, ProductAlert::default(), write.now_ms);
+        let others = self.other_views(waiting.others.clone(), write.now_ms);
+        let notice = (self.word)(HealthNotice::PossibleSale, &own, &others);
+
+        let watches: Vec<Watch> = write.session.run(WATCHES, &[&self.site.name]).await?.all()?;
+        let receivers = self.receivers(write, &watches, |usual| usual.alerts || usual.problems).await?;
+        waiting.write(write, &notice, &receivers).await
+    }
+
+    fn own_view(&self, product: &Product, alert: ProductAlert, now_ms: i64) -> ProductView {
+        let row = ProductRow {
+            name: self.site.name.clone(),
+            own_title: product.own_title.clone(),
+            summary: product.summary.clone(),
+            last_check_at_ms: Some(now_ms),
+            is_running: false,
+        };
+        ProductView::new(self.site, row, alert, now_ms)
+    }
+
+    fn other_views(&self, rows: Vec<ProductRow>, now_ms: i64) -> Vec<ProductView> {
+        let view =
+            |row: ProductRow| Some(ProductView::new(self.sites.get(&row.name)?, row, ProductAlert::default(), now_ms));
+        rows.into_iter().filter_map(view).collect()
     }
 
     /// Applies the check to the stored outages.
@@ -135,14 +156,20 @@ impl ProductRun<'_> {
     }
 
     /// Returns who hears of the product's problems, by their hashes. Those who wait for its alerts hear that none can come.
-    async fn receivers(&self, write: &mut Write, watches: &[Watch]) -> Result<BTreeMap<u32, Channel>, DatabaseError> {
+    /// `is_wanted` chooses among the channels of the Settings page.
+    async fn receivers(
+        &self,
+        write: &mut Write,
+        watches: &[Watch],
+        is_wanted: fn(&UsualChannel) -> bool,
+    ) -> Result<BTreeMap<u32, Channel>, DatabaseError> {
         let rule = self.rules.product_alert(&self.site.name);
         let mut recipients = vec![Channel::default()];
         recipients.extend(rule.map(|rule| Channel { rule: String::new(), webhook: None, ..rule.channel.clone() }));
         recipients.extend(watches.iter().map(Watch::channel));
 
         let usual = channels::read(&mut write.session).await?;
-        let split = |channel: &Channel| channel.split(usual.iter().filter(|it| it.problems), Duration::ZERO);
+        let split = |channel: &Channel| channel.split(usual.iter().filter(|it| is_wanted(it)), Duration::ZERO);
         let with_hash = |receiver: Channel| Ok((fnv(value::json(&receiver)?.as_bytes()) as u32, receiver));
         recipients.iter().flat_map(split).map(with_hash).collect()
     }

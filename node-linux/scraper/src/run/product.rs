@@ -12,18 +12,27 @@ use crate::{
     state::{diff::RunDiff, page_items::PageItems},
 };
 
+/// Longest title of another product, in characters. The detail of a failure must have room for the prices too.
+const TITLE_LEN_MAX: usize = 120;
+
 /// Examines the pages of one run.
 pub(super) struct ProductCheck<'a> {
     expected: &'a ExpectedProduct,
     /// Whether the first page with items has the product. The later ones are those of its variants.
     is_recognised: bool,
-    /// The title of what was there instead.
-    other_product: Option<String>,
+    other_product: Option<OtherProduct>,
     has_price: bool,
     /// Whether a variant shows no price, although it is not sold out.
     lacks_price: bool,
     /// The URL of the product's picture.
     picture: Option<String>,
+}
+
+/// What was there in place of the product.
+struct OtherProduct {
+    identity: Identity,
+    /// Its title and its prices.
+    description: String,
 }
 
 impl<'a> ProductCheck<'a> {
@@ -40,10 +49,11 @@ impl<'a> ProductCheck<'a> {
 
     /// Returns whether the items of a page belong to the product.
     pub(super) fn admits(&mut self, page: &PageItems) -> bool {
-        if let Some(first) = page.items.first().filter(|_| !self.is_recognised && self.other_product.is_none()) {
+        if !page.items.is_empty() && !self.is_recognised && self.other_product.is_none() {
             let seen = Identity::from_items(page.items.iter().map(|found| &found.item));
             self.is_recognised = self.expected.identity.as_ref().is_none_or(|identity| identity.matches(&seen));
-            self.other_product = (!self.is_recognised).then(|| first.item.title.clone());
+            self.other_product =
+                (!self.is_recognised).then(|| OtherProduct { identity: seen, description: describe(page) });
         }
         if self.other_product.is_some() {
             return false;
@@ -68,8 +78,8 @@ impl<'a> ProductCheck<'a> {
 
     /// Returns the result after the crawl.
     pub(super) fn result(&self, crawl: &Crawl<'_>, diff: &RunDiff) -> ProductResult {
-        let failure = if let Some(title) = &self.other_product {
-            Some(Failure::new(ProblemCause::OtherProduct, &format!("“{title:.150}”")))
+        let failure = if let Some(other) = &self.other_product {
+            Some(Failure::new(ProblemCause::OtherProduct, &other.description))
         } else if self.lacks_price && (!self.has_price || diff.findings.is_broken()) {
             // The items keep their stored prices then.
             Some(ProblemCause::NoPrice.into())
@@ -77,6 +87,25 @@ impl<'a> ProductCheck<'a> {
             (diff.statistics.items_seen == 0).then(|| crawl.product_failure())
         };
         let named_variant = diff.named_variant.map(|id| id.to_string());
-        ProductResult { settings: self.expected.settings, failure, named_variant }
+        let other = self.other_product.as_ref().map(|other| Box::new(other.identity.clone()));
+        ProductResult { settings: self.expected.settings, failure, named_variant, other }
+    }
+}
+
+/// Returns a text such as "“Coat S” at €40.00, other variants at €60.00". The user may follow one of those.
+fn describe(page: &PageItems) -> String {
+    let items = || page.items.iter().map(|found| &found.item);
+    let mut priced: Vec<_> = items().filter_map(|item| Some((item, item.price()?.1))).collect();
+    priced.sort_by_key(|(_, price)| price.micros());
+    priced.dedup_by_key(|(_, price)| price.micros());
+    let Some(((cheapest, price), dearer)) = priced.split_first() else {
+        return items().next().map(|item| format!("“{:.TITLE_LEN_MAX$}”", item.title)).unwrap_or_default();
+    };
+
+    let offer = format!("“{:.TITLE_LEN_MAX$}” at {price}", cheapest.title);
+    match dearer {
+        [] => offer,
+        [(_, only)] => format!("{offer}, other variants at {only}"),
+        [(_, lowest), .., (_, highest)] => format!("{offer}, other variants at {lowest} to {highest}"),
     }
 }

@@ -1,6 +1,7 @@
 //! The watchlist, and the page of a tracked product.
 
 pub(super) mod actions;
+pub(super) mod address;
 pub(super) mod done;
 mod facts;
 pub(super) mod list;

@@ -35,6 +35,8 @@ pub(crate) enum ProductAction {
     Untag,
     /// Takes the other product that is at the address as the successor.
     Accept,
+    /// Says that the other product at the address is this one, under a new title or number. The history goes on.
+    Same,
     /// Removes their sites and their alerts. The history stays.
     Remove,
 }
@@ -72,12 +74,17 @@ pub(super) async fn run(
     }
     let mut products =
         BTreeSet::from_iter(products).iter().map(|name| writer.tracked(name)).collect::<Result<Vec<_>, _>>()?;
-    products.retain(|it| !it.site.is_paused || !matches!(action, ProductAction::Check | ProductAction::Accept));
+    let needs_check = matches!(action, ProductAction::Check | ProductAction::Accept | ProductAction::Same);
+    products.retain(|it| !it.site.is_paused || !needs_check);
 
     match action {
         ProductAction::Check => check(&writer, &products).await?,
         ProductAction::Accept => {
             writer.edit(&for_each(&products, &ProductEdit::AcceptSuccessor)).await?;
+            check(&writer, &products).await?;
+        }
+        ProductAction::Same => {
+            writer.edit(&for_each(&products, &ProductEdit::ConfirmSame)).await?;
             check(&writer, &products).await?;
         }
         ProductAction::Pause | ProductAction::Resume => {

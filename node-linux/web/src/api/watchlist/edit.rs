@@ -9,16 +9,18 @@ use serde::{Deserialize, Serialize};
 use symphony_model::{
     definition::{Catalog, Kind},
     item::Money,
+    page_url,
     price::typed_percentage,
-    watchlist::{History, ProductAlert, ProductView, TrackedProduct, parse_target, target_text},
+    watchlist::{History, ProductAlert, ProductView, TrackedProduct, TrackedSite, parse_target, target_text},
 };
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
 use symphony_service::format::request::JsonBody;
 use symphony_store::ProductEdit;
+use url::Url;
 
 use super::writer::{self, Writer};
-use crate::WebState;
+use crate::{WebState, api::imports::urls};
 
 /// Longest title, in characters.
 const TITLE_LEN_MAX: usize = 200;
@@ -29,6 +31,10 @@ const TITLE_LEN_MAX: usize = 200;
 pub(crate) struct ProductPatch {
     /// Your own title, of which 200 characters are kept; empty for that of the shop.
     pub(crate) title: Option<String>,
+    /// Its new address. The history and the alert stay. If another product seems to be there, that is a problem until the
+    /// action `same` or `accept` decides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) url: Option<String>,
     /// Id of the item of a variant; empty for the cheapest that is in stock.
     pub(crate) variant: Option<String>,
     /// Time between checks, such as `6h`; empty for that of `scraper.every`.
@@ -86,7 +92,12 @@ pub(super) async fn patch(
     let mut settings = tracked.settings.clone();
     settings.every = patch.every.or(settings.every).filter(|every| !every.is_empty());
     settings.tags = patch.tags.or(settings.tags);
-    let new_site = (settings != *tracked.settings).then(|| writer.check(Kind::Site, settings)).transpose()?;
+    if let Some(text) = &patch.url {
+        tracked.move_settings(&mut settings, &new_address(&writer, site, text)?);
+    }
+    let new_site = (settings != *tracked.settings).then(|| writer.check_site(&tracked, &settings)).transpose()?;
+    let moved = new_site.as_ref().and_then(|settings| TrackedSite::from_settings(&name, settings));
+    let moved = moved.filter(|moved| moved.url != site.url);
     let alert = patch.alert.map(|request| conditions(&product, &request)).transpose()?;
     let new_rule = alert.map(|alert| writer.check(Kind::Rule, tracked.rule_with(&alert))).transpose()?;
 
@@ -104,11 +115,29 @@ pub(super) async fn patch(
 
     let put = |tracked: &TrackedProduct<'_>, catalog: &mut Catalog| {
         new_rule.iter().try_for_each(|rule| tracked.put_rule(catalog, rule.clone()))?;
-        new_site.iter().try_for_each(|site| tracked.put_site(catalog, site.clone()))
+        new_site.iter().try_for_each(|site| tracked.put_site(catalog, site.clone()))?;
+        if moved.is_some() && !site.is_paused { catalog.check_now(&name).map(drop) } else { Ok(()) }
     };
+    if let Some(moved) = &moved {
+        // This comes first, because a check of an address that the product does not expect may begin a new history.
+        writer.edit(&[(site, ProductEdit::Move(moved.hashes.address))]).await?;
+    }
     writer.change(&[tracked], &put).await?;
     writer.edit(&edits).await?;
     writer::product(&web, &name).await.map(Json)
+}
+
+/// Reads the address to which a product moves, as people paste it.
+fn new_address(writer: &Writer<'_>, site: &TrackedSite, text: &str) -> Result<Url, Problem> {
+    let refuse = |reason: String| Problem::unprocessable(format!("url: {reason}"));
+    let urls = urls::find_all(text).map_err(refuse)?;
+    let [url] = urls.as_slice() else { return Err(refuse("give the address of one page".to_owned())) };
+
+    let url = page_url::without_tracking(url);
+    match writer.product_at(&page_url::key(&url)).filter(|other| other.id != site.id) {
+        Some(_) => Err(refuse("another product on the watchlist has this address; remove that one first".to_owned())),
+        None => Ok(url.into_owned()),
+    }
 }
 
 /// Reads the conditions of a request in the currency of the product.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use serde_json::{Map, Value};
-use symphony_config::definition::checked;
+use serde_json::{Map, Value, json};
+use symphony_config::definition::{checked, hide_secrets};
 use symphony_model::{
-    definition::{Catalog, Kind, Refusal},
+    definition::{Catalog, Kind, Refusal, SiteTable},
     records::Token,
     watchlist::{ProductView, TrackedProduct, TrackedSite},
 };
@@ -47,6 +47,19 @@ impl<'a> Writer<'a> {
 
     pub(super) fn check(&self, kind: Kind, table: impl Into<Map<String, Value>>) -> Result<Value, Problem> {
         checked(kind, table.into(), &Value::Null, &self.web.config).map_err(Problem::unprocessable)
+    }
+
+    /// Checks the next settings of a product's site. Its secrets do not follow it to another host.
+    pub(super) fn check_site(&self, product: &TrackedProduct<'_>, settings: &SiteTable) -> Result<Value, Problem> {
+        let mut hidden = json!(settings);
+        hide_secrets(&mut hidden);
+        checked(Kind::Site, SiteTable::from(&hidden).into(), &json!(product.settings), &self.web.config)
+            .map_err(Problem::unprocessable)
+    }
+
+    /// Returns the product that has an address with this key.
+    pub(super) fn product_at(&self, url_key: &str) -> Option<&TrackedSite> {
+        self.defined.products.values().find(|site| site.url_key == url_key).map(|site| &**site)
     }
 
     /// Changes the definitions of each product in one transaction. After a refusal, none has changed.

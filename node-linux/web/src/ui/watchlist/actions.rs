@@ -54,13 +54,16 @@ pub(super) fn list_form(csrf: &Markup, next: &str, table: &Markup) -> Markup {
 
 /// Returns the buttons for one product.
 pub(super) fn toolbar(csrf: &Markup, product: &ProductView) -> Markup {
-    let has_successor = product.problem.as_ref().is_some_and(|problem| problem.cause == ProblemCause::OtherProduct);
+    let shows_other = product.problem.as_ref().is_some_and(|problem| problem.cause == ProblemCause::OtherProduct);
     html! {
         form.toolbar method="post" action=(PATH) {
             (csrf)
             input type="hidden" name="next" value=(product_page(&product.name));
             input type="hidden" name="product" value=(product.name);
-            @if has_successor { (button("accept", "Track the successor instead")) }
+            @if shows_other {
+                (button("same", "This is the same product"))
+                (button("accept", "Track the successor instead"))
+            }
             @if product.health == Health::Paused { (button("resume", "Resume")) }
             @else { (button("check", "Check now")) (button("pause", "Pause")) }
             a.button.small href={ "/app/sites/" (encoded(&product.name)) "/price" } { "Pick the price" }
@@ -99,7 +102,7 @@ async fn run(operator: &Operator, data: &FormData) -> Result<Response, Problem> 
         return Err(Problem::unprocessable("a paused product is not checked; resume it, and it is checked at once"));
     }
     Ok(match action {
-        ProductAction::Check | ProductAction::Accept => Done::Check.redirect(next),
+        ProductAction::Check | ProductAction::Accept | ProductAction::Same => Done::Check.redirect(next),
         ProductAction::Pause => Done::Paused.redirect(next),
         ProductAction::Resume => Done::Resumed.redirect(next),
         ProductAction::Tag | ProductAction::Untag => Done::Saved.redirect(next),

@@ -14,6 +14,7 @@ pub(crate) enum Done {
     Added,
     Known,
     Check,
+    Moved,
     Paused,
     Resumed,
     Removed,
@@ -37,16 +38,18 @@ impl Done {
 impl DoneQuery {
     /// Returns whether the user waits for a check, so that the page should load itself again until it has ended.
     pub(super) fn awaits_check(self) -> bool {
-        matches!(self.done, Some(Done::Added | Done::Check | Done::Resumed))
+        matches!(self.done, Some(Done::Added | Done::Check | Done::Moved | Done::Resumed))
     }
 
     pub(super) fn notice(self, is_check_pending: bool) -> Markup {
         let Some(done) = self.done else { return html! {} };
         form::success(match done {
             Done::Added => "Added to your watchlist.",
-            Done::Known => "This product is on your watchlist already. You can change its alert below.",
+            Done::Known => "This product is on your watchlist already. You can change its alert and its variant below.",
             Done::Check if is_check_pending => "Checking…",
             Done::Check => "Checked.",
+            Done::Moved if is_check_pending => "Checking the new address…",
+            Done::Moved => "The new address is saved.",
             Done::Paused => "Paused.",
             Done::Resumed => "Resumed.",
             Done::Removed => "Removed.",

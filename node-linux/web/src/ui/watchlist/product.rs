@@ -19,7 +19,7 @@ use symphony_protocols::http::Problem;
 use symphony_store::DatabaseError;
 
 use super::{
-    actions,
+    actions, address,
     done::{Done, DoneQuery},
     facts, picture, prices, settings,
 };
@@ -155,6 +155,7 @@ impl<'a> ProductPage<'a> {
                 @if product.health == Health::Current { (parts.doubts) }
                 @if let Some(verdict) = &product.verdict { (facts::verdict(verdict)) }
                 @if let Some(session) = &session { (actions::toolbar(&session.csrf_field(), product)) }
+                @if let Some(session) = &session { (address::form(&session.csrf_field(), product)) }
                 (chart.render(now_ms))
                 @if let Some(session) = &session { (prices::section(product, &history, &session.csrf_field(), now_ms)) }
                 section #alerts aria-labelledby="alerts-heading" { h2 #alerts-heading { "Alert and settings" } (alert) }
