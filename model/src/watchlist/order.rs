@@ -57,7 +57,7 @@ impl Order {
             Self::Shop => sort_by(products, |product| Some(product.shop.clone())),
             Self::Price => sort_by(products, price),
             Self::PriceDescending => {
-                sort_by(products, |it| price(it).map(|(currency, amount)| (currency, Reverse(amount))))
+                sort_by(products, |it| price(it).map(|(currency, amount)| (currency, Reverse(amount))));
             }
             // The list shows no change of a last known price.
             Self::Change => sort_by(products, |it| it.price_change().filter(|_| it.health == Health::Current)),
