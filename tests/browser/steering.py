@@ -260,7 +260,7 @@ def test_the_sources_of_the_demonstration_are_compared_and_joined(browser):
 
         page.locator("tbody th a", has_text="Mixing Bowl").click()
         page.get_by_role("link", name="Show the other sources too").click()
-        expect(page.locator(".keys li")).to_have_count(3)
+        expect(page.get_by_role("list", name="Lines").locator("li")).to_have_count(3)
         inspect(page, "other-prices")
         page.get_by_role("link", name="Join or part offers").click()
         for action, offers in [("Part", 33), ("Join", 34)]:
