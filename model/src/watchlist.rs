@@ -12,6 +12,7 @@
 //! - `renumbering`: finds a chosen variant under a new SKU.
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
 //! - `same_product`: asks whether another title or address is the same product, and takes the user's answer.
+//! - `picture`: when a check fetches its picture.
 //! - `recognition`: what a check has seen. `alert`: what that raises. `lost_checks`: checks without a result.
 //! - `check`: the steps of a check.
 //! - `view`: its form in the API. `selection`: the filters and the order of the list.
@@ -31,6 +32,7 @@ mod lost_checks;
 mod offer;
 mod order;
 mod outage;
+mod picture;
 mod problem;
 mod product;
 mod recent;

@@ -12,7 +12,7 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0xedf2_1a5c;
+pub const PAGE_READER: u32 = 0x1526_ca32;
 
 /// Version of the reader of price lists.
 pub const LIST_READER: u32 = 0x4baa_79ce;

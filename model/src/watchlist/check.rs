@@ -12,7 +12,6 @@ use super::{
 };
 use crate::{
     alert::Limit,
-    change::ChangeKind,
     run::{
         RunResult,
         product::{Failure, ProblemCause},
@@ -73,7 +72,6 @@ impl Product {
         self.note_seen_time(check);
         self.summary.failing = None;
         self.summarize(offer, check.items);
-        self.retry_picture(check);
         alerts
     }
 
@@ -135,13 +133,6 @@ impl Product {
             Effect::Corrects
         } else {
             Effect::Adds
-        }
-    }
-
-    /// Lets a picture that has failed be tried again with each change, and not with each check.
-    fn retry_picture(&mut self, check: &Check<'_>) {
-        if self.summary.picture.is_none() && check.changes.iter().any(|change| change.kind != ChangeKind::New) {
-            self.baseline.picture_source = None;
         }
     }
 }

@@ -12,6 +12,7 @@ use super::{
     identity::Identity,
     offer::ProductOffer,
     outage::OutageKind,
+    picture::PictureRetry,
     recent::RecentPrices,
     site::TrackedSite,
 };
@@ -20,7 +21,6 @@ use crate::{
     gtin,
     item::{Item, Money},
     run::product::{ProblemCause, SettingsHashes},
-    text::fnv,
 };
 
 /// A tracked product. Each field is a column.
@@ -119,6 +119,9 @@ pub struct ProductBaseline {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) outages: Vec<OutageKind>,
     pub(super) picture_source: Option<String>,
+    /// Set while the picture from there has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) picture_retry: Option<PictureRetry>,
 }
 
 /// What a scraper should find at the address of a tracked product.
@@ -133,8 +136,11 @@ pub struct ExpectedProduct {
     pub is_correction: bool,
     /// Number of the failed checks since the last good one.
     pub failures: u32,
-    /// Where the stored picture is from.
+    /// Where the picture was last sought.
     pub picture_source: Option<String>,
+    /// When it is tried again, if it has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub picture_retry_at_ms: Option<i64>,
 }
 
 impl Product {
@@ -146,6 +152,7 @@ impl Product {
             is_correction: self.is_corrected_by(site.hashes),
             failures: self.summary.failing.as_ref().map_or(0, |failing| failing.checks),
             picture_source: self.baseline.picture_source.clone(),
+            picture_retry_at_ms: self.picture_retry_at_ms(),
         }
     }
 
@@ -165,6 +172,7 @@ impl Product {
         self.baseline.is_currency_reported = false;
         self.baseline.target = None;
         self.baseline.picture_source = None;
+        self.baseline.picture_retry = None;
         self.summary.picture = None;
         self.baseline.outages.clear();
         if let Some(failing) = &mut self.summary.failing {
@@ -184,14 +192,6 @@ impl Product {
         self.summary.recent = None;
         if let Some(offer) = self.summary.offer.take() {
             self.summarize(offer, &[]);
-        }
-    }
-
-    /// Notes where the picture was sought, and whether it is stored.
-    pub fn note_picture(&mut self, source: &str, is_stored: bool) {
-        self.baseline.picture_source = Some(source.to_owned());
-        if is_stored {
-            self.summary.picture = Some(fnv(source.as_bytes()) as u32);
         }
     }
 

@@ -2,12 +2,14 @@
 
 mod automatic;
 pub(crate) mod content;
+pub(crate) mod currency_links;
 mod document;
 mod draft;
 mod fields;
 mod items;
 mod links;
 pub(crate) mod obstacle;
+mod paging;
 mod released_encoding;
 mod released_keys;
 #[cfg(test)]
@@ -21,7 +23,7 @@ use url::Url;
 
 use self::document::Document;
 pub use self::fields::as_text;
-pub(crate) use self::links::looks_like_a_product;
+pub(crate) use self::links::{looks_like_a_product, product_path};
 use crate::{
     extract::content::PageContent,
     page::FetchedPage,
@@ -38,7 +40,7 @@ pub(crate) struct Request<'a> {
     pub(crate) url: &'a Url,
     /// The URL that identifies the page.
     pub(crate) page_url: &'a Url,
-    /// Whether all links are wanted that may lead to products.
+    /// Whether the search for products also wants the links of a product page.
     pub(crate) explore: bool,
     /// Time of the items, in milliseconds since the Unix epoch.
     pub(crate) scraped_at_ms: i64,
@@ -74,11 +76,11 @@ pub(crate) fn extract(request: &Request<'_>, page: &FetchedPage) -> Result<PageC
     if let Some(to) = links::refresh(request, &document, has_values) {
         return Ok(PageContent { refresh: Some(to), explored: true, ..PageContent::default() });
     }
-    links::collect(request, &document, &mut content);
+    links::collect(request, &document, page.next_link.as_deref(), &mut content);
     if let Some(path) = document.excessive_path.get() {
         return Err(ExtractError::JsonMatches(path.clone()));
     }
-    if !has_values && content.next.is_empty() {
+    if !has_values && (content.next.is_empty() || plan.next.is_none()) {
         content.obstacle = document.html.as_ref().and_then(obstacle::find);
     }
     Ok(content)

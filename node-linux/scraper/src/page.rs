@@ -15,6 +15,10 @@ pub(crate) struct FetchedPage {
     /// Media type with its parameters.
     pub(crate) content_type: Option<String>,
     pub(crate) validators: Validators,
+    /// The next page that the header `Link` names, as it is written.
+    pub(crate) next_link: Option<String>,
+    /// Whether the status is not 2xx.
+    pub(crate) has_error_status: bool,
     pub(crate) reservation: BodyReservation,
 }
 
@@ -42,6 +46,15 @@ pub(crate) struct Validators {
 impl Validators {
     pub(crate) fn is_empty(&self) -> bool {
         self.etag.is_none() && self.last_modified.is_none()
+    }
+
+    /// Returns whether a request with the `earlier` validators may get a 304 for this page.
+    pub(crate) fn matches(&self, earlier: &Self) -> bool {
+        match (&earlier.etag, &earlier.last_modified) {
+            (Some(_), _) => self.etag == earlier.etag,
+            (None, Some(_)) => self.last_modified == earlier.last_modified,
+            (None, None) => false,
+        }
     }
 }
 

@@ -5,11 +5,7 @@ pub(crate) mod api;
 use std::{
     collections::HashSet,
     convert::Infallible,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-        mpsc,
-    },
+    sync::{Arc, atomic::Ordering, mpsc},
     time::Duration,
 };
 
@@ -40,6 +36,7 @@ use crate::{
         browser::Browser,
         client::Fetcher,
         crawl::{Crawl, CrawlLimits},
+        freshness::Freshness,
         picture,
         visit::{Visit, VisitContext, VisitOutcome},
     },
@@ -88,7 +85,7 @@ pub struct Preview {
     pub items: Vec<Item>,
     /// The sitemap that a run would read next.
     pub sitemap: Option<Url>,
-    /// The links that a run would follow next. With a sitemap, it does so only if that leads to no product.
+    /// The links that a run would follow next, after the sitemaps.
     pub links: Vec<Url>,
     /// Selectors and patterns that have found nothing, as sentences.
     pub idle: Vec<String>,
@@ -254,7 +251,7 @@ fn stateless_context(
         cache_check: CacheCheck::default(),
         price_drops: None,
         browser,
-        sitemap_is_stale: AtomicBool::new(false),
+        freshness: Freshness::default(),
         budget: Arc::new(MemoryBudget::new(Arc::new(Semaphore::new(1)))),
     })
 }
@@ -273,7 +270,7 @@ fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, lateness: Option
     let amounts = crawl.take_amounts();
     let is_file = crawl.starts_at_file;
     let links: Vec<_> =
-        crawl.frontier.waiting().map(|target| &target.url).chain(crawl.fallback_links()).cloned().collect();
+        crawl.frontier.waiting().map(|target| &target.url).chain(crawl.deferred_links()).cloned().collect();
     let sitemap = crawl.next_sitemap().cloned();
     let idle = if items.is_empty() { Vec::new() } else { crawl.unmatched_settings() };
     let may_be_list = is_file || (items.is_empty() && links.is_empty() && !is_unreachable);

@@ -34,7 +34,7 @@ use self::{
 pub(crate) use self::{baseline::Comparison, next_run::NextCheck};
 use crate::{
     LatestFindings, ScrapeError,
-    fetch::{client::Fetcher, crawl::CrawlLimits, host_cache::HostCache, rate_limit::RateLimiter},
+    fetch::{client::Fetcher, crawl::CrawlLimits, freshness::RunTimes, host_cache::HostCache, rate_limit::RateLimiter},
     memory::MemoryBudget,
     plan::SitePlan,
     preview::api::PreviewPolicy,
@@ -101,6 +101,8 @@ pub(crate) struct Job {
     pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) stop: CancellationToken,
     pub(crate) routine: Option<Routine>,
+    /// When a run was last asked for; none if no leader has given this one.
+    pub(crate) wanted_at_ms: Option<i64>,
     /// Set by a run that has come to its end.
     pub(crate) outcome: OnceLock<Outcome>,
 }
@@ -237,7 +239,9 @@ impl SiteRunner {
 
         let reporter = reporter.as_deref();
         let started_at_ms = opened.ledger.run_start_ms;
-        let Some(crawled) = self.crawl(opened, &self.publisher(reporter), compared.is_some()).await? else {
+        let previous_start_ms = self.job.routine.as_ref().filter(|_| is_routine).map(|it| it.previous_start_ms);
+        let times = RunTimes { now_ms: now_ms(), previous_start_ms, wanted_at_ms: self.job.wanted_at_ms };
+        let Some(crawled) = self.crawl(opened, times, &self.publisher(reporter), compared.is_some()).await? else {
             return Ok(None);
         };
 

@@ -2,9 +2,13 @@
 //!
 //! - `ledger` has the last published state of each item, and `journal` is its file. `folder` lists the other files.
 //! - `diff` finds new and changed items, with the help of `identity`, `lost_fields` and `reader_upgrade`.
-//! - `gone` decides which items have left the site, by the `routes` that led to them.
+//! - `gone` decides which items have left the site, by their `absence` from their `known_pages` or from the `routes` that led
+//!   to them.
+//! - `backlog` lets a crawl go on where a limit has cut the one before.
 //! - `page_cache` saves requests, as far as `cache_check` allows.
 
+pub(crate) mod absence;
+pub(crate) mod backlog;
 pub(crate) mod cache_check;
 pub(crate) mod diff;
 pub(crate) mod files;
@@ -13,6 +17,7 @@ pub(crate) mod gone;
 pub(crate) mod handover;
 pub(crate) mod identity;
 pub(crate) mod journal;
+pub(crate) mod known_pages;
 pub(crate) mod ledger;
 mod lost_fields;
 pub(crate) mod page_cache;

@@ -75,7 +75,7 @@ pub fn may_get_secrets(start: &Url, url: &Url) -> bool {
 }
 
 /// Returns the host without `www.`.
-fn bare_host(url: &Url) -> &str {
+pub(crate) fn bare_host(url: &Url) -> &str {
     let host = url.host_str().unwrap_or_default();
     host.strip_prefix("www.").unwrap_or(host)
 }

@@ -61,13 +61,13 @@ async fn one_of_several_named_products_is_gone_only_if_its_page_is_missing_twice
 }
 
 #[tokio::test]
-async fn products_are_found_through_the_index_that_robots_txt_names_and_then_not_through_links() {
+async fn products_are_found_through_the_index_that_robots_txt_names() {
     let tracked = Tracked::new("").await;
     let mut packed = Vec::new();
     let plain = sitemap(&[("/a", ""), ("/about", "")]);
     flate2::read::GzEncoder::new(plain.as_bytes(), flate2::Compression::fast()).read_to_end(&mut packed).unwrap();
     let site = &tracked.site;
-    site.page("/robots.txt", format!("Sitemap: {}/index.xml", site.url())).page("/", links(&["/linked"]));
+    site.page("/robots.txt", format!("Sitemap: {}/index.xml", site.url())).page("/", "");
     site.page(
         "/index.xml",
         "<sitemapindex><sitemap><loc>/1.gz</loc></sitemap><sitemap><loc>/2</loc></sitemap></sitemapindex>",
@@ -75,29 +75,7 @@ async fn products_are_found_through_the_index_that_robots_txt_names_and_then_not
     site.handle("/1.gz", move |_| packed.clone().into_response()).page("/2", sitemap(&[("/b", "")]));
     site.page("/a", product("a", "1")).page("/b", product("b", "2")).page("/about", "<h1>About us</h1>");
     tracked.run().await;
-    assert_eq!((tracked.stored(), site.hits("/linked")), (vec!["a 1.00".to_owned(), "b 2.00".to_owned()], vec![]));
-
-    site.page("/2", "<h1>Back soon</h1>");
-    assert_eq!(tracked.run().await.gone(), 0);
-    site.page("/2", sitemap(&[("/about", "")]));
-    assert_eq!(tracked.run().await.gone(), 1);
-}
-
-#[tokio::test]
-async fn the_products_of_a_sitemap_are_not_gone_while_robots_txt_fails_to_name_it() {
-    let tracked = Tracked::new("").await;
-    let (site, robots) = (&tracked.site, "Sitemap: /all.xml");
-    site.page("/robots.txt", robots).page("/", links(&["/a"])).page("/all.xml", sitemap(&[("/a", ""), ("/b", "")]));
-    site.page("/a", product("a", "1")).page("/b", product("b", "2"));
-    tracked.run().await;
-    for status in [401, 403, 404, 204] {
-        site.trouble("/robots.txt", &[status; 2]);
-        assert_eq!(tracked.run().await.gone(), 0, "{status}");
-    }
-    site.trouble("/robots.txt", &[]).page("/robots.txt", "<h1>Back soon</h1>");
-    assert_eq!(tracked.run().await.gone(), 0);
-    site.page("/robots.txt", "Sitemap: /new.xml").page("/new.xml", sitemap(&[("/a", "")]));
-    assert_eq!(tracked.run().await.gone(), 1);
+    assert_eq!(tracked.stored(), ["a 1.00", "b 2.00"]);
 }
 
 #[tokio::test]

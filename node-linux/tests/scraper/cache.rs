@@ -1,15 +1,25 @@
-//! A cached page that disagrees with the stored items is fetched again, whatever its validators say.
+//! A cached page that is old, or disagrees with the stored items, is fetched again, whatever its validators say.
 
-use std::fs;
+use std::{fs, sync::Arc, time::Duration};
 
 use axum::{
     http::StatusCode,
     response::{Html, IntoResponse as _},
 };
 
+use symphony::{
+    config::{self, SiteSettings},
+    scraper::{Progress, run_sites},
+};
+use symphony_adapters::tls::{self, Tls};
+use tokio::{sync::watch, time::timeout};
+use tokio_util::sync::CancellationToken;
+
 use crate::{
+    PATIENCE,
     automatic::{product, sitemap},
-    tracked::{LIST, Tracked, list},
+    recorder::Folder,
+    tracked::{LIST, Tracked, links, list},
 };
 
 /// Serves a page whose `ETag` never changes.
@@ -37,6 +47,74 @@ async fn assert_no_news(tracked: &Tracked, path: &str, old: String, new: String)
     let run = tracked.run().await;
     assert_eq!(run.published, []);
     assert_eq!(run.gone(), 0);
+}
+
+#[tokio::test]
+async fn a_shop_that_keeps_its_etag_when_a_price_changes_gets_no_validators_again() {
+    let tracked = Tracked::new("").await;
+    tracked.site.page("/", links(&["/a", "/b"]));
+    serve(&tracked, "/a", product("a", "10"));
+    serve(&tracked, "/b", product("b", "10"));
+    tracked.run().await;
+
+    serve(&tracked, "/a", product("a", "9"));
+    assert_eq!(tracked.run().await.published, []);
+    age_cache(&tracked);
+    tracked.run().await;
+    assert_eq!(tracked.stored(), ["a 9.00", "b 10.00"]);
+
+    serve(&tracked, "/b", product("b", "8"));
+    tracked.run().await;
+    assert_eq!(tracked.stored(), ["a 9.00", "b 8.00"]);
+}
+
+#[tokio::test]
+async fn a_shop_that_is_caught_at_one_site_is_not_believed_at_another() {
+    tls::install_provider();
+    let tracked = Tracked::new("").await;
+    let site = |name: &str, path: &str| -> SiteSettings {
+        toml::from_str(&format!("name='{name}'\nstart=['{}{path}']", tracked.site.url())).unwrap()
+    };
+    let sites = [site("test", "/a"), site("other", "/b")];
+    let tls = Tls::new(None).unwrap();
+    let run = async |every, progress| {
+        let scraper = config::Scraper { every, state: tracked.state.path().to_owned(), ..config::Scraper::default() };
+        let broker = Arc::clone(&tracked.broker);
+        run_sites(&scraper, &sites, &tls, broker, Folder::new(), progress, CancellationToken::new()).await
+    };
+    let offer = |price| ["/a", "/b"].map(|path| serve(&tracked, path, product(path, price)));
+    offer("10");
+    run(None, watch::Sender::default()).await.unwrap();
+
+    offer("9");
+    age_cache(&tracked);
+    let (sender, mut progress) = watch::channel(Progress::default());
+    tokio::select! {
+        result = run(Some(Duration::from_millis(1)), sender) => unreachable!("{result:?}"),
+        waited = timeout(PATIENCE, progress.wait_for(|it| it.totals.items_published == 2)) => drop(waited.unwrap()),
+    }
+    assert_eq!(tracked.stored(), ["/a 9.00", "/b 9.00"]);
+}
+
+#[tokio::test]
+async fn an_honest_shop_gets_validators_again_after_a_full_request() {
+    let tracked = Tracked::new("").await;
+    tracked.site.page("/", product("a", "10"));
+    tracked.run().await;
+    age_cache(&tracked);
+    tracked.site.page("/", product("a", "9"));
+    tracked.run().await;
+    tracked.run().await;
+    assert_eq!(tracked.site.hits("/"), [200, 200, 304]);
+}
+
+/// Makes the cached pages decades old.
+fn age_cache(tracked: &Tracked) {
+    for file in fs::read_dir(tracked.state.path().join("test/pages")).unwrap() {
+        let path = file.unwrap().path();
+        let aged = fs::read_to_string(&path).unwrap().replace("\"fetched_at_ms\":1", "\"fetched_at_ms\":-1");
+        fs::write(path, aged).unwrap();
+    }
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ mod automatic;
 mod browser;
 mod cache;
 mod crash;
+mod discovery;
 mod falls;
 mod formats;
 mod gone;

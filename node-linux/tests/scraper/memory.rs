@@ -63,7 +63,7 @@ async fn several_sitemaps_of_the_largest_size_are_read() {
         let site = shop(&[]).await;
         let end = gzip(b"</x></url><url><loc>/b</loc></url></urlset>");
         serve_packed(&site, "/sitemap.xml", [gzip(b"<urlset><url><x>"), MEBIBYTE.repeat(49), end].concat());
-        site.page("/b", product("b", "1"));
+        site.page("/", "").page("/b", product("b", "1"));
         sites.push(site);
     }
     assert_eq!(pass(&sites, "").await, "");

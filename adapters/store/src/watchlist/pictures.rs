@@ -30,6 +30,7 @@ impl Store {
         source: &str,
         picture: Option<&str>,
     ) -> Result<(), DatabaseError> {
+        let now_ms = self.now_ms().await?;
         let mut write = self.write(token).await?;
         history::lock(&mut write).await?;
         let used: usize = write.session.run(SIZE_OF_OTHERS, &[&site.name]).await?.value()?.unwrap_or_default();
@@ -39,7 +40,7 @@ impl Store {
         }
 
         let mut product = row::read_or_create(&mut write, site).await?;
-        product.note_picture(source, picture.is_some());
+        product.note_picture(source, picture.is_some(), now_ms);
         row::save(&mut write, site, &product).await?;
         write.commit().await
     }

@@ -216,7 +216,7 @@ fn describe(site: &Site, preview: &Preview, is_configured: bool) -> String {
     }
     let count = preview.links.len();
     if count > 0 {
-        let when = if preview.sitemap.is_some() { "If that leads to none, it" } else { "A run" };
+        let when = if preview.sitemap.is_some() { "After that, it" } else { "A run" };
         let _ = writeln!(text, "{when} would follow {count} {}:", if count == 1 { "link" } else { "links" });
         text.extend(preview.links.iter().take(LINKS_MAX).map(|link| format!("  {link}\n")));
         if count > LINKS_MAX {

@@ -19,6 +19,9 @@ pub(crate) struct PageContent {
     pub(crate) variants: Option<Vec<Url>>,
     /// Links to the next page.
     pub(crate) next: Vec<Url>,
+    /// Whether a button such as "Load more" continues the page, and no link does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_load_more: bool,
     /// Whether `links` has all links that may lead to products.
     pub(crate) explored: bool,
     /// Target of a `meta` element that redirects. The page has no other content then.
@@ -50,6 +53,13 @@ impl PageContent {
     /// Returns whether the page has items of its own.
     pub(crate) fn has_items(&self) -> bool {
         self.items.iter().any(|found| found.placement != Placement::Mentioned)
+    }
+
+    /// Sets the time of the items, in milliseconds since the Unix epoch.
+    pub(crate) fn set_time(&mut self, at_ms: i64) {
+        for found in &mut self.items {
+            found.item.scraped_at_ms = at_ms;
+        }
     }
 }
 

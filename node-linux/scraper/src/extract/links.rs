@@ -7,13 +7,14 @@ use serde_json::Value;
 use url::Url;
 
 use super::{
-    Request,
+    Request, currency_links,
     document::{Document, Part},
+    paging,
 };
 use crate::{
     extract::content::{PageContent, Placement},
     hash::PageId,
-    urls::{is_same_site, too_long, with_origin},
+    urls::{is_same_site, normalize, too_long, with_origin},
 };
 
 /// Most bytes of links from one page. With a long `base`, links are far longer than in the page.
@@ -51,31 +52,36 @@ const PRIVATE_SEGMENTS: &[&str] = &[
     "wishlist",
 ];
 
-/// Prefixes of parameters that act, change the currency, or show a list in another order.
+/// Prefixes of parameters that act, or show a list in another order.
 const SKIPPED_PARAMETERS: &[&str] =
-    &["action", "add", "currency", "dir", "filter", "logout", "order", "remove", "replytocom", "share", "sort"];
+    &["action", "add", "dir", "filter", "logout", "order", "remove", "replytocom", "share", "sort"];
 
 /// Segments of paths below which shops commonly keep their products.
 const PRODUCT_SEGMENTS: &[&str] =
     &["artikel", "dp", "item", "p", "prodotto", "product", "producto", "products", "produit", "produkt", "produto"];
 
-/// Adds the links of a page to its content.
-pub(super) fn collect(request: &Request<'_>, document: &Document, content: &mut PageContent) {
+/// Adds the links of a page to its content. The header `Link` may name a `next_link`.
+pub(super) fn collect(request: &Request<'_>, document: &Document, next_link: Option<&str>, content: &mut PageContent) {
     let plan = request.plan;
+    let is_product = content.has_items();
+    let explores = plan.explores() && (request.explore || !is_product);
+    let next_by_header = next_link.and_then(|link| normalize(request.url, link));
     let mut bytes_left = LINKS_SIZE_MAX;
     content.has_long_link =
-        (plan.follow.is_some() || plan.next.is_some() || request.explore) && has_long_link(request, document);
+        (plan.follow.is_some() || plan.next.is_some() || explores) && has_long_link(request, document);
     if let Some(next) = &plan.next {
         let targets = document.select(next, None).filter_map(target).filter_map(|link| document.link(link));
         content.next = distinct(targets, &mut bytes_left);
+    } else if plan.item.is_some() {
+        content.next.extend(next_by_header.clone());
     }
 
-    let anchors = document.html.iter().flat_map(|html| html.root_element().descendent_elements()).filter(is_anchor);
+    let anchors = elements(document).filter(is_anchor);
     let url_of = |anchor: ElementRef<'_>| document.link(anchor.attr("href")?);
     if let Some(follow) = &plan.follow {
         let in_json = document.json.iter().flat_map(urls_in).filter_map(|link| document.link(link));
         // A pattern with a host also means that host with `www.` or the other scheme.
-        let wanted = anchors.filter_map(url_of).chain(in_json).filter_map(|url| {
+        let wanted = anchors.filter_map(url_of).chain(in_json).chain(next_by_header).filter_map(|url| {
             if follow.matches(&url) {
                 return Some(url);
             }
@@ -87,17 +93,21 @@ pub(super) fn collect(request: &Request<'_>, document: &Document, content: &mut 
     } else if plan.explores() {
         let mentioned = content.items.iter().filter(|found| found.placement == Placement::Mentioned);
         let mentioned = mentioned.filter_map(|found| Url::parse(&found.item.url).ok());
-        let anchors = anchors.filter(|anchor| !anchor.attr("rel").is_some_and(|rel| rel.contains("nofollow")));
-        let others = request.explore.then(|| anchors.filter_map(url_of)).into_iter().flatten();
-        let others = others.filter(|url| is_same_site(url, request.url) && may_lead_to_products(url));
+        let others = explores.then(|| anchors.filter_map(|anchor| explored_link(request, document, anchor)));
         // The menus of a product page are those of the lists. Only its links to other products are new.
-        let is_product = content.has_items();
-        let others =
-            others.filter(|url| !is_product || looks_like_a_product(url) || folder(url) == folder(request.url));
-        content.links = distinct(mentioned.chain(others), &mut bytes_left);
+        let is_new = |url: &Url| !is_product || looks_like_a_product(url) || folder(url) == folder(request.url);
+        content.links = distinct(mentioned.chain(others.into_iter().flatten().filter(is_new)), &mut bytes_left);
+
+        if !is_product {
+            let stated = elements(document).filter(|element| paging::says_next(*element)).filter_map(url_of);
+            let stated = stated.chain(next_by_header).filter(|url| is_within_catalogue(request, url));
+            let numbered = content.links.iter().filter(|url| paging::is_next_page(url, request.url)).cloned();
+            content.next = distinct(stated.chain(numbered), &mut bytes_left);
+            content.has_load_more = content.next.is_empty() && elements(document).any(paging::is_load_more);
+        }
     }
 
-    content.explored = request.explore;
+    content.explored = explores;
     content.cut |= bytes_left == 0;
     for (setting, links) in [("next", &content.next), ("follow", &content.links)] {
         if !links.is_empty() {
@@ -120,11 +130,42 @@ pub(super) fn refresh(request: &Request<'_>, document: &Document, has_values: bo
 
 /// Returns whether a URL is like that of a product. Such pages are visited first.
 pub(crate) fn looks_like_a_product(url: &Url) -> bool {
-    url.path()
-        .rsplit('/')
-        .filter(|segment| !segment.is_empty())
-        .skip(1)
-        .any(|folder| PRODUCT_SEGMENTS.contains(&folder))
+    product_segment_at(url).is_some()
+}
+
+/// Returns the part of a path that tells a product from others. That leaves out the collection of
+/// `/collections/sale/products/lamp`, and the language of `/de/product/lamp`.
+pub(crate) fn product_path(url: &Url) -> &str {
+    url.path().trim_end_matches('/').get(product_segment_at(url).unwrap_or(0)..).unwrap_or_default()
+}
+
+/// Returns the position of the last folder in a path that is among the [`PRODUCT_SEGMENTS`].
+fn product_segment_at(url: &Url) -> Option<usize> {
+    let mut folders = folder(url);
+    loop {
+        let (rest, last) = folders.rsplit_once('/')?;
+        if PRODUCT_SEGMENTS.contains(&last) {
+            return Some(rest.len());
+        }
+        folders = rest;
+    }
+}
+
+/// Returns the target of a link, if the search for products follows it.
+fn explored_link(request: &Request<'_>, document: &Document, anchor: ElementRef<'_>) -> Option<Url> {
+    if anchor.attr("rel").is_some_and(|rel| rel.contains("nofollow")) {
+        return None;
+    }
+    let url = document.link(anchor.attr("href")?).filter(|url| is_within_catalogue(request, url))?;
+    (!currency_links::is_label(&paging::label(anchor))).then_some(url)
+}
+
+fn is_within_catalogue(request: &Request<'_>, url: &Url) -> bool {
+    is_same_site(url, request.url) && may_lead_to_products(url) && !currency_links::is_switch(url, request.url)
+}
+
+fn elements(document: &Document) -> impl Iterator<Item = ElementRef<'_>> {
+    document.html.iter().flat_map(|html| html.root_element().descendent_elements())
 }
 
 /// Returns whether a link would be followed if it were shorter.
@@ -136,7 +177,7 @@ fn has_long_link(request: &Request<'_>, document: &Document) -> bool {
         None => plan.explores() && is_same_site(&url, request.url) && looks_like_a_product(&url),
     };
     let mut next = plan.next.iter().flat_map(|next| document.select(next, None)).filter_map(target).filter_map(long);
-    let anchors = document.html.iter().flat_map(|html| html.root_element().descendent_elements()).filter(is_anchor);
+    let anchors = elements(document).filter(is_anchor);
     let links = anchors.filter_map(|anchor| anchor.attr("href")).chain(document.json.iter().flat_map(urls_in));
     next.next().is_some() || links.filter_map(long).any(is_wanted)
 }

@@ -3,6 +3,7 @@
 mod body;
 mod connections;
 mod cookies;
+mod link_header;
 mod proxy;
 pub(crate) mod script_request;
 mod tls_failure;
@@ -19,18 +20,18 @@ use std::{
 use reqwest::{
     Client, RequestBuilder, Response, StatusCode,
     header::{
-        ACCEPT, ACCEPT_ENCODING, COOKIE, DATE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH, LOCATION,
-        RETRY_AFTER,
+        ACCEPT, ACCEPT_ENCODING, CONTENT_TYPE, COOKIE, DATE, HeaderMap, HeaderName, IF_MODIFIED_SINCE, IF_NONE_MATCH,
+        LOCATION, RETRY_AFTER,
     },
 };
 use symphony_config::{self as config, Site};
 use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;
 
+pub(crate) use self::cookies::Cookies;
 use self::{
     body::Ending,
     connections::{ClientSettings, Connections},
-    cookies::Cookies,
     proxy::Proxies,
 };
 use super::{
@@ -67,8 +68,8 @@ const BACKOFF_LONGEST: Duration = Duration::from_secs(30);
 /// Default time between requests to a public host whose pages are found automatically.
 const POLITE_DELAY: Duration = Duration::from_secs(1);
 
-/// Largest picture in a preview, in bytes.
-const PICTURE_SIZE_MAX: usize = 1 << 20;
+/// Largest picture, in bytes. As a `data:` URL, it must fit into a request to the leader.
+const PICTURE_SIZE_MAX: usize = 3 << 20;
 
 const ACCEPT_HTML: &str = "text/html,application/xhtml+xml;q=0.9,*/*;q=0.1";
 const ACCEPT_ANY: &str = "*/*";
@@ -83,7 +84,7 @@ pub(crate) enum Resource {
     Sitemap,
     /// A supplier's price list.
     List,
-    /// The picture of a product, for a preview.
+    /// The picture of a product.
     Picture,
 }
 
@@ -223,6 +224,11 @@ impl Fetcher {
         Self { retries: 0, ..self.clone() }
     }
 
+    /// Returns a fetcher that sends and keeps other cookies.
+    pub(crate) fn with_cookies(&self, cookies: Arc<Cookies>) -> Self {
+        Self { cookies, ..self.clone() }
+    }
+
     /// Makes the next run fetch each robots.txt again that this one has used.
     pub(crate) fn forget_robots(&self) {
         self.robots.forget();
@@ -297,7 +303,10 @@ impl Fetcher {
             return Ok(FetchOutcome::Redirect(Redirect { to, permanent, sets_cookie }));
         }
 
-        if !status.is_success() {
+        // WordPress sends whole sitemaps with the status 404.
+        let is_xml = || header(response.headers(), CONTENT_TYPE).is_some_and(|it| it.contains("/xml"));
+        let may_be_sitemap = resource == Resource::Sitemap && status == StatusCode::NOT_FOUND && is_xml();
+        if !status.is_success() && !may_be_sitemap {
             let mut failure = Failure::unless_final(&response).err();
             if resource == Resource::Page && is_challenge(url, response).await {
                 let reason = format!("{status}: {}", Obstacle::Block.explain());

@@ -1,9 +1,15 @@
 //! Visits the pages of a site, each at most once.
 
+mod coverage;
+mod deferred;
 mod explore;
 mod outcomes;
+mod sitemaps;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap, HashSet},
+    sync::Arc,
+};
 
 use symphony_config::Site;
 use symphony_model::run::{
@@ -14,7 +20,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use url::{Position, Url};
 
-use self::explore::Exploration;
+use self::{coverage::Coverage, explore::Exploration, sitemaps::Sitemaps};
 use super::{
     frontier::{Frontier, Target, Via},
     robots::gate::RobotsGate,
@@ -22,6 +28,7 @@ use super::{
 };
 use crate::{
     extract::content::Obstacle,
+    hash::PageId,
     memory::SMALL_ITEMS_MAX,
     plan::{Mode, SitePlan, UrlPattern},
     progress::{
@@ -30,6 +37,7 @@ use crate::{
         statistics::Statistics,
     },
     state::{
+        absence::Evidence,
         page_items::PageItems,
         routes::{RouteHistory, Routes},
     },
@@ -64,6 +72,8 @@ pub(crate) struct Crawl<'a> {
     shutdown: &'a CancellationToken,
     gate: RobotsGate,
     exploration: Exploration,
+    sitemaps: Sitemaps,
+    coverage: Coverage,
     visiting: JoinSet<Visit>,
     /// Visits so far, without those that follow a redirect.
     pages_started: usize,
@@ -77,8 +87,9 @@ pub(crate) struct Crawl<'a> {
     uses_cache: bool,
     start_failure: Option<String>,
     pub(crate) unread_pages: Vec<UnreadPage>,
-    /// Whether the page of a product in `start` is missing. The run is then reported as incomplete.
-    pub(crate) lacks_named_product: bool,
+    /// Whether there is reason to think that it sees only a part of the site, although no page may have failed. The run is
+    /// then reported as incomplete.
+    pub(crate) is_partial: bool,
     /// Why the first page that has failed could not be fetched.
     first_error: Option<Failure>,
     /// Whether a start page has answered with something else than HTML.
@@ -107,6 +118,8 @@ impl<'a> Crawl<'a> {
             shutdown,
             gate: RobotsGate::default(),
             exploration: Exploration::default(),
+            sitemaps: Sitemaps::default(),
+            coverage: Coverage::default(),
             visiting: JoinSet::new(),
             pages_started: 0,
             pages_wanted: usize::MAX,
@@ -116,7 +129,7 @@ impl<'a> Crawl<'a> {
             uses_cache: true,
             start_failure: None,
             unread_pages: Vec::new(),
-            lacks_named_product: false,
+            is_partial: false,
             first_error: None,
             starts_at_file: false,
             matched: BTreeSet::new(),
@@ -133,8 +146,27 @@ impl<'a> Crawl<'a> {
             Self::new(Arc::clone(&self.context), self.history, self.limits, self.meter, self.shutdown);
         second_pass.uses_cache = false;
         second_pass.frontier.skipped = skipped;
-        second_pass.exploration.has_products = self.exploration.has_products;
         second_pass
+    }
+
+    /// Returns a second crawl that visits only the start pages, for their cookies, and these `pages` of known products.
+    pub(crate) fn recheck(&self, pages: &HashSet<PageId>) -> Self {
+        let mut recheck = self.second_pass(Routes::new());
+        recheck.exploration.is_recheck = true;
+        let products = self.history.known.pages.iter().filter(|(page_id, _)| pages.contains(page_id));
+        recheck.frontier.remember(products, HashMap::new(), self.limits.pages_max);
+        recheck
+    }
+
+    /// Returns what the crawl shows about the items that it has not seen.
+    pub(crate) fn evidence(&self) -> Evidence<'_> {
+        Evidence {
+            plan: &self.context.plan,
+            history: self.history,
+            routes: &self.frontier.routes,
+            is_complete: self.statistics.complete,
+            has_cut: !self.statistics.limits_reached.is_empty(),
+        }
     }
 
     /// Ends the crawl after this many pages, which is no finding.
@@ -172,8 +204,8 @@ impl<'a> Crawl<'a> {
 
     /// Returns why no page could be read, if that is so.
     pub(crate) fn failure(&self) -> Option<String> {
-        let nothing = self.statistics.pages_fetched + self.statistics.pages_unchanged == 0;
-        nothing.then(|| self.start_failure.clone().unwrap_or_else(|| "no start page leads to a page".to_owned()))
+        self.has_read_nothing()
+            .then(|| self.start_failure.clone().unwrap_or_else(|| "no start page leads to a page".to_owned()))
     }
 
     /// Returns why the crawl has found no item at the address of a tracked product.
@@ -245,11 +277,14 @@ impl<'a> Crawl<'a> {
     async fn step(&mut self) -> Option<Result<Visit, JoinError>> {
         self.reserve_memory().await;
         while self.visiting.len() < self.limits.concurrency.clamp(1, CONCURRENCY_MAX) && !self.is_cut {
+            if self.reserve_for_known_products().is_break() {
+                break;
+            }
             let target = self.frontier.waiting().next().cloned();
             if self.pages_started >= self.pages_wanted && target.as_ref().is_none_or(|target| target.hops == 0) {
                 break;
             }
-            let Some(target) = target else {
+            let Some(mut target) = target else {
                 if self.explore_further().await {
                     continue;
                 }
@@ -262,12 +297,19 @@ impl<'a> Crawl<'a> {
                 self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, &reason));
                 self.miss(&target, &reason);
             } else if target.hops == 0 && self.pages_started >= self.limits.pages_max {
+                // The running visits may still redirect.
+                if !self.visiting.is_empty() {
+                    break;
+                }
                 self.cut("pages_max", self.pages_limit());
             } else {
                 self.frontier.pop();
                 self.pages_started += usize::from(target.hops == 0);
                 let page_url = self.frontier.page_url(&self.context.plan, &target.url);
                 let explore = self.explores(&target);
+                if target.cookies.is_none() && self.isolates_cookies(&target) {
+                    target.cookies = Some(Arc::new(self.context.fetcher.cookies.fork()));
+                }
                 let job = VisitRequest { target, page_url, explore, uses_cache: self.uses_cache };
                 self.visiting.spawn(visit(Arc::clone(&self.context), job));
             }
@@ -285,6 +327,10 @@ impl<'a> Crawl<'a> {
         if self.items_taken.max(self.items_size / 1024).max(self.frontier.routes.len() / 2) > SMALL_ITEMS_MAX {
             self.context.budget.enlarge().await;
         }
+    }
+
+    fn has_read_nothing(&self) -> bool {
+        self.statistics.pages_fetched + self.statistics.pages_unchanged == 0
     }
 
     fn plan(&self) -> Arc<SitePlan> {
@@ -319,8 +365,15 @@ impl<'a> Crawl<'a> {
                 self.statistics.complete = false;
                 self.warn_of_start(target, reason);
             }
-            Via::Next => self.findings.warn(format!("the next page of a list cannot be read: {reason}"), &target.url),
-            Via::Link | Via::Sitemap(_) => {}
+            Via::Next => {
+                let sentence = format!("the next page of a list cannot be read: {reason}");
+                if self.context.plan.next.is_some() {
+                    self.findings.warn(sentence, &target.url);
+                } else {
+                    self.doubt_coverage(&sentence, &target.url);
+                }
+            }
+            Via::Link | Via::Variant | Via::Known | Via::Sitemap(_) => {}
         }
     }
 

@@ -1,15 +1,26 @@
 //! The pages that a crawl knows, and the order in which it visits them.
 
-use std::{borrow::Cow, collections::VecDeque};
+mod revisits;
+
+use std::{
+    borrow::Cow,
+    collections::{HashMap, VecDeque},
+    sync::Arc,
+};
 
 use symphony_model::page_url::without_tracking;
 use url::Url;
 
+use self::revisits::{Revisit, Revisits};
+use super::client::Cookies;
 use crate::{
     extract::looks_like_a_product,
     hash::PageId,
     plan::SitePlan,
-    state::routes::{PageStatus, Route, Routes},
+    state::{
+        known_pages::KnownPage,
+        routes::{PageStatus, Route, Routes},
+    },
     urls::{is_same_site, with_origin},
 };
 
@@ -33,6 +44,15 @@ pub(crate) struct Target {
     pub(crate) hops: u8,
     /// Whether one of these redirects has changed a cookie.
     pub(crate) has_new_cookie: bool,
+    /// The cookies of this visit and its redirects, if they must not change those of the run.
+    pub(crate) cookies: Option<Arc<Cookies>>,
+}
+
+impl Target {
+    pub(crate) fn new(url: Url, via: Via) -> Self {
+        let page_id = PageId::from_url(&without_tracking(&url));
+        Self { url, page_id, via, hops: 0, has_new_cookie: false, cookies: None }
+    }
 }
 
 /// How the crawl came to a page, or to the redirect that leads there.
@@ -41,6 +61,10 @@ pub(crate) enum Via {
     Start,
     Link,
     Next,
+    /// A product page names it as that of a variant.
+    Variant,
+    /// It has shown a product in an earlier run, and nothing has led there in this one.
+    Known,
     /// A sitemap lists it, perhaps with the time of its last change in milliseconds since the Unix epoch.
     Sitemap(Option<i64>),
 }
@@ -69,6 +93,8 @@ pub(crate) struct Frontier {
     /// Targets of redirects, and pages that look like products. They come first, so that a short run finds some.
     products: VecDeque<Target>,
     others: VecDeque<Target>,
+    /// None unless the crawl looks for products by itself.
+    revisits: Option<Revisits>,
 }
 
 impl Frontier {
@@ -82,6 +108,7 @@ impl Frontier {
             known_length: 0,
             products: VecDeque::new(),
             others: VecDeque::new(),
+            revisits: None,
         };
         for url in &plan.start {
             frontier.add_origin(url);
@@ -90,26 +117,100 @@ impl Frontier {
         frontier
     }
 
-    /// Returns the number of waiting pages.
-    pub(crate) fn len(&self) -> usize {
-        self.products.len() + self.others.len()
+    /// Adds the pages of known products, and lets all pages of earlier `visits` wait for the new ones. Returns false if
+    /// a run of `pages_max` pages cannot visit all these products.
+    pub(crate) fn remember<'a>(
+        &mut self,
+        products: impl Iterator<Item = (&'a PageId, &'a KnownPage)> + Clone,
+        mut visits: HashMap<PageId, i64>,
+        pages_max: usize,
+    ) -> bool {
+        for (page_id, page) in products.clone() {
+            visits.entry(*page_id).or_insert(page.seen_at_ms);
+        }
+        let revisits = self.revisits.insert(Revisits::new(visits, pages_max));
+
+        let mut has_room = true;
+        for (_, page) in products.filter(|(page_id, _)| !self.routes.contains_key(page_id)) {
+            if let Ok(url) = page.url.parse() {
+                has_room &= revisits.push(Revisit { target: Target::new(url, Via::Known), parent: page.start });
+            }
+        }
+        has_room
     }
 
-    /// Returns the waiting pages in their order.
+    /// Returns the number of waiting pages.
+    pub(crate) fn len(&self) -> usize {
+        self.products.len() + self.others.len() + self.revisits.as_ref().map_or(0, Revisits::len)
+    }
+
+    /// Returns the number of known products that wait for their turn.
+    pub(crate) fn known_products(&self) -> usize {
+        self.revisits.as_ref().map_or(0, Revisits::products)
+    }
+
+    /// Returns the pages whose turn has come, in their order.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = &Target> {
         self.products.iter().chain(&self.others)
     }
 
+    /// Returns the waiting pages that only a link has led to, and that have no known product.
+    pub(crate) fn waiting_links(&self) -> impl Iterator<Item = &Url> {
+        let all = self.revisits.iter().flat_map(Revisits::others).chain(self.waiting());
+        all.filter(|target| matches!(target.via, Via::Link | Via::Next | Via::Variant)).map(|target| &target.url)
+    }
+
     pub(crate) fn pop(&mut self) -> Option<Target> {
-        self.products.pop_front().or_else(|| self.others.pop_front())
+        let target = self.products.pop_front().or_else(|| self.others.pop_front())?;
+        if let Some(revisits) = &mut self.revisits {
+            revisits.note_visit(target.page_id);
+        }
+        Some(target)
+    }
+
+    /// Gives the next turn to the longest unseen page of earlier runs. Returns false if none waits.
+    pub(crate) fn revisit(&mut self) -> bool {
+        self.revisits.as_mut().and_then(Revisits::pop).map(|revisit| self.put_first(revisit)).is_some()
+    }
+
+    /// Gives the next turn to the longest unseen product.
+    pub(crate) fn revisit_product(&mut self) {
+        if let Some(revisit) = self.revisits.as_mut().and_then(Revisits::pop_product) {
+            self.put_first(revisit);
+        }
+    }
+
+    /// Returns the latest visit of each page, in this run or an earlier one.
+    pub(crate) fn take_visits(&mut self) -> HashMap<PageId, i64> {
+        self.revisits.as_mut().map(Revisits::take_visits).unwrap_or_default()
     }
 
     /// Adds the target of a link. One to `www.` or to the other scheme is visited on the site's own origin.
     pub(crate) fn link(&mut self, plan: &SitePlan, url: &Url, via: Via, parent: Option<PageId>) -> Admission {
         let Some(url) = self.on_own_origin(plan, url) else { return Admission::Foreign };
         let page_id = PageId::from_url(&without_tracking(&url));
-        let target = || Target { url: url.into_owned(), page_id, via, hops: 0, has_new_cookie: false };
-        self.recognize(page_id, via).unwrap_or_else(|| self.admit(target(), parent))
+        if self.recognize(page_id, via, parent) {
+            return Admission::Known(page_id);
+        }
+
+        let target = Target::new(url.into_owned(), via);
+        match self.revisits.as_mut().filter(|revisits| revisits.was_visited(page_id)).zip(parent) {
+            Some((revisits, parent)) => {
+                let has_room = revisits.push(Revisit { target, parent });
+                if has_room { Admission::New } else { Admission::Full }
+            }
+            None => self.admit(target, parent),
+        }
+    }
+
+    /// Notes a way to a page, if the crawl knows that page. Returns whether it does.
+    pub(crate) fn recognize(&mut self, page_id: PageId, via: Via, parent: Option<PageId>) -> bool {
+        let Some(route) = self.routes.get_mut(&page_id) else {
+            return self.revisits.as_mut().is_some_and(|revisits| revisits.link(page_id, via, parent));
+        };
+        route.is_next |= via == Via::Next;
+        route.is_linked |= via != Via::Known && parent != Some(page_id);
+        true
     }
 
     /// Follows a redirect. Also returns the id of its target.
@@ -130,7 +231,14 @@ impl Frontier {
         }
 
         let has_new_cookie = from.has_new_cookie || sets_cookie;
-        let target = Target { url: to, page_id, via: from.via, hops: from.hops + 1, has_new_cookie };
+        let target = Target {
+            url: to,
+            page_id,
+            via: from.via,
+            hops: from.hops + 1,
+            has_new_cookie,
+            cookies: from.cookies.clone(),
+        };
         // A page that has redirected is asked again with a new cookie, or under another form of its URL.
         let has_redirected = page_id == from.page_id
             || self.routes.get(&page_id).is_some_and(|route| matches!(route.status, PageStatus::Moved { .. }));
@@ -139,7 +247,16 @@ impl Frontier {
             self.products.push_front(target);
             return (Admission::New, page_id);
         }
-        (self.recognize(page_id, target.via).unwrap_or_else(|| self.admit(target, Some(from.page_id))), page_id)
+
+        if let Some(waiting) = self.revisits.as_mut().and_then(|revisits| revisits.take(page_id)) {
+            let via = if from.via == Via::Known { waiting.target.via } else { from.via };
+            self.put_first(Revisit { target: Target { via, ..target }, parent: from.page_id });
+            return (Admission::New, page_id);
+        }
+        if self.recognize(page_id, target.via, Some(from.page_id)) {
+            return (Admission::Known(page_id), page_id);
+        }
+        (self.admit(target, Some(from.page_id)), page_id)
     }
 
     /// Returns the URL that identifies a page.
@@ -150,11 +267,7 @@ impl Frontier {
     /// Adds a page without queueing it, such as a sitemap. Returns false if it is known.
     pub(crate) fn note(&mut self, page_id: PageId, parent: PageId) -> bool {
         let is_new = !self.routes.contains_key(&page_id);
-        self.routes.entry(page_id).or_insert(Route {
-            parent: Some(parent),
-            is_next: false,
-            status: PageStatus::Unread,
-        });
+        self.routes.entry(page_id).or_insert(route(Via::Link, Some(parent)));
         is_new
     }
 
@@ -165,20 +278,19 @@ impl Frontier {
         }
     }
 
-    /// Returns the known pages, and the skipped ones.
-    pub(crate) fn into_routes(mut self) -> Routes {
-        self.skipped.extend(self.routes);
-        self.skipped
+    /// Adds the skipped pages to the known ones, at the end of a crawl.
+    pub(crate) fn add_skipped(&mut self) {
+        for (page_id, route) in self.skipped.drain() {
+            self.routes.entry(page_id).or_insert(route);
+        }
     }
 
-    /// Returns the admission of a page that is known.
-    fn recognize(&mut self, page_id: PageId, via: Via) -> Option<Admission> {
-        self.routes.get_mut(&page_id)?.is_next |= via == Via::Next;
-        Some(Admission::Known(page_id))
+    fn put_first(&mut self, Revisit { target, parent }: Revisit) {
+        self.routes.insert(target.page_id, route(target.via, Some(parent)));
+        self.products.push_front(target);
     }
 
     fn admit(&mut self, target: Target, parent: Option<PageId>) -> Admission {
-        let is_next = target.via == Via::Next;
         let length = target.url.as_str().len();
         let length_max = self.known_max.saturating_mul(KNOWN_LENGTH_MEAN_MAX);
         let is_full = self.routes.len() >= self.known_max || self.known_length + length > length_max;
@@ -191,7 +303,8 @@ impl Frontier {
         }
         self.known_length += length;
         let skipped = self.skipped.get(&target.page_id).map(|route| route.status);
-        self.routes.insert(target.page_id, Route { parent, is_next, status: skipped.unwrap_or(PageStatus::Unread) });
+        let status = skipped.unwrap_or(PageStatus::Unread);
+        self.routes.insert(target.page_id, Route { status, ..route(target.via, parent) });
         match (target.hops, is_product) {
             _ if skipped.is_some() => {}
             (0, true) => self.products.push_back(target),
@@ -215,6 +328,10 @@ impl Frontier {
         }
         self.home.iter().rfind(|home| is_same_site(home, url)).map(|home| Cow::Owned(with_origin(home, url)))
     }
+}
+
+fn route(via: Via, parent: Option<PageId>) -> Route {
+    Route { parent, is_next: via == Via::Next, is_linked: via != Via::Known, status: PageStatus::Unread }
 }
 
 fn is_same_origin(one: &Url, other: &Url) -> bool {

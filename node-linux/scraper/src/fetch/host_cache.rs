@@ -1,14 +1,15 @@
 //! Keeps the connections to hosts, and their robots.txt, from one run to the next. It is lost when the scraper stops.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{HashMap, HashSet, VecDeque},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use reqwest::Client;
+use url::Url;
 
 use super::robots::rules::Rules;
-use crate::hash::Hash128;
+use crate::{hash::Hash128, urls::bare_host};
 
 /// Most hosts whose connections stay open. Each client has its own copy of the certificate authorities.
 const CLIENTS_MAX: usize = 40;
@@ -27,6 +28,8 @@ pub(crate) struct HostCache {
     /// The one that was used last comes first.
     clients: Mutex<VecDeque<(Hash128, Clients)>>,
     robots: Mutex<Robots>,
+    /// The shops that have kept their validators when a page has changed, by host and port alone.
+    stale_shops: Mutex<HashSet<(String, Option<u16>)>>,
 }
 
 /// HTTP clients, which hold their idle connections.
@@ -52,6 +55,15 @@ struct RobotsEntry {
 }
 
 impl HostCache {
+    /// Returns whether a run of any site has found the validators of a URL's shop stale.
+    pub(crate) fn has_stale_validators(&self, url: &Url) -> bool {
+        lock(&self.stale_shops).contains(&(bare_host(url).to_owned(), url.port()))
+    }
+
+    pub(crate) fn note_stale_validators(&self, url: &Url) {
+        lock(&self.stale_shops).insert((bare_host(url).to_owned(), url.port()));
+    }
+
     /// Returns the clients that an earlier run has left.
     pub(super) fn clients(&self, key: Hash128) -> Option<Clients> {
         lock(&self.clients).iter().find(|(other, _)| *other == key).map(|(_, clients)| clients.clone())

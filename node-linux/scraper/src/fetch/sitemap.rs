@@ -39,6 +39,10 @@ pub(crate) struct Sitemap {
     pub(crate) sitemaps: Vec<Box<str>>,
     /// Why entries may be missing.
     pub(crate) damage: Option<String>,
+    /// Whether the document is a sitemap at all.
+    pub(crate) is_recognised: bool,
+    /// Whether it came with the status 404.
+    pub(crate) has_error_status: bool,
     /// Bytes of the URLs.
     pub(crate) addresses_size: usize,
     /// Bytes of the file, after decompression.
@@ -48,10 +52,11 @@ pub(crate) struct Sitemap {
 impl Sitemap {
     /// Reads the sitemap at `url`, as a stream. Any other document gives no entries.
     pub(crate) fn parse(url: &Url, page: &FetchedPage) -> Self {
-        let mut sitemap = Self::default();
+        let mut sitemap = Self { has_error_status: page.has_error_status, ..Self::default() };
         if let Err(error) = sitemap.read(url, page) {
             sitemap.damage = Some(error.to_string());
         }
+        sitemap.is_recognised |= sitemap.len() > 0;
         if page.cut || sitemap.file_size > SIZE_MAX as u64 {
             sitemap.damage = Some(format!("it exceeds {SIZE_MAX} bytes"));
         }
@@ -102,7 +107,6 @@ impl Sitemap {
         let mut reader = Reader::from_reader(xml);
         reader.config_mut().allow_dangling_amp = true;
         let mut depth = 0_usize;
-        let mut is_sitemap = false;
         let mut buffer = Vec::new();
         let mut text = String::new();
         let mut location = None;
@@ -112,14 +116,14 @@ impl Sitemap {
             let event = match reader.read_event_into(&mut buffer) {
                 Ok(event) => event,
                 Err(quick_xml::Error::Io(error)) => return Err(io::Error::other(error)),
-                Err(_) if !is_sitemap => return Ok(()),
+                Err(_) if !self.is_recognised => return Ok(()),
                 // The error may quote a name of any length.
                 Err(error) => return Err(io::Error::other(format!("it is not valid XML: {:.200}", error.to_string()))),
             };
             match event {
                 Event::Start(tag) => {
-                    is_sitemap |= matches!(tag.local_name().as_ref(), "urlset" | "sitemapindex");
-                    if !is_sitemap {
+                    self.is_recognised |= matches!(tag.local_name().as_ref(), "urlset" | "sitemapindex");
+                    if !self.is_recognised {
                         return Ok(());
                     }
                     depth += 1;

@@ -3,10 +3,7 @@
 use std::{
     collections::BTreeSet,
     ops::ControlFlow::{self, Break, Continue},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::Arc,
 };
 
 use serde_json::json;
@@ -17,6 +14,7 @@ use url::Url;
 use super::{
     browser::{Browser, RenderError, Rendered, TabPermit},
     client::{FetchOutcome, Fetcher, Redirect, Resource},
+    freshness::{Freshness, modified_at_ms},
     frontier::{Target, Via},
     price_drops::PriceDrops,
     rate_limit::Paused,
@@ -27,7 +25,6 @@ use crate::{
         content::{Obstacle, PageContent},
         extract,
     },
-    hash::ValuesHash,
     memory::{self, MemoryBudget, PAGE_SIZE_MAX},
     page::{FetchedPage, Validators},
     plan::SitePlan,
@@ -36,11 +33,6 @@ use crate::{
         page_cache::{CachedPage, PageCache, PageDigest},
     },
 };
-
-/// Shortest and longest time for which an unchanged `lastmod` replaces a request, in minutes. Each page has a time of
-/// its own in between, so that some pages soon show whether the sitemap can be trusted.
-const TRUST_MINUTES_MIN: u32 = 10;
-const TRUST_MINUTES_MAX: u32 = 24 * 60;
 
 /// Shared by all visits of a run.
 pub(crate) struct VisitContext {
@@ -55,8 +47,7 @@ pub(crate) struct VisitContext {
     pub(crate) price_drops: Option<PriceDrops>,
     /// None unless the site needs it.
     pub(crate) browser: Option<Browser>,
-    /// Whether a page has changed although the sitemap said that it had not.
-    pub(crate) sitemap_is_stale: AtomicBool,
+    pub(crate) freshness: Freshness,
     pub(crate) budget: Arc<MemoryBudget>,
 }
 
@@ -66,7 +57,7 @@ pub(crate) struct VisitRequest {
     pub(crate) target: Target,
     /// The URL that identifies the page.
     pub(crate) page_url: Url,
-    /// Whether all links are wanted that may lead to products.
+    /// Whether the search for products also wants the links of a product page.
     pub(crate) explore: bool,
     /// Whether a cached page may replace the response.
     pub(crate) uses_cache: bool,
@@ -104,7 +95,9 @@ type VisitStep = ControlFlow<VisitOutcome, PageContent>;
 enum Known {
     Nothing,
     Cached(CachedPage),
-    /// A cached page that must not replace the response. It only shows whether the sitemap tells the truth.
+    /// A cached page that is due for a request without validators.
+    Expired(CachedPage),
+    /// A cached page that must not replace the response. It only shows whether the shop tells the truth.
     Doubted(CachedPage),
     /// A response of this visit, in which a price has fallen by more than half.
     PriceDrop(PageContent),
@@ -122,7 +115,7 @@ struct Cost {
 pub(crate) async fn visit(context: Arc<VisitContext>, job: VisitRequest) -> Visit {
     let target = job.target.clone();
     let mut known = match load(&context, &job).await.unwrap_or(Known::Nothing) {
-        Known::Cached(page) if is_unchanged_by_sitemap(&target, &page) && is_trusted(&context, &target, &page) => {
+        Known::Cached(page) if context.freshness.spares_request(&target, &page) => {
             return Visit { target, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
         }
         other => other,
@@ -148,7 +141,9 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
         Some(browser) => Some(browser.reserve_tab().await),
         None => None,
     };
-    let reply = context.fetcher.get(&target.url, &validators, Resource::Page).await;
+    let with_own_cookies = target.cookies.clone().map(|cookies| context.fetcher.with_cookies(cookies));
+    let reply =
+        with_own_cookies.as_ref().unwrap_or(&context.fetcher).get(&target.url, &validators, Resource::Page).await;
     cost.retries += reply.retries;
     cost.bytes += reply.bytes;
     let requested_at_ms = reply.requested_at_ms;
@@ -157,7 +152,8 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
             unchanged(page.content, requested_at_ms)
         }
         (FetchOutcome::NotModified, Known::Cached(page)) => {
-            let page = CachedPage { modified_at_ms: modified_at_ms(&target), fetched_at_ms: requested_at_ms, ..page };
+            let confirmed_at_ms = Some(requested_at_ms);
+            let page = CachedPage { modified_at_ms: modified_at_ms(&target), confirmed_at_ms, ..page };
             let context = Arc::clone(context);
             return in_background(move || Break(unchanged(store(&context, &job.target, page), requested_at_ms))).await;
         }
@@ -197,8 +193,9 @@ async fn render(tab: TabPermit<'_>, url: &Url, page: FetchedPage) -> ControlFlow
     let Some(page) = page.unless_challenge(url).await else {
         return Break(VisitOutcome::Blocked(Obstacle::Block.explain().to_owned()));
     };
+    let next_link = page.next_link.clone();
     match tab.render(url, page).await {
-        Ok(rendered) => Continue(rendered),
+        Ok(rendered) => Continue(Rendered { page: FetchedPage { next_link, ..rendered.page }, ..rendered }),
         Err(RenderError::Leaves(to)) => {
             Break(VisitOutcome::Redirect(Redirect { to, permanent: false, sets_cookie: false }))
         }
@@ -207,14 +204,21 @@ async fn render(tab: TabPermit<'_>, url: &Url, page: FetchedPage) -> ControlFlow
 }
 
 async fn load(context: &Arc<VisitContext>, job: &VisitRequest) -> Option<Known> {
-    let &VisitRequest { target: Target { page_id, .. }, explore, uses_cache, .. } = job;
+    let page_id = job.target.page_id;
     let line = context.cache.as_ref()?.find(page_id)?;
+    let VisitRequest { target, explore, uses_cache, .. } = job.clone();
     let context = Arc::clone(context);
     let read = move || {
         let page: CachedPage = context.cache.as_ref()?.load(page_id, line)?;
         let has_links = page.content.explored || !explore;
-        let is_usable = uses_cache && has_links && context.cache_check.allows(page_id, &page.content);
-        Some(if is_usable { Known::Cached(page) } else { Known::Doubted(page) })
+        let is_named = target.via == Via::Start || context.plan.products_only;
+        Some(if !(uses_cache && has_links && context.cache_check.allows(page_id, &page.content)) {
+            Known::Doubted(page)
+        } else if context.freshness.has_expired(&target, &page, is_named) {
+            Known::Expired(page)
+        } else {
+            Known::Cached(page)
+        })
     };
     task::blocking(read).await.ok()?
 }
@@ -235,39 +239,50 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
         content.items.iter_mut().for_each(|found| doubt_price(&mut found.item));
     }
     content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || context.browser.is_none());
-    let values = |content: &PageContent| {
-        content.items.iter().map(|found| ValuesHash::from_item(&found.item)).collect::<Vec<_>>()
-    };
-    if let Known::Cached(before) | Known::Doubted(before) = &known
-        && is_unchanged_by_sitemap(target, before)
-        && values(&before.content) != values(&content)
-    {
-        context.sitemap_is_stale.store(true, Ordering::Relaxed);
+    match &known {
+        Known::Cached(before) => context.freshness.audit(target, before, &content, None),
+        Known::Expired(before) | Known::Doubted(before) => {
+            context.freshness.audit(target, before, &content, Some(&page.validators));
+        }
+        Known::Nothing | Known::PriceDrop(_) => {}
     }
 
-    // Without validators and a sitemap, the line of a page saves no request.
-    let is_uncached = matches!(known, Known::Nothing) && page.validators.is_empty() && modified_at_ms(target).is_none();
-    let may_keep_line = context.saves_writes && is_uncached;
-
-    match (&context.price_drops, known) {
-        (Some(price_drops), Known::Nothing | Known::Cached(_) | Known::Doubted(_)) if price_drops.any(&content) => {
-            return Continue(content);
-        }
-        (Some(price_drops), Known::PriceDrop(first)) if price_drops.withhold(&first, &mut content) => {
+    match (&context.price_drops, &known) {
+        (Some(price_drops), Known::PriceDrop(first)) if price_drops.withhold(first, &mut content) => {
             context.cache.iter().for_each(|cache| cache.forget(target.page_id));
             return Break(VisitOutcome::Fetched(content));
         }
+        (_, Known::PriceDrop(_)) => {}
+        (Some(price_drops), _) if price_drops.any(&content) => return Continue(content),
         _ => {}
     }
 
-    // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
-    let modified_at_ms = modified_at_ms(target).filter(|_| content.has_items());
-    let evidence = PageDigest::new(&page.body, &content, context.has_former_cache);
-    let page = CachedPage { validators: page.validators, modified_at_ms, fetched_at_ms: at_ms, content, evidence };
-    if may_keep_line && context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, &page)) {
+    let page = CachedPage {
+        validators: page.validators,
+        // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
+        modified_at_ms: modified_at_ms(target).filter(|_| content.has_items()),
+        fetched_at_ms: at_ms,
+        confirmed_at_ms: None,
+        wanted_at_ms: context.freshness.wanted_at_ms(),
+        evidence: PageDigest::new(&page.body, &content, context.has_former_cache),
+        content,
+    };
+    if context.saves_writes && is_cached_already(context, target, known, &page) {
         return Break(VisitOutcome::Fetched(page.content));
     }
     Break(VisitOutcome::Fetched(store(context, target, page)))
+}
+
+/// Returns whether a new line for a page would save no more requests than the one that the cache has.
+fn is_cached_already(context: &VisitContext, target: &Target, known: Known, page: &CachedPage) -> bool {
+    match known {
+        Known::Expired(before) => before.equals_later(page),
+        // Without validators and a sitemap, the line of a page saves no request.
+        Known::Nothing if page.validators.is_empty() && modified_at_ms(target).is_none() => {
+            context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, page))
+        }
+        Known::Nothing | Known::Cached(_) | Known::Doubted(_) | Known::PriceDrop(_) => false,
+    }
 }
 
 /// Notes that the price of an item may be wrong, unless it has a doubt already.
@@ -293,24 +308,6 @@ async fn in_background(work: impl FnOnce() -> VisitStep + Send + 'static) -> Vis
 }
 
 fn unchanged(mut content: PageContent, at_ms: i64) -> VisitOutcome {
-    for found in &mut content.items {
-        found.item.scraped_at_ms = at_ms;
-    }
+    content.set_time(at_ms);
     VisitOutcome::Unchanged(content)
-}
-
-fn modified_at_ms(target: &Target) -> Option<i64> {
-    if let Via::Sitemap(at_ms) = target.via { at_ms } else { None }
-}
-
-/// Returns whether the sitemap says that the page has not changed since it was fetched.
-fn is_unchanged_by_sitemap(target: &Target, page: &CachedPage) -> bool {
-    modified_at_ms(target).is_some_and(|at_ms| page.modified_at_ms == Some(at_ms) && at_ms <= page.fetched_at_ms)
-}
-
-fn is_trusted(context: &VisitContext, target: &Target, page: &CachedPage) -> bool {
-    let minutes = TRUST_MINUTES_MIN + target.page_id.jitter(TRUST_MINUTES_MAX - TRUST_MINUTES_MIN);
-    let age_max_ms = i64::from(minutes) * 60_000;
-    let age_ms = now_ms().saturating_sub(page.fetched_at_ms);
-    (0..age_max_ms).contains(&age_ms) && !context.sitemap_is_stale.load(Ordering::Relaxed)
 }

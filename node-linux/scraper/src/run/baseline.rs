@@ -27,6 +27,7 @@ use crate::{
     publish::run_messages::RunReporter,
     state::{
         handover::{Hint, Notes},
+        known_pages::is_address_of,
         ledger::{Ledger, Published},
         seen,
     },
@@ -34,8 +35,6 @@ use crate::{
 
 /// Longest wait for one response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Longest wait for the picture of a tracked product.
-const PICTURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Backoff between requests.
 const BACKOFF_FIRST: Duration = Duration::from_millis(10);
 const BACKOFF_LONGEST: Duration = Duration::from_millis(500);
@@ -84,8 +83,11 @@ impl Baseline<'_> {
             }
             // Other programs may store items of this site, with ids of their own.
             for (id, at_ms) in items.iter().filter_map(|(id, at_ms)| Some((id.parse().ok()?, *at_ms))) {
-                let agrees =
-                    |known: &Published| !known.gone && (known.scraped_at_ms == at_ms || known.refused.is_some());
+                let can_be_visited = |known: &Published| {
+                    !self.runner.plan.explores() || opened.addresses.get(&id).is_some_and(|it| is_address_of(it, known))
+                };
+                let is_stored = |known: &Published| known.scraped_at_ms == at_ms && can_be_visited(known);
+                let agrees = |known: &Published| !known.gone && (is_stored(known) || known.refused.is_some());
                 if offered.insert(id) && !opened.ledger.published.get(&id).is_some_and(agrees) {
                     differing.push(id.to_string());
                 }
@@ -132,7 +134,7 @@ impl Baseline<'_> {
     /// Fetches the picture of a tracked product for the leader.
     pub(super) async fn hand_over_picture(&self, source: String) {
         let fetcher = self.runner.fetcher.without_retries();
-        let picture = timeout(PICTURE_TIMEOUT, picture::fetch(&fetcher, &source)).await.ok().flatten();
+        let picture = picture::fetch(&fetcher, &source).await;
         let request = WorkRequest::KeepPicture { site: self.site(), source, picture };
         if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
             tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the picture");
@@ -195,7 +197,7 @@ impl Baseline<'_> {
         let Some(WorkAnswer::Notes(notes)) = self.ask(&WorkRequest::Notes { site: self.site() }).await else {
             return Ok(false);
         };
-        let Opened { ledger, history, upgrade, .. } = opened;
+        let Opened { ledger, history, upgrade, addresses, .. } = opened;
         let plan = &self.runner.plan;
         let Notes { items: mut hints, stored_routes, reader, .. } =
             notes.as_deref().and_then(Notes::parse).unwrap_or_default();
@@ -224,6 +226,7 @@ impl Baseline<'_> {
                         ledger.published.remove(alias);
                     }
                     ledger.insert(id, Published { sighting: Some(sighting), ..self.published(&item, now_ms) });
+                    addresses.extend(plan.explores().then(|| (id, item.url.as_str().into())));
                     adopted.push(item);
                 }
             }

@@ -1,6 +1,6 @@
 //! Begins a run: reads the state of its site, reports its start, and publishes the items that an earlier run has left.
 
-use std::io;
+use std::{io, sync::Arc};
 
 use symphony_model::work::Routine;
 use symphony_protocols::{task, unix_time::now_ms};
@@ -12,8 +12,8 @@ use crate::{
         run_messages::RunReporter,
     },
     state::{
-        journal::Journal, ledger::Ledger, pending_removals, reader_upgrade::ReaderUpgrade, routes::RouteHistory,
-        run_start, seen_time,
+        backlog::Backlog, journal::Journal, known_pages::Addresses, ledger::Ledger, pending_removals,
+        reader_upgrade::ReaderUpgrade, routes::RouteHistory, run_start, seen, seen_time,
     },
 };
 
@@ -33,6 +33,9 @@ pub(super) struct Opened {
     pub(super) ledger: Ledger,
     pub(super) upgrade: ReaderUpgrade,
     pub(super) history: RouteHistory,
+    /// These two are empty unless the crawl looks for products by itself.
+    pub(super) addresses: Addresses,
+    pub(super) backlog: Backlog,
     /// That of the job, if this state allows it.
     pub(super) routine: Option<Routine>,
 }
@@ -81,7 +84,7 @@ impl SiteRunner {
     /// Reads the state of the site, and notes the start of a run.
     async fn open(&self) -> io::Result<(Opened, pending_removals::PendingRemovals)> {
         let folder = self.folder.clone();
-        let fingerprint = self.plan.fingerprint;
+        let plan = Arc::clone(&self.plan);
         let routine = self.job.routine.clone();
         let is_from_file = self.job.is_from_file;
         task::blocking(move || {
@@ -101,9 +104,11 @@ impl SiteRunner {
             };
             let routine = routine.filter(|_| routine_start_ms.is_some());
 
-            let upgrade = ReaderUpgrade::open(folder.join("pages"), fingerprint, &ledger)?;
+            let upgrade = ReaderUpgrade::open(folder.join("pages"), plan.fingerprint, &ledger)?;
             let history = RouteHistory::read(&folder)?;
-            Ok((Opened { journal, ledger, upgrade, history, routine }, removals))
+            let addresses = if plan.explores() { seen::addresses(&folder)? } else { Addresses::new() };
+            let backlog = if plan.explores() { Backlog::read(&folder, &plan)? } else { Backlog::default() };
+            Ok((Opened { journal, ledger, upgrade, history, addresses, backlog, routine }, removals))
         })
         .await?
     }

@@ -1,6 +1,6 @@
 //! Ends a run: marks the items that are gone, and writes the state and the report.
 
-use std::{io, sync::atomic::Ordering, time::Instant};
+use std::{io, time::Instant};
 
 use symphony_model::run::RunResult;
 use symphony_protocols::unix_time::now_ms;
@@ -16,11 +16,14 @@ use crate::{
     },
     publish::{report::Report, run_messages::RunEnd, upload::Outgoing},
     state::{
+        absence::Evidence,
+        backlog::Backlog,
         diff::RunDiff,
         gone::{self, Unseen},
         handover::Notes,
         journal,
         pending_removals::{self, PendingRemovals},
+        routes::Distrust,
         seen::ItemFile,
         seen_time,
     },
@@ -63,14 +66,14 @@ impl SiteRunner {
         let folder = &self.folder;
         let complete = statistics.complete && failure.is_none();
         let has_cut = !statistics.limits_reached.is_empty();
-        let unread =
-            if failure.is_none() { gone::unread(&diff, plan, &history, &routes, &absent, has_cut) } else { Vec::new() };
+        let evidence = Evidence { plan, history: &history, routes: &routes, is_complete: complete, has_cut };
+        let unread = if failure.is_none() { gone::unread(&diff, &evidence, &absent) } else { Vec::new() };
         let seen_at_ms = seen_time::rounded(&diff.ledger, |id| diff.seen.values(id).is_some(), now_ms());
-        let Unseen { unconfirmed: items_unconfirmed, gone } =
+        let Unseen { unconfirmed: items_unconfirmed, mut gone } =
             gone::mark(&mut diff, plan, &absent, complete, seen_at_ms);
 
         statistics = Statistics {
-            complete: complete && items_unconfirmed == 0 && !crawled.lacks_named_product,
+            complete: complete && items_unconfirmed == 0 && !crawled.is_partial,
             duration_ms: u64::try_from(started.monotonic.elapsed().as_millis()).unwrap_or(u64::MAX),
             items_gone: absent.gone.len() as u64,
             items_unconfirmed,
@@ -79,16 +82,22 @@ impl SiteRunner {
         statistics.log(&plan.name);
 
         let RunDiff { ledger, seen, upgrade, mut findings, .. } = diff;
-        let sitemap_is_stale = context.sitemap_is_stale.load(Ordering::Relaxed);
-        if sitemap_is_stale && !history.sitemap_is_stale {
-            let sentence =
-                "a page has changed although its `lastmod` has not: from now on, every run asks for every page";
-            findings.add(Severity::Warning, sentence);
-        }
+        let distrust = context.freshness.distrust();
+        self.report_distrust(history.distrust, distrust, &mut findings);
 
-        let stored_routes = history.write(folder, &routes, &ledger, sitemap_is_stale)?;
+        match crawled.backlog {
+            Some(backlog) => backlog.write(folder, plan)?,
+            None if plan.explores() && failure.is_none() => Backlog::remove(folder)?,
+            None => {}
+        }
+        let stored_routes = history.write(folder, &routes, &ledger, distrust)?;
         let has_new_journal = journal::compact(folder, &ledger)?;
         if let Some(mut removals) = removals {
+            if !complete && !gone.is_empty() {
+                // A result with gone items takes the place of all pending removals.
+                let is_gone = |id: &&Hash128| ledger.published.get(id).is_some_and(|published| published.gone);
+                gone.extend(removals.iter().flat_map(|(_, ids)| ids).filter(is_gone));
+            }
             removals
                 .extend((!absent.gone.is_empty()).then(|| (ledger.run_start_ms, absent.gone.into_iter().collect())));
             pending_removals::write(folder, &removals)?;
@@ -113,6 +122,23 @@ impl SiteRunner {
         }
         let end = RunEnd { result: RunResult { reports, unread, unread_pages, product, ..statistics.result() }, gone };
         Ok((Finished { findings, failure, end, skips_queue: false }, Notes::new(plan, &ledger, stored_routes, reader)))
+    }
+
+    /// Warns of what this run is the first to find stale, and tells the other sites of the shop.
+    fn report_distrust(&self, before: Distrust, now: Distrust, findings: &mut Findings) {
+        if now.sitemap && !before.sitemap {
+            let sentence =
+                "a page has changed although its `lastmod` has not: from now on, every run asks for every page";
+            findings.add(Severity::Warning, sentence);
+        }
+        if now.validators && !before.validators {
+            let sentence = "a page has changed although its `ETag` or `Last-Modified` has not: from now on, every page \
+                            is fetched in full";
+            findings.add(Severity::Warning, sentence);
+        }
+        if now.validators {
+            self.plan.start.iter().for_each(|url| self.shared.hosts.note_stale_validators(url));
+        }
     }
 
     fn report<'a>(&'a self, started: StartTime, statistics: &'a Statistics, item_file: &'a ItemFile) -> Report<'a> {

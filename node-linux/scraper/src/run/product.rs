@@ -70,10 +70,9 @@ impl<'a> ProductCheck<'a> {
         true
     }
 
-    /// Returns the URL of the picture, unless the leader has it. Shops vary its query.
-    pub(super) fn new_picture(self) -> Option<String> {
-        let known = self.expected.picture_source.as_deref().and_then(|url| url.split('?').next());
-        self.picture.filter(|url| url.split('?').next() != known)
+    /// Returns the URL of the picture, if the leader wants it.
+    pub(super) fn new_picture(self, now_ms: i64) -> Option<String> {
+        self.picture.filter(|url| self.expected.wants_picture(url, now_ms))
     }
 
     /// Returns the result after the crawl.

@@ -1,32 +1,41 @@
 //! Crawls a site, and publishes its new and changed items. If known items are missing, a second crawl checks them,
-//! because a list may shift while it is read.
+//! because a list may shift while it is read, and a page may be missing for a moment.
 
 use std::{
     io,
     ops::ControlFlow::{Break, Continue},
-    sync::{Arc, atomic::AtomicBool},
+    sync::Arc,
 };
 
 use symphony_model::run::{UnreadPage, product::ProductResult};
-use symphony_protocols::task;
+use symphony_protocols::{task, unix_time::now_ms};
 use tokio::sync::mpsc;
 
 use super::{SiteRunner, begin::Opened, product::ProductCheck};
 use crate::{
     ScrapeError,
-    fetch::{browser::Browser, crawl::Crawl, price_drops::PriceDrops, visit::VisitContext},
+    fetch::{
+        browser::Browser,
+        crawl::Crawl,
+        freshness::{Freshness, RunTimes},
+        price_drops::PriceDrops,
+        visit::VisitContext,
+    },
+    hash::Hash128,
     progress::{
         findings::{Findings, Severity},
         statistics::Statistics,
     },
     publish::items::{Publisher, QUEUE_MAX},
     state::{
+        backlog::Backlog,
         cache_check::CacheCheck,
         diff::{Differ, RunDiff},
         folder::Ids,
         gone::{self, Absent},
         identity::PageStates,
         journal::Journal,
+        known_pages::{Addresses, KnownPages},
         ledger::Ledger,
         reader_upgrade::ReaderUpgrade,
         routes::{RouteHistory, Routes},
@@ -47,7 +56,10 @@ pub(super) struct Crawled {
     /// Why the run says nothing about the site: no page could be read, or no known item was found.
     pub(super) failure: Option<ScrapeError>,
     pub(super) unread_pages: Vec<UnreadPage>,
-    pub(super) lacks_named_product: bool,
+    /// Whether the crawl has reason to think that it has seen only a part of the site.
+    pub(super) is_partial: bool,
+    /// None unless a limit has cut the crawl of a shop.
+    pub(super) backlog: Option<Backlog>,
     pub(super) product: Option<ProductResult>,
     /// The URL of a tracked product's picture that the leader lacks.
     pub(super) new_picture: Option<String>,
@@ -76,14 +88,17 @@ impl SiteRunner {
     pub(super) async fn crawl(
         &self,
         opened: Opened,
+        times: RunTimes,
         publisher: &Publisher<'_>,
         is_compared: bool,
     ) -> io::Result<Option<Crawled>> {
-        let Opened { mut journal, ledger, upgrade, history, .. } = opened;
-        let Prepared { differ, context, history } = self.prepare(ledger, upgrade, history, is_compared).await?;
+        let Opened { mut journal, ledger, upgrade, history, addresses, backlog, .. } = opened;
+        let Prepared { differ, context, history } =
+            self.prepare(ledger, upgrade, history, addresses, times, is_compared).await?;
         let may_retire = self.job.comparison.is_some();
 
         let mut crawl = Crawl::new(Arc::clone(&context), &history, self.limits, &self.meter, &self.job.stop);
+        crawl.resume(backlog);
         let mut check = self.job.product.as_ref().map(ProductCheck::new);
         let Some(mut differ) =
             self.crawl_and_publish(&mut crawl, check.as_mut(), differ, publisher, &mut journal).await?
@@ -91,17 +106,22 @@ impl SiteRunner {
             return Ok(None);
         };
         let product = check.as_ref().map(|check| check.result(&crawl, &differ.diff));
-        let new_picture = check.and_then(ProductCheck::new_picture);
+        let new_picture = check.and_then(|check| check.new_picture(now_ms()));
+        crawl.judge_coverage();
         let failure = self.check_crawl(&mut crawl, &mut differ.diff);
         let mut absent = Absent::default();
-        if crawl.statistics.complete && failure.is_none() {
-            absent = gone::absent(&differ.diff, &history, &crawl.frontier.routes, may_retire);
+        if failure.is_none() {
+            absent = gone::absent(&differ.diff, &crawl.evidence(), may_retire);
         }
 
         // An item is gone only if a second crawl misses it too.
         if !absent.gone.is_empty() {
-            let mut second_pass =
-                crawl.second_pass(gone::skippable_pages(&differ.diff, &history, &crawl.frontier.routes, &absent.gone));
+            let mut second_pass = if self.plan.explores() {
+                let published = |id: &Hash128| differ.diff.ledger.published.get(id);
+                crawl.recheck(&absent.gone.iter().filter_map(|id| history.known.page_of(*id, published(id)?)).collect())
+            } else {
+                crawl.second_pass(gone::skippable_pages(&differ.diff, &history, &crawl.frontier.routes, &absent.gone))
+            };
             differ.only = Some(absent.gone.clone());
             let mut second_check = self.job.product.as_ref().map(ProductCheck::new);
             let Some(updated) = self
@@ -111,14 +131,15 @@ impl SiteRunner {
                 return Ok(None);
             };
             differ = updated;
-            let is_complete = second_pass.statistics.complete;
-            let routes = second_pass.frontier.into_routes();
-            let still = gone::absent(&differ.diff, &history, &routes, may_retire).gone;
-            absent.gone.retain(|id| is_complete && still.contains(id));
+            second_pass.frontier.add_skipped();
+            let still = gone::absent(&differ.diff, &second_pass.evidence(), may_retire).gone;
+            absent.gone.retain(|id| still.contains(id));
+            let routes = second_pass.frontier.routes;
             routes.into_iter().for_each(|(page_id, route)| _ = crawl.frontier.routes.entry(page_id).or_insert(route));
         }
 
-        let Crawl { frontier, statistics, findings, unread_pages, lacks_named_product, .. } = crawl;
+        let backlog = crawl.take_backlog();
+        let Crawl { frontier, statistics, findings, unread_pages, is_partial, .. } = crawl;
         let mut diff = differ.diff;
         diff.findings.append(findings);
         let crawled = Crawled {
@@ -130,7 +151,8 @@ impl SiteRunner {
             absent,
             failure,
             unread_pages,
-            lacks_named_product,
+            is_partial,
+            backlog,
             product,
             new_picture,
         };
@@ -146,24 +168,25 @@ impl SiteRunner {
         ledger: Ledger,
         upgrade: ReaderUpgrade,
         mut history: RouteHistory,
+        addresses: Addresses,
+        times: RunTimes,
         is_compared: bool,
     ) -> io::Result<Prepared> {
         let cache_check = CacheCheck::new(&ledger, !is_compared && self.has_had_leader().await?);
         let cache = upgrade.cache();
         let has_former_cache = upgrade.has_former_cache();
         history.learn(&ledger);
+        history.distrust.validators |= self.plan.start.iter().any(|url| self.shared.hosts.has_stale_validators(url));
         let price_drops = Some(PriceDrops::new(self.folder.clone(), &ledger));
 
         let folder = self.folder.clone();
         let plan = Arc::clone(&self.plan);
         let meter = self.meter.clone();
         let prepare = move || {
-            if plan.explores() {
-                history.find_children(&folder, &ledger)?;
-            }
-            io::Result::Ok((Differ::new(&folder, plan, ledger, upgrade, meter), history))
+            history.known = KnownPages::new(&plan, &history, &ledger, addresses);
+            (Differ::new(&folder, plan, ledger, upgrade, meter), history)
         };
-        let (mut differ, history) = task::blocking(prepare).await??;
+        let (mut differ, history) = task::blocking(prepare).await?;
         differ.is_uncompared = !is_compared && self.shared.settings.run_messages;
         differ.is_correction = self.job.product.as_ref().is_some_and(|product| product.is_correction);
 
@@ -179,7 +202,7 @@ impl SiteRunner {
                 .plan
                 .has_browser
                 .then(|| Browser::new(self.shared.settings.browser.as_deref(), &self.fetcher, self.limits.concurrency)),
-            sitemap_is_stale: AtomicBool::new(history.sitemap_is_stale),
+            freshness: Freshness::new(times, history.distrust),
             budget: Arc::clone(&self.job.budget),
         });
         Ok(Prepared { differ, context, history })

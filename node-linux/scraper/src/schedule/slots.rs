@@ -148,6 +148,7 @@ impl Slots {
             budget,
             stop,
             routine,
+            wanted_at_ms: grant.as_ref().map(|grant| grant.wanted_at_ms),
             outcome: OnceLock::new(),
         });
         let settings = settings.map(|mut settings| {

@@ -79,6 +79,8 @@ enum Hold {
     Duplicate,
     /// Its URL is new, but it may be a known product that has moved, or one in another language.
     PossiblyKnown,
+    /// Nothing links to its page any more. If it has moved, the new page wins.
+    Unlinked,
     /// A list mentions it, and its own page wins.
     Mentioned,
 }
@@ -100,6 +102,9 @@ struct Candidate {
     #[serde(rename = "place")]
     page_id: PageId,
     is_paged: bool,
+    is_discovered: bool,
+    is_unlinked: bool,
+    was_overlooked: bool,
 }
 
 type Queue = mpsc::Sender<Publication>;
@@ -140,7 +145,16 @@ impl Differ {
 
     /// Compares the items of a page, and sends those that must be published.
     pub(crate) fn offer(&mut self, page_items: PageItems, queue: &Queue) -> io::Result<()> {
-        let PageItems { page_id, is_paged, items, incomplete, variant_pages } = page_items;
+        let PageItems {
+            page_id,
+            is_paged,
+            is_discovered,
+            is_unlinked,
+            was_overlooked,
+            items,
+            incomplete,
+            variant_pages,
+        } = page_items;
         self.diff.upgrade.note_variants(page_id, &variant_pages);
         let ledger = &self.diff.ledger;
         self.diff.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
@@ -156,7 +170,7 @@ impl Differ {
             if !self.only.as_ref().is_none_or(is_wanted) {
                 continue;
             }
-            let candidate = Candidate { found, page_id, is_paged };
+            let candidate = Candidate { found, page_id, is_paged, is_discovered, is_unlinked, was_overlooked };
             match self.hold(&candidate)? {
                 Some(hold) => self.held.push((hold, self.spool.push(&serde_json::to_vec(&candidate)?)?)),
                 None => self.accept(candidate, None, queue)?,
@@ -185,6 +199,10 @@ impl Differ {
                     if has_page || was_on_page {
                         continue;
                     }
+                }
+                (Hold::Unlinked, Some((id, _))) if seen.values(id).is_some() => continue,
+                (Hold::Duplicate, None) if self.plan.explores() && is_original_left_out(found, ledger, pages) => {
+                    continue;
                 }
                 (Hold::Duplicate, None) => {
                     let duplicates =
@@ -222,7 +240,7 @@ impl Differ {
     }
 
     /// Returns why an item must wait, if it must.
-    fn hold(&mut self, Candidate { found, page_id, .. }: &Candidate) -> io::Result<Option<Hold>> {
+    fn hold(&mut self, Candidate { found, page_id, is_unlinked, .. }: &Candidate) -> io::Result<Option<Hold>> {
         if found.placement == Placement::Mentioned {
             return Ok(Some(Hold::Mentioned));
         }
@@ -255,6 +273,10 @@ impl Differ {
 
         let is_damaged = self.lost_fields.count(&self.plan, id, found, before);
         self.damaged.extend(is_damaged.then_some(id));
+        if *is_unlinked {
+            self.identities.note(found, *page_id);
+            return Ok(Some(Hold::Unlinked));
+        }
         if before.sighting.as_ref().is_some_and(|sighting| sighting.page_id != *page_id) {
             return Ok(Some(Hold::Moved));
         }
@@ -263,11 +285,12 @@ impl Differ {
 
     /// Records an item unless its id was seen, and sends it if it is new or changed. `id` replaces its own.
     fn accept(&mut self, candidate: Candidate, id: Option<Hash128>, queue: &Queue) -> io::Result<()> {
-        let Candidate { mut found, page_id, is_paged } = candidate;
+        let Candidate { mut found, page_id, is_paged, is_discovered, was_overlooked, .. } = candidate;
         let RunDiff { ledger, seen, upgrade, statistics, findings, named_variant, .. } = &mut self.diff;
         let own_id = found.id;
         let id = id.or_else(|| Some(ledger.find(&found)?.0)).unwrap_or(own_id);
-        let cause = self.is_correction.then_some(Cause::Reader).or(upgrade.cause(id, &found, page_id, ledger));
+        let is_correction = self.is_correction || upgrade.is_late_find(id, ledger, was_overlooked, is_discovered);
+        let cause = is_correction.then_some(Cause::Reader).or(upgrade.cause(id, &found, page_id, ledger));
         found.rename(id);
         *named_variant = named_variant.or(found.is_named.then_some(id));
         self.identities.note(&found, page_id);
@@ -350,4 +373,10 @@ impl Differ {
         publication.reading.may_move = may_move && self.is_uncompared;
         Some(publication)
     }
+}
+
+/// Returns whether the canonical link of an item names a known one, whose page a later run will read.
+fn is_original_left_out(found: &FoundItem, ledger: &Ledger, pages: &PageStates) -> bool {
+    let original = found.canonical.and_then(|id| ledger.published.get(&id)).filter(|published| !published.gone);
+    original.and_then(|published| published.sighting.as_ref()).is_some_and(|it| pages.is_left_out(it.page_id))
 }

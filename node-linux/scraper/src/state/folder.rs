@@ -6,6 +6,7 @@
 //!   confirmed it. After a crash, it is published again with the same message id. Its first line names the format of
 //!   the folder;
 //! - `items.jsonl`: the last seen values of each item, and `routes.jsonl`: the pages that lead to it;
+//! - `backlog.json`: the visits and the waiting links of a shop's runs that a limit has cut;
 //! - `untold.json`: gone items that the queue has not confirmed;
 //! - `outgoing/`: files that wait for their upload, and `delivered.json`: the last uploaded data. If a run finds the
 //!   same items, nothing is uploaded;

@@ -8,8 +8,9 @@ use symphony_model::{
 };
 
 use super::{
+    absence::{Absence, Evidence},
     diff::RunDiff,
-    routes::{Absence, PageStatus, Route, RouteHistory, Routes, has_blank_page},
+    routes::{PageStatus, Route, RouteHistory, Routes},
 };
 use crate::{
     hash::{Hash128, PageId},
@@ -17,11 +18,7 @@ use crate::{
     progress::findings::Severity,
 };
 
-/// Time for which an unreadable page of a list may hide the items that have moved there, in milliseconds. After that,
-/// the list has probably become shorter.
-const LIST_DOUBT_MS: i64 = 24 * 3600 * 1000;
-
-/// The known items that a complete crawl has not seen, although it should have.
+/// The known items that a crawl has not seen, although it should have.
 #[derive(Default)]
 pub(crate) struct Absent {
     /// Those that the site no longer has.
@@ -34,7 +31,7 @@ pub(crate) struct Absent {
 pub(crate) struct Unseen {
     /// Number of those that may still exist.
     pub(crate) unconfirmed: u64,
-    /// All that are gone, also since earlier runs. It is empty after a crawl that was not complete.
+    /// Those that are gone. After a complete crawl, that includes those of earlier runs.
     pub(crate) gone: Vec<Hash128>,
 }
 
@@ -46,21 +43,25 @@ struct RankedItem {
     id: Hash128,
 }
 
-/// Returns what a complete crawl has missed. Dropped items count as gone unless the run `may_retire` them.
-pub(crate) fn absent(diff: &RunDiff, history: &RouteHistory, routes: &Routes, may_retire: bool) -> Absent {
+/// Returns what a crawl has missed. Dropped items count as gone unless the run `may_retire` them.
+pub(crate) fn absent(diff: &RunDiff, evidence: &Evidence<'_>, may_retire: bool) -> Absent {
     let RunDiff { ledger, seen, unreadable, .. } = diff;
-    let unseen = ledger.present().filter(|(id, _)| seen.values(**id).is_none()).map(|(id, published)| {
-        let sighting = published.sighting.as_ref();
-        let absence = sighting.map_or(Absence::Unknown, |sighting| history.absence(routes, sighting));
-        (*id, published, sighting.is_some_and(|sighting| sighting.listed), absence)
-    });
+    // The items of a selected list may have moved to a page that was not read.
+    let relies_on_lists = !evidence.plan.explores();
+    if relies_on_lists && !evidence.is_complete {
+        return Absent::default();
+    }
 
-    let unseen: Vec<_> = unseen.collect();
-    let list_is_in_doubt = unseen.iter().any(|(_, published, is_listed, absence)| {
-        let is_recent = history.last_run_ms.saturating_sub(published.seen_at_ms) < LIST_DOUBT_MS;
-        *is_listed && is_recent && *absence == Absence::Doubtful
+    let unseen = ledger.present().filter(|(id, _)| seen.values(**id).is_none()).map(|(id, published)| {
+        let is_listed = relies_on_lists && published.sighting.as_ref().is_some_and(|sighting| sighting.listed);
+        (*id, published, is_listed, evidence.absence(*id, published))
     });
-    let all_pages_are_read = !has_blank_page(routes);
+    let unseen: Vec<_> = unseen.collect();
+    // After a while, a list with an unreadable page has probably become shorter.
+    let list_is_in_doubt = unseen.iter().any(|(_, published, is_listed, absence)| {
+        *is_listed && evidence.is_recent(published) && *absence == Absence::Doubtful
+    });
+    let all_pages_are_read = !evidence.has_blank_page();
     let mut absent = Absent::default();
     for (id, _, is_listed, absence) in unseen {
         match absence {
@@ -75,15 +76,12 @@ pub(crate) fn absent(diff: &RunDiff, history: &RouteHistory, routes: &Routes, ma
 }
 
 /// Returns the known items that a run has tried to read in vain, those of start pages first. Call it before [`mark`].
-/// If a limit `has_cut` the run, a page that is not read may not have been tried.
 pub(crate) fn unread(
     RunDiff { ledger, seen, .. }: &RunDiff,
-    plan: &SitePlan,
-    history: &RouteHistory,
-    routes: &Routes,
+    evidence: &Evidence<'_>,
     absent: &Absent,
-    has_cut: bool,
 ) -> Vec<UnreadItem> {
+    let &Evidence { plan, history, routes, has_cut, .. } = evidence;
     let sighting = |id: &Hash128| ledger.published.get(id)?.sighting.as_ref();
     let with_items: HashSet<_> = seen.ids().filter_map(|id| Some(sighting(&id)?.page_id)).collect();
     let starts: HashSet<_> = plan.start.iter().map(|url| PageId::from_url(&without_tracking(url))).collect();
@@ -92,7 +90,7 @@ pub(crate) fn unread(
         |page_id: &PageId| !matches!(routes.get(page_id), Some(Route { status: PageStatus::Read { .. }, .. }));
     let rank = |id: &Hash128| {
         let sighting = sighting(id).filter(|_| seen.values(*id).is_none())?;
-        let is_unread = match history.absence(routes, sighting) {
+        let is_unread = match evidence.absence(*id, ledger.published.get(id)?) {
             _ if absent.gone.contains(id) => true,
             Absence::Doubtful => !has_cut,
             Absence::Confirmed => !sighting.listed && routes.contains_key(&sighting.page_id),
@@ -153,8 +151,8 @@ pub(crate) fn mark(diff: &mut RunDiff, plan: &SitePlan, absent: &Absent, complet
         }
     }
 
-    let all_gone = ledger.published.iter().filter(|(_, published)| complete && published.gone).map(|(id, _)| *id);
-    let unseen = Unseen { unconfirmed, gone: all_gone.collect() };
+    let gone = ledger.published.iter().filter(|(id, it)| it.gone && (complete || absent.gone.contains(id)));
+    let unseen = Unseen { unconfirmed, gone: gone.map(|(id, _)| *id).collect() };
     ledger.forget(complete, now_ms);
     if unconfirmed > 0 && complete {
         let is_most = unconfirmed > seen.ids().count() as u64;

@@ -59,7 +59,7 @@ impl Notes {
     /// Returns a hash without the parents of pages, which vary with the order of a site's responses.
     pub(crate) fn hash(&self) -> String {
         let pages: Vec<_> = self.stored_routes.pages.keys().collect();
-        Hash128::digest(&(&self.items, pages, self.stored_routes.sitemap_is_stale, &self.reader)).to_string()
+        Hash128::digest(&(&self.items, pages, self.stored_routes.distrust, &self.reader)).to_string()
     }
 }
 

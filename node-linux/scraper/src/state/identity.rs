@@ -57,12 +57,19 @@ impl PageStates {
         let mut states = Self { is_complete, ..Self::default() };
         for (&page_id, route) in routes {
             match route.status {
+                // Many shops still answer at a product's former address.
+                PageStatus::Read { has_items: true, .. } if is_complete && !route.is_linked => {}
                 PageStatus::Unread | PageStatus::Read { has_items: true, .. } => drop(states.occupied.insert(page_id)),
                 PageStatus::Read { .. } | PageStatus::Missing => drop(states.vacant.insert(page_id, None)),
                 PageStatus::Moved { to, .. } => drop(states.vacant.insert(page_id, Some(to))),
             }
         }
         states
+    }
+
+    /// Returns whether a crawl has ended before it came to a page.
+    pub(super) fn is_left_out(&self, page_id: PageId) -> bool {
+        !self.occupied.contains(&page_id) && !self.is_vacant(page_id)
     }
 
     fn is_vacant(&self, page_id: PageId) -> bool {

@@ -35,14 +35,36 @@ pub(super) const RECORD_FILE: &str = "reader.json";
 pub(super) const FORMER_FILE: &str = "former";
 
 /// A cached page.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct CachedPage {
     pub(crate) validators: Validators,
-    /// The time that the sitemap gave, and when the page was fetched, in milliseconds since the Unix epoch.
+    /// The time that the sitemap gave, and when the page was fetched in full, in milliseconds since the Unix epoch.
     pub(crate) modified_at_ms: Option<i64>,
     pub(crate) fetched_at_ms: i64,
+    /// When a 304 has last confirmed the time of the sitemap.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) confirmed_at_ms: Option<i64>,
+    /// The latest wish for a run that the full fetch has served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) wanted_at_ms: Option<i64>,
     pub(crate) content: PageContent,
     pub(crate) evidence: PageDigest,
+}
+
+impl CachedPage {
+    /// Returns when the page has last answered, as far as that is written down.
+    pub(crate) fn answered_at_ms(&self) -> i64 {
+        self.confirmed_at_ms.unwrap_or(self.fetched_at_ms)
+    }
+
+    /// Returns whether a later response has the same validators and content, and is not listed in a sitemap.
+    pub(crate) fn equals_later(mut self, later: &Self) -> bool {
+        self.content.set_time(later.fetched_at_ms);
+        later.modified_at_ms.is_none()
+            && self.validators == later.validators
+            && self.wanted_at_ms == later.wanted_at_ms
+            && self.content == later.content
+    }
 }
 
 /// What a later version needs to know of a page. Every later version must be able to read this.
@@ -220,13 +242,7 @@ mod tests {
 
     fn page(etag: &str) -> CachedPage {
         let validators = Validators { etag: Some(etag.to_owned()), last_modified: None };
-        CachedPage {
-            validators,
-            modified_at_ms: None,
-            fetched_at_ms: 0,
-            content: PageContent::default(),
-            evidence: PageDigest::default(),
-        }
+        CachedPage { validators, ..CachedPage::default() }
     }
 
     fn load(cache: &PageCache, name: &str) -> Option<CachedPage> {

@@ -37,6 +37,10 @@ pub(crate) struct ReaderRecord {
     version: u32,
     /// The present items that only another version has read.
     outdated: BTreeSet<Hash128>,
+    /// False while only releases up to 0.2.3 have read the site. They have overlooked products that a sitemap lacks, and
+    /// have taken products for gone without asking their pages.
+    #[serde(default)]
+    asks_own_pages: bool,
 }
 
 /// The first reading of a site's items by this version.
@@ -95,7 +99,9 @@ impl ReaderUpgrade {
         let mut record: ReaderRecord = serde_json::from_slice(&content).unwrap_or_default();
         if record.version != PAGE_READER {
             set_cache_aside(&folder)?;
-            record = ReaderRecord { version: PAGE_READER, outdated: ledger.present().map(|(id, _)| *id).collect() };
+            let outdated = ledger.present().map(|(id, _)| *id).collect();
+            let asks_own_pages = record.asks_own_pages || ledger.published.is_empty();
+            record = ReaderRecord { version: PAGE_READER, outdated, asks_own_pages };
             record.write(&folder)?;
         }
 
@@ -133,6 +139,10 @@ impl ReaderUpgrade {
         let is_outdated = |id: &Hash128| stored.version != PAGE_READER || stored.outdated.contains(id);
         self.record.outdated.retain(is_outdated);
         self.record.outdated.extend(ids.filter(is_outdated));
+        // Without notes, no version is known.
+        if stored.version != 0 {
+            self.record.asks_own_pages = stored.asks_own_pages;
+        }
     }
 
     /// Finds the pages of the outdated items, when the ledger agrees with the database.
@@ -173,6 +183,16 @@ impl ReaderUpgrade {
         if was_overlooked { Some(Cause::Reader) } else { is_outdated_page.then_some(Cause::Unknown) }
     }
 
+    /// Returns whether an item would pass for new or for back, although it has probably been on sale all the time. It
+    /// `was_overlooked` if earlier releases did not find its page, and `is_discovered` if no start page shows it.
+    pub(crate) fn is_late_find(&self, id: Hash128, ledger: &Ledger, was_overlooked: bool, is_discovered: bool) -> bool {
+        let is_late = match ledger.published.get(&id) {
+            Some(published) => published.gone && is_discovered,
+            None => was_overlooked,
+        };
+        is_late && !self.record.asks_own_pages && self.has_outdated_items()
+    }
+
     /// Returns whether an item is missing only because of this version: its page is the same, or variants replace it.
     pub(crate) fn has_dropped(&mut self, id: Hash128, ledger: &Ledger, routes: &Routes) -> bool {
         let sighting = ledger.published.get(&id).and_then(|published| published.sighting.as_ref());
@@ -188,6 +208,7 @@ impl ReaderUpgrade {
     pub(crate) fn finish(mut self, ledger: &Ledger, seen: &SeenItems) -> io::Result<ReaderRecord> {
         let is_present = |id: &Hash128| ledger.published.get(id).is_some_and(|published| !published.gone);
         self.record.outdated.retain(|id| is_present(id) && seen.values(*id).is_none());
+        self.record.asks_own_pages |= seen.ids().next().is_some();
         if self.is_unfinished || self.has_outdated_items() {
             self.record.write(&self.folder)?;
         }

@@ -1,4 +1,4 @@
-//! How each page was reached and read. This decides whether a missing item is gone.
+//! How each page was reached and read, in this run and in earlier ones.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -10,12 +10,7 @@ use serde::{Deserialize, Serialize};
 use symphony_model::page_url::without_tracking;
 use url::Url;
 
-use super::{
-    files,
-    ledger::{Ledger, Sighting},
-    seen::EarlierItems,
-    unknown_lines::UnknownLines,
-};
+use super::{files, known_pages::KnownPages, ledger::Ledger, unknown_lines::UnknownLines};
 use crate::hash::PageId;
 
 const FILE: &str = "routes.jsonl";
@@ -30,6 +25,8 @@ pub(crate) struct Route {
     pub(crate) parent: Option<PageId>,
     /// Whether it continues a list.
     pub(crate) is_next: bool,
+    /// False for the page of a known product that no list or sitemap has led to.
+    pub(crate) is_linked: bool,
     pub(crate) status: PageStatus,
 }
 
@@ -62,10 +59,8 @@ pub(crate) struct RouteHistory {
     pages: HashMap<PageId, PastPage>,
     /// The pages that have shown an item of their own, not in a list.
     pub(crate) item_pages: HashSet<PageId>,
-    /// For each of those, the others of them to which it has led.
-    pub(crate) children: HashMap<PageId, Vec<Url>>,
-    /// Whether a page has changed although the sitemap said that it had not.
-    pub(crate) sitemap_is_stale: bool,
+    pub(crate) known: KnownPages,
+    pub(crate) distrust: Distrust,
     /// When an item was last seen, in milliseconds since the Unix epoch.
     pub(crate) last_run_ms: i64,
     unknown_lines: UnknownLines,
@@ -75,7 +70,19 @@ pub(crate) struct RouteHistory {
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct StoredRoutes {
     pub(crate) pages: BTreeMap<PageId, PastPage>,
-    pub(crate) sitemap_is_stale: bool,
+    #[serde(flatten)]
+    pub(crate) distrust: Distrust,
+}
+
+/// What has stayed the same although a page has changed.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Distrust {
+    /// Its `lastmod`.
+    #[serde(rename = "sitemap_is_stale")]
+    pub(crate) sitemap: bool,
+    /// Its `ETag` or `Last-Modified`.
+    #[serde(rename = "validators_are_stale", default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) validators: bool,
 }
 
 /// A page as an earlier run has found it. Its JSON is the pair `[parent, keyless]`.
@@ -99,24 +106,12 @@ impl From<PastPage> for (Option<PageId>, u32) {
     }
 }
 
-/// What a run shows about the page of an item that it has not seen.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Absence {
-    /// The page was read properly.
-    Confirmed,
-    /// It was not.
-    Doubtful,
-    /// The start page that led there is no longer one.
-    Dropped,
-    /// The way there is not known.
-    Unknown,
-}
-
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Line {
     Page(PageId, PastPage),
     SitemapIsStale,
+    ValidatorsAreStale,
 }
 
 impl RouteHistory {
@@ -126,7 +121,8 @@ impl RouteHistory {
         history.unknown_lines = UnknownLines::scan(&folder.join(FILE), |line| {
             match serde_json::from_slice(line) {
                 Ok(Line::Page(page_id, page)) => drop(history.pages.insert(page_id, page)),
-                Ok(Line::SitemapIsStale) => history.sitemap_is_stale = true,
+                Ok(Line::SitemapIsStale) => history.distrust.sitemap = true,
+                Ok(Line::ValidatorsAreStale) => history.distrust.validators = true,
                 Err(_) => return Ok(false),
             }
             Ok(true)
@@ -137,7 +133,8 @@ impl RouteHistory {
     /// Adds what another scraper has found.
     pub(crate) fn adopt(&mut self, stored_routes: StoredRoutes) {
         self.pages.extend(stored_routes.pages);
-        self.sitemap_is_stale |= stored_routes.sitemap_is_stale;
+        self.distrust.sitemap |= stored_routes.distrust.sitemap;
+        self.distrust.validators |= stored_routes.distrust.validators;
     }
 
     /// Adds what the known items tell.
@@ -147,31 +144,13 @@ impl RouteHistory {
         self.last_run_ms = ledger.published.values().map(|published| published.seen_at_ms).max().unwrap_or_default();
     }
 
-    /// Finds the URLs of the [`RouteHistory::children`], after [`RouteHistory::learn`]. Blocks.
-    pub(crate) fn find_children(&mut self, folder: &Path, ledger: &Ledger) -> io::Result<()> {
-        let children = ledger.present().filter_map(|(id, published)| {
-            let sighting = published.sighting.as_ref().filter(|sighting| !sighting.listed)?;
-            let parent = self.pages.get(&sighting.page_id)?.parent.filter(|parent| self.item_pages.contains(parent))?;
-            Some((*id, published.content, parent))
-        });
-        let children: Vec<_> = children.collect();
-        let earlier = EarlierItems::find(folder, &children.iter().map(|(id, ..)| *id).collect())?;
-        for (id, content, parent) in children {
-            self.children
-                .entry(parent)
-                .or_default()
-                .extend(earlier.get(id, content).and_then(|it| it.url.parse().ok()));
-        }
-        Ok(())
-    }
-
     /// Writes the way to each item that is not gone, as this run or else an earlier one has found it. Blocks.
     pub(crate) fn write(
         &self,
         folder: &Path,
         routes: &Routes,
         ledger: &Ledger,
-        sitemap_is_stale: bool,
+        distrust: Distrust,
     ) -> io::Result<StoredRoutes> {
         let mut pages = BTreeMap::new();
         for sighting in ledger.present().filter_map(|(_, published)| published.sighting.as_ref()) {
@@ -186,15 +165,27 @@ impl RouteHistory {
         files::update(&folder.join(FILE), |file| {
             self.unknown_lines.write(file)?;
             let lines = pages.iter().map(|(page_id, page)| Line::Page(*page_id, *page));
-            let mut lines = sitemap_is_stale.then_some(Line::SitemapIsStale).into_iter().chain(lines);
+            let sitemap = distrust.sitemap.then_some(Line::SitemapIsStale);
+            let validators = distrust.validators.then_some(Line::ValidatorsAreStale);
+            let mut lines = sitemap.into_iter().chain(validators).chain(lines);
             lines.try_for_each(|line| writeln!(file, "{}", serde_json::to_string(&line)?))
         })?;
-        Ok(StoredRoutes { pages, sitemap_is_stale })
+        Ok(StoredRoutes { pages, distrust })
     }
 
     /// Returns a page and those that have led to it, up to a start page if the whole way is known.
     pub(crate) fn ancestors(&self, page_id: PageId) -> impl Iterator<Item = PageId> {
         std::iter::successors(Some(page_id), |page_id| self.pages.get(page_id)?.parent).take(self.pages.len() + 1)
+    }
+
+    /// Returns the start page that has led to a page, if the whole way is known.
+    pub(crate) fn start_of(&self, page_id: PageId) -> Option<PageId> {
+        self.ancestors(page_id).last().filter(|root| self.pages.get(root).is_some_and(|page| page.parent.is_none()))
+    }
+
+    /// Returns how many items without their key a page has had.
+    pub(crate) fn keyless(&self, page_id: PageId) -> Option<u32> {
+        self.pages.get(&page_id).map(|page| page.keyless)
     }
 
     /// Returns whether a page has shown an item of its own, and lies on the way to no other.
@@ -208,31 +199,6 @@ impl RouteHistory {
         start.iter().any(|url| Some(PageId::from_url(&without_tracking(url))) == root)
     }
 
-    /// Returns what this run shows about the page of an item that it has not seen.
-    ///
-    /// If nothing links to the page any more, the last page on the way to it must have done the work of a list.
-    pub(crate) fn absence(&self, routes: &Routes, sighting: &Sighting) -> Absence {
-        let is_confirmed = if routes.contains_key(&sighting.page_id) {
-            match destination(routes, sighting.page_id) {
-                Some((PageStatus::Read { has_items: true, keyless, .. }, _)) => {
-                    self.pages.get(&sighting.page_id).is_none_or(|page| keyless <= page.keyless)
-                }
-                // Shops redirect from a product that they have dropped to its category.
-                Some((PageStatus::Read { leads_on, .. }, is_permanent)) => leads_on && is_permanent,
-                other => other.is_some(),
-            }
-        } else if let Some(last) = self.ancestors(sighting.page_id).find(|page_id| routes.contains_key(page_id)) {
-            matches!(
-                destination(routes, last),
-                Some((PageStatus::Read { leads_on: true, .. } | PageStatus::Missing, _))
-            )
-        } else {
-            let has_root = self.ancestors(sighting.page_id).last().is_some_and(|root| self.pages.contains_key(&root));
-            return if has_root { Absence::Dropped } else { Absence::Unknown };
-        };
-        if is_confirmed { Absence::Confirmed } else { Absence::Doubtful }
-    }
-
     fn updated(&self, page_id: PageId, routes: &Routes) -> Option<PastPage> {
         let before = self.pages.get(&page_id).copied();
         let Some(route) = routes.get(&page_id) else { return before };
@@ -243,32 +209,4 @@ impl RouteHistory {
         };
         Some(PastPage { parent: route.parent, keyless })
     }
-}
-
-/// Returns whether a page of this run shows nothing, or a list continues on one that was not read.
-pub(crate) fn has_blank_page(routes: &Routes) -> bool {
-    let is_blank = |status| matches!(status, PageStatus::Read { has_items: false, leads_on: false, .. });
-    routes.iter().any(|(page_id, route)| match destination(routes, *page_id) {
-        Some((status, _)) => is_blank(status),
-        None => route.is_next,
-    })
-}
-
-/// Follows redirects. Returns the page at their end if it is read or missing, and whether only permanent redirects lead
-/// there. A missing page counts only if no list continues there, and no temporary redirect leads there.
-fn destination(routes: &Routes, mut page_id: PageId) -> Option<(PageStatus, bool)> {
-    let mut is_permanent = None;
-    for _ in 0..=HOPS_MAX {
-        let route = routes.get(&page_id)?;
-        match route.status {
-            PageStatus::Moved { to, permanent } => {
-                page_id = to;
-                is_permanent = Some(permanent && is_permanent != Some(false));
-            }
-            PageStatus::Unread => return None,
-            PageStatus::Missing if route.is_next || is_permanent == Some(false) => return None,
-            status => return Some((status, is_permanent == Some(true))),
-        }
-    }
-    None
 }

@@ -7,9 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use serde::Deserialize;
 use symphony_model::item::Item;
 
 use super::{
+    known_pages::Addresses,
     ledger::Ledger,
     spool::{self, Span, Spool},
     summary::Summary,
@@ -135,6 +137,22 @@ pub(crate) fn each_earlier(folder: &Path, mut visit: impl FnMut(Item)) -> io::Re
         serde_json::from_slice(line).into_iter().for_each(&mut visit);
         Ok(())
     })
+}
+
+/// Returns the URLs of the items that earlier runs have seen. Blocks.
+pub(crate) fn addresses(folder: &Path) -> io::Result<Addresses> {
+    #[derive(Deserialize)]
+    struct Line {
+        id: Hash128,
+        url: Box<str>,
+    }
+
+    let mut addresses = Addresses::new();
+    spool::scan(&folder.join(FILE), |_, line| {
+        addresses.extend(serde_json::from_slice(line).map(|Line { id, url }| (id, url)));
+        Ok(())
+    })?;
+    Ok(addresses)
 }
 
 /// Adds items to those that earlier runs have seen. Blocks.

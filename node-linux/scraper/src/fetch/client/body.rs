@@ -10,7 +10,7 @@ use reqwest::{
 
 use url::Url;
 
-use super::{Failure, header, last_cause};
+use super::{Failure, header, last_cause, link_header};
 use crate::{
     extract::obstacle,
     fetch::compression::decompress,
@@ -42,6 +42,8 @@ impl FetchedPage {
             codings: codings(response.headers()),
             content_type: text(CONTENT_TYPE),
             validators: Validators { etag: text(ETAG), last_modified: text(LAST_MODIFIED) },
+            next_link: link_header::next(response.headers()),
+            has_error_status: !response.status().is_success(),
             ..Self::default()
         };
         let has_length = [CONTENT_LENGTH, TRANSFER_ENCODING].iter().any(|name| response.headers().contains_key(name));

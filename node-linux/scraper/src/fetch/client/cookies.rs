@@ -16,12 +16,17 @@ const SIZE_MAX: usize = 4096;
 const COOKIES_MAX: usize = 300;
 
 /// The cookies that a site has set.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(crate) struct Cookies(Mutex<CookieStore>);
 
 impl Cookies {
     pub(crate) fn is_empty(&self) -> bool {
         self.lock().iter_any().next().is_none()
+    }
+
+    /// Returns a copy, whose changes do not reach these cookies.
+    pub(crate) fn fork(&self) -> Self {
+        Self(Mutex::new(self.lock().clone()))
     }
 
     /// Forgets all cookies.

@@ -1,76 +1,125 @@
-//! Finds the products of a site that is given only by its URL: through its sitemaps, or else through links.
+//! Finds the products of a site that is given only by its URL, and decides in which order its pages are visited:
+//!
+//! 1. the new pages that the sitemaps list;
+//! 2. the new pages that links lead to, as far as they are worth it beside the sitemaps;
+//! 3. the pages that earlier runs have visited, the longest unseen first. These include all known products.
 
-use std::collections::{HashSet, VecDeque};
+use std::{
+    collections::HashSet,
+    ops::ControlFlow::{self, Break, Continue},
+};
 
-use symphony_model::preview::ShownAmount;
-use symphony_protocols::task;
-use tokio::sync::SemaphorePermit;
+use symphony_model::{preview::ShownAmount, run::product::ProblemCause};
 use url::Url;
 
-use super::Crawl;
+use super::{
+    Crawl,
+    deferred::{DEFERRED_LINKS_MAX, DeferredLink, DeferredLinks},
+};
 use crate::{
-    extract::content::{Obstacle, PageContent},
+    extract::{
+        content::{Obstacle, PageContent, Placement},
+        looks_like_a_product, product_path,
+    },
     fetch::{
-        client::{FetchOutcome, Resource},
         frontier::{Target, Via},
-        sitemap::{self, Sitemap},
         visit::{Visit, VisitOutcome},
     },
     hash::PageId,
-    memory::{self, SMALL_ITEMS_MAX},
-    page::Validators,
-    state::routes::{HOPS_MAX, PageStatus},
-    urls::normalize,
+    state::{backlog::Backlog, known_pages::start_on_site, page_items::PageItems, routes::PageStatus},
 };
 
-/// Most sitemaps of a run.
-const SITEMAPS_MAX: usize = 1000;
+/// Linked pages without a product that are visited beside sitemaps that work: this many, and one for every two products.
+/// The filters of a list can be combined without end.
+const LIST_PAGES_MIN: usize = 100;
+const PRODUCTS_PER_LIST_PAGE: usize = 2;
 
-/// Most links that are kept in case the sitemaps lead to no product.
-const FALLBACK_LINKS_MAX: usize = 10_000;
+/// Failures after which a shop that has not answered is left alone.
+const FIRST_FAILURES_MAX: u64 = 3;
 
 /// The search for products.
 #[derive(Default)]
 pub(super) struct Exploration {
-    /// Sitemaps that are not read yet. They are read when no page waits, so that
-    /// the pages of only one are in memory.
-    sitemaps: VecDeque<QueuedSitemap>,
-    sitemaps_known: usize,
+    /// Whether the crawl only asks again for pages whose products are missing.
+    pub(super) is_recheck: bool,
+    /// Whether a start page has led on. That of a product does not.
+    pub(super) is_searching: bool,
     /// Whether a sitemap has led to a product.
     pub(super) has_products: bool,
-    /// Whether links are followed, because the sitemaps have led to none.
-    follows_links: bool,
-    /// The links that are followed if the sitemaps lead to no product.
-    fallback: Vec<FallbackLink>,
-    fallback_ids: HashSet<PageId>,
+    stage: Stage,
+    pub(super) deferred: DeferredLinks,
+    /// A hash of the [`product_path`] of each product in the sitemaps.
+    product_paths: HashSet<PageId>,
+    /// The visits that have shown no product, and those of them that have followed a link.
+    fruitless: usize,
+    fruitless_links: usize,
+    /// The visits that have shown a product.
+    products: usize,
     /// The first reason that a page has shown for having no item.
     pub(super) obstacle: Option<Obstacle>,
     /// The amounts of the first page that shows any, for a preview.
-    amounts: Vec<ShownAmount>,
+    pub(super) amounts: Vec<ShownAmount>,
 }
 
-struct QueuedSitemap {
-    url: Url,
-    /// Whether the site names it. Otherwise the URL is a guess, and a missing file is no finding.
-    is_named: bool,
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    #[default]
+    Sitemaps,
+    Links,
+    Revisits,
 }
 
-struct FallbackLink {
-    url: Url,
-    /// The page with the link.
-    parent: PageId,
+impl Exploration {
+    fn may_follow_more(&self) -> bool {
+        !self.has_products || self.fruitless_links < LIST_PAGES_MIN + self.products / PRODUCTS_PER_LIST_PAGE
+    }
+
+    /// Returns whether a URL is another form of that of a product in the sitemaps.
+    fn is_copy(&self, url: &Url) -> bool {
+        self.product_paths.contains(&PageId::from_text(product_path(url)))
+    }
+
+    fn note_listed_product(&mut self, url: &Url) {
+        self.has_products = true;
+        self.product_paths.extend(url.query().is_none().then(|| PageId::from_text(product_path(url))));
+    }
 }
 
 impl Crawl<'_> {
-    /// Returns the first sitemap that is not read yet.
-    pub(crate) fn next_sitemap(&self) -> Option<&Url> {
-        self.exploration.sitemaps.front().map(|sitemap| &sitemap.url)
+    /// Adds the pages of the known products, and goes on where a limit has cut the run before.
+    pub(crate) fn resume(&mut self, Backlog { visits, links }: Backlog) {
+        let plan = self.plan();
+        if !plan.explores() {
+            return;
+        }
+        if !self.frontier.remember(self.history.known.pages.iter(), visits, self.limits.pages_max) {
+            self.reach_limit("pages_max", self.pages_limit(), None);
+        }
+        self.exploration.products = self.history.known.pages.len();
+
+        let first_start = plan.start.first().and_then(|start| start_on_site(&plan, start));
+        for url in links {
+            if let Some(start) = start_on_site(&plan, &url).or(first_start) {
+                self.defer(url, Via::Link, start);
+            }
+        }
     }
 
-    /// Returns the links that are followed if the sitemaps lead to no product.
-    pub(crate) fn fallback_links(&self) -> impl Iterator<Item = &Url> {
-        let links = self.exploration.fallback.iter().map(|link| &link.url);
-        links.filter(|url| !self.frontier.routes.contains_key(&PageId::from_url(url)))
+    /// Returns what the next run needs to go on, if a limit has cut this one.
+    pub(crate) fn take_backlog(&mut self) -> Option<Backlog> {
+        let has_pages_left = self.is_cut || self.statistics.limits_reached.contains("pages_max");
+        if !self.context.plan.explores() || !has_pages_left {
+            return None;
+        }
+        let links = self.frontier.waiting_links().chain(self.deferred_links()).take(DEFERRED_LINKS_MAX);
+        let links = links.cloned().collect();
+        Some(Backlog { links, visits: self.frontier.take_visits() })
+    }
+
+    /// Returns the links that wait for the end of the sitemaps, or for their turn.
+    pub(crate) fn deferred_links(&self) -> impl Iterator<Item = &Url> {
+        let links = self.exploration.deferred.iter().filter(|link| !self.frontier.routes.contains_key(&link.page_id));
+        links.map(|link| &link.url)
     }
 
     /// Returns the first reason that a page has shown for having no item.
@@ -83,9 +132,131 @@ impl Crawl<'_> {
         std::mem::take(&mut self.exploration.amounts)
     }
 
-    /// Returns whether all links of a page are wanted.
+    /// Returns whether the links of a product page are wanted.
     pub(super) fn explores(&self, target: &Target) -> bool {
         self.context.plan.explores() && (target.via == Via::Start || !self.exploration.has_products)
+    }
+
+    /// Returns whether the cookies that a page sets are kept from the other pages. Any link that the user has not selected
+    /// may choose a currency or a country. The scripts of a page need its cookies, though.
+    pub(super) fn isolates_cookies(&self, target: &Target) -> bool {
+        self.context.plan.explores() && target.via != Via::Start && self.context.browser.is_none()
+    }
+
+    /// Lets the crawl look for products. Returns false if it must not.
+    pub(super) fn begin_search(&mut self) -> bool {
+        self.exploration.is_searching = !self.exploration.is_recheck;
+        self.exploration.is_searching
+    }
+
+    /// Fetches robots.txt if the search begins with this visit. A copy from an earlier run may name other sitemaps.
+    pub(super) async fn renew_robots_for_search(&mut self, visit: &Visit) {
+        let Visit { target, outcome, .. } = visit;
+        let (VisitOutcome::Fetched(content) | VisitOutcome::Unchanged(content)) = outcome else { return };
+        let may_search = self.context.plan.explores() && !self.exploration.is_recheck;
+        if may_search && target.via == Via::Start && content.refresh.is_none() && !self.is_item_page(target, content) {
+            self.gate.renew(&self.context.fetcher, &target.url, &mut self.statistics).await;
+        }
+    }
+
+    /// Takes the links of a page, and follows or defers them. Returns what the page has shown.
+    pub(super) fn explore(&mut self, target: &Target, content: &mut PageContent) -> PageStatus {
+        let has_items = content.has_items();
+        let is_list = !content.links.is_empty() && !looks_like_a_product(&target.url);
+        if has_items && matches!(target.via, Via::Sitemap(_)) {
+            self.exploration.note_listed_product(&target.url);
+        }
+
+        let leads_to_search = match target.via {
+            Via::Start => !self.is_item_page(target, content) && self.begin_search(),
+            // Beside the sitemaps, only lists are searched.
+            _ => self.exploration.is_searching && !(has_items && self.exploration.has_products),
+        };
+        if leads_to_search && target.via == Via::Start {
+            self.add_first_sitemaps(target);
+        }
+        if leads_to_search {
+            self.take_links(target, content);
+        }
+
+        if content.obstacle.is_some() && content.items.is_empty() {
+            return PageStatus::Unread;
+        }
+        PageStatus::Read { has_items, leads_on: is_list || target.via == Via::Start, keyless: content.keyless }
+    }
+
+    /// Notes a page that a sitemap lists. A known product shows that the sitemaps work, long before its turn.
+    pub(super) fn note_listed_page(&mut self, url: &Url) {
+        if self.history.known.pages.contains_key(&self.page_id(url)) {
+            self.exploration.note_listed_product(url);
+        }
+    }
+
+    /// Counts a visit as one with or without a product of its own.
+    pub(super) fn count_visit(&mut self, target: &Target, page_items: Option<&PageItems>) {
+        let is_known = self.history.known.pages.contains_key(&target.page_id);
+        if target.via == Via::Start || is_known {
+            return;
+        }
+        let is_link = matches!(target.via, Via::Link | Via::Next);
+        let status = self.frontier.routes.get(&target.page_id).map(|route| route.status);
+        // A redirect counts at its end, unless it ends on a page that is known.
+        let is_pending = |to| self.frontier.waiting().next().is_some_and(|next| next.page_id == to && next.hops > 0);
+        if matches!(status, Some(PageStatus::Moved { to, .. }) if is_pending(to)) {
+            return;
+        }
+
+        let mut items = page_items.iter().flat_map(|page| &page.items);
+        // A filter or a variant in the query may lead to copies of a product without end.
+        if items.any(|found| found.placement != Placement::Mentioned && !(is_link && found.canonical.is_some())) {
+            self.exploration.products += 1;
+        } else {
+            self.exploration.fruitless += 1;
+            self.exploration.fruitless_links += usize::from(is_link);
+        }
+    }
+
+    /// Gives the rest of `pages_max` to the known products, once pages without a product have had half of it. So an
+    /// endless site cannot keep them from being read. Breaks if the running visits must tell first.
+    pub(super) fn reserve_for_known_products(&mut self) -> ControlFlow<()> {
+        let pages_left = self.limits.pages_max.saturating_sub(self.pages_started);
+        let is_urgent = self.frontier.waiting().next().is_some_and(|next| next.hops > 0 || next.via == Via::Start);
+        if is_urgent || !(1..=self.frontier.known_products()).contains(&pages_left) {
+            return Continue(());
+        }
+
+        let share = self.limits.pages_max.saturating_sub(self.context.plan.start.len()).div_ceil(2);
+        if self.exploration.fruitless >= share {
+            self.frontier.revisit_product();
+        } else if self.exploration.fruitless + self.visiting.len() >= share {
+            return Break(());
+        }
+        Continue(())
+    }
+
+    /// Queues more pages when none waits. Returns false if there are none, or if running visits must end first.
+    pub(super) async fn explore_further(&mut self) -> bool {
+        if self.next_sitemap().is_some() {
+            if self.pages_started < self.limits.pages_max {
+                self.read_next_sitemap().await;
+                return true;
+            }
+            if self.visiting.is_empty() {
+                self.cut("pages_max", self.pages_limit());
+            }
+            return false;
+        }
+
+        if !self.enter(Stage::Links) {
+            return false;
+        }
+        self.follow_deferred_link()
+            || (self.enter(Stage::Revisits) && !self.is_turned_away() && self.frontier.revisit())
+    }
+
+    /// Returns the id of the page that a link leads to.
+    fn page_id(&self, url: &Url) -> PageId {
+        PageId::from_url(&self.frontier.page_url(&self.context.plan, url))
     }
 
     /// Returns whether a start page stands for itself. The URL of a product tracks that page, also while it shows an error.
@@ -93,185 +264,52 @@ impl Crawl<'_> {
         content.has_items() || self.history.item_pages.contains(&start.page_id)
     }
 
-    /// Fetches robots.txt if the search begins with this visit. A copy from an earlier run may name other sitemaps, and
-    /// the products in the new ones would seem to be gone.
-    pub(super) async fn renew_robots_for_search(&mut self, visit: &Visit) {
-        let Visit { target, outcome, .. } = visit;
-        let (VisitOutcome::Fetched(content) | VisitOutcome::Unchanged(content)) = outcome else { return };
-        let is_start = target.via == Via::Start && content.refresh.is_none();
-        if is_start && self.context.plan.explores() && !self.is_item_page(target, content) {
-            self.gate.renew(&self.context.fetcher, &target.url, &mut self.statistics).await;
+    /// Begins a stage when the visits of the one before have ended. Returns whether it has begun.
+    fn enter(&mut self, stage: Stage) -> bool {
+        if self.visiting.is_empty() {
+            self.exploration.stage = self.exploration.stage.max(stage);
         }
+        self.exploration.stage >= stage
     }
 
-    /// Removes the links from a page that are not followed now. Returns whether the search goes on from this page.
-    pub(super) fn exploration_takes_links(&mut self, target: &Target, content: &mut PageContent) -> bool {
-        self.exploration.obstacle = self.exploration.obstacle.or(content.obstacle);
-        if self.exploration.amounts.is_empty() {
-            self.exploration.amounts = std::mem::take(&mut content.amounts);
-        }
-        if !self.context.plan.explores() {
-            return false;
-        }
+    /// Returns whether the shop is down, or refuses this scraper. Asking for each product would only add to that.
+    fn is_turned_away(&self) -> bool {
+        let is_blocked = self.first_error.as_ref().is_some_and(|error| error.cause == ProblemCause::Blocked);
+        let failures = self.statistics.errors + self.statistics.pages_missing;
+        let has_answered = !self.has_read_nothing() || self.exploration.is_searching || self.exploration.is_recheck;
+        !has_answered && (is_blocked || failures >= FIRST_FAILURES_MAX)
+    }
 
-        if target.via == Via::Start {
-            if self.is_item_page(target, content) {
-                content.links.clear();
-                return false;
-            }
-            self.add_first_sitemaps(target);
-        } else if matches!(target.via, Via::Sitemap(_)) {
-            self.exploration.has_products |= content.has_items();
-        }
-
-        if self.exploration.follows_links {
-            return false;
-        }
-        let has_links = !content.links.is_empty();
+    fn take_links(&mut self, target: &Target, content: &mut PageContent) {
+        let has_only_links = self.exploration.stage > Stage::Sitemaps && !self.exploration.has_products;
         // The products that a list mentions are visited in any case.
         let mentioned: HashSet<&str> = content.items.iter().map(|found| found.item.url.as_str()).collect();
-        let links = content.links.extract_if(.., |url| !mentioned.contains(url.as_str()));
-        let Exploration { fallback, fallback_ids, has_products, .. } = &mut self.exploration;
-        for url in links {
-            let has_capacity = !*has_products && (target.via == Via::Start || fallback.len() < FALLBACK_LINKS_MAX);
-            if has_capacity && fallback_ids.insert(PageId::from_url(&url)) {
-                fallback.push(FallbackLink { url, parent: target.page_id });
+        let next = content.next.drain(..).map(|url| (url, Via::Next));
+        for (url, via) in next.chain(content.links.drain(..).map(|url| (url, Via::Link))) {
+            if has_only_links || mentioned.contains(url.as_str()) {
+                self.follow([(url, via)], target.page_id);
+            } else {
+                self.defer(url, via, target.page_id);
             }
         }
-        has_links && target.via == Via::Start
     }
 
-    /// Reads a start page that is not HTML as a sitemap.
-    pub(super) fn start_at_sitemap(&mut self, url: Url, content_type: &str) {
-        self.start_failure.get_or_insert_with(|| format!("{url}: {content_type} is not HTML, and lists no page"));
-        self.pages_started = self.pages_started.saturating_sub(1);
-        self.starts_at_file = true;
-        self.exploration.sitemaps.push_back(QueuedSitemap { url, is_named: true });
+    fn defer(&mut self, url: Url, via: Via, parent: PageId) {
+        let page_id = self.page_id(&url);
+        if !self.frontier.recognize(page_id, via, Some(parent)) {
+            self.exploration.deferred.push(DeferredLink { url, page_id, via, parent });
+        }
     }
 
-    /// Queues more pages when none waits. Returns false if there are none, or if running visits must end first.
-    pub(super) async fn explore_further(&mut self) -> bool {
-        let has_capacity = self.pages_started < self.limits.pages_max;
-        if !self.exploration.sitemaps.is_empty() && !has_capacity {
-            self.cut("pages_max", self.pages_limit());
+    /// Follows the next link that was deferred. Returns false if there is none, or if links have had their share.
+    fn follow_deferred_link(&mut self) -> bool {
+        if !self.exploration.is_searching || !self.exploration.may_follow_more() {
             return false;
         }
-        if let Some(QueuedSitemap { url, is_named }) = self.exploration.sitemaps.pop_front() {
-            self.read_sitemap(&url, is_named).await;
-            self.reserve_memory().await;
-            return true;
-        }
-        let Exploration { has_products, follows_links, fallback, .. } = &mut self.exploration;
-        if *has_products || fallback.is_empty() || !self.visiting.is_empty() {
-            return false;
-        }
-        *follows_links = true;
-        for FallbackLink { url, parent } in std::mem::take(fallback) {
-            self.follow([(url, Via::Link)], parent);
+        let Some(DeferredLink { url, via, parent, .. }) = self.exploration.deferred.pop() else { return false };
+        if !self.exploration.is_copy(&url) {
+            self.follow([(url, via)], parent);
         }
         true
-    }
-
-    /// Adds the sitemaps that robots.txt names, or else the usual one.
-    ///
-    /// robots.txt is a step on the way to their products. While it names no sitemap, that step is unread, so that they
-    /// are not gone.
-    fn add_first_sitemaps(&mut self, start: &Target) {
-        let Some(robots) = normalize(&start.url, "/robots.txt") else { return };
-        let page_id = PageId::from_url(&robots);
-        let named: Vec<_> = self.gate.sitemaps(&start.url).iter().map(|link| link.as_str().into()).collect();
-        let is_first = self.frontier.note(page_id, start.page_id);
-        if named.is_empty() {
-            if is_first && self.history.ancestors(page_id).nth(1).is_some() {
-                self.findings.warn("robots.txt cannot be read, or no longer names the sitemap of known items", &robots);
-            }
-            return self.add_sitemaps(&robots, vec!["/sitemap.xml".into()], false, start.page_id);
-        }
-        self.frontier.record(page_id, PageStatus::Read { has_items: false, leads_on: true, keyless: 0 });
-        self.add_sitemaps(&robots, named, true, page_id);
-    }
-
-    fn add_sitemaps(&mut self, base: &Url, mut links: Vec<Box<str>>, is_named: bool, parent: PageId) {
-        links.sort_by_key(|link| !link.splitn(4, '/').last().is_some_and(|path| path.contains("produ")));
-        for url in links.iter().filter_map(|link| normalize(base, link)) {
-            if self.exploration.sitemaps_known >= SITEMAPS_MAX {
-                let sentence = format!("the run is incomplete: the site has more than {SITEMAPS_MAX} sitemaps");
-                return self.reach_limit("sitemaps", sentence, None);
-            }
-            if self.frontier.note(PageId::from_url(&url), parent) {
-                self.exploration.sitemaps_known += 1;
-                self.exploration.sitemaps.push_back(QueuedSitemap { url, is_named });
-            }
-        }
-    }
-
-    async fn read_sitemap(&mut self, url: &Url, is_named: bool) {
-        let mut fetched = self.fetch_sitemap(url).await;
-        let is_large = |sitemap: &Sitemap| sitemap.len().max(sitemap.addresses_size / 256) / 2 > SMALL_ITEMS_MAX;
-        if matches!(&fetched, Ok(Some((sitemap, _))) if is_large(sitemap)) && !self.context.budget.try_enlarge() {
-            // The entries of many waiting runs would fill the memory.
-            drop(fetched);
-            self.context.budget.enlarge().await;
-            fetched = self.fetch_sitemap(url).await;
-        }
-
-        let (Sitemap { mut pages, sitemaps, damage, .. }, _permit) = match fetched {
-            Ok(Some(read)) => read,
-            Ok(None) if !is_named => return,
-            Ok(None) => return self.findings.warn("a sitemap is missing, or robots.txt excludes it", url),
-            Err(reason) => (Sitemap { damage: Some(reason), ..Sitemap::default() }, None),
-        };
-
-        let page_id = PageId::from_url(url);
-        if let Some(damage) = damage {
-            self.statistics.errors += 1;
-            self.statistics.complete = false;
-            self.findings.warn(format!("a sitemap cannot be read completely: {damage}"), url);
-        }
-
-        let leads_on = !pages.is_empty() || !sitemaps.is_empty();
-        if is_named && !leads_on {
-            self.findings.warn("a sitemap lists no page", url);
-        }
-        self.frontier.record(page_id, PageStatus::Read { has_items: false, leads_on, keyless: 0 });
-        self.add_sitemaps(url, sitemaps, true, page_id);
-        // A run that a limit cuts has then read the pages that changed last.
-        pages.sort_by_key(|(_, modified_at_ms)| std::cmp::Reverse(*modified_at_ms));
-        let plan = self.plan();
-        let pages = pages.into_iter().filter_map(|(url, at_ms)| Some((Url::parse(&url).ok()?, Via::Sitemap(at_ms))));
-        self.follow(
-            pages.filter(|(url, _)| plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url))),
-            page_id,
-        );
-    }
-
-    /// Returns a sitemap with the permit to keep it in memory; none if there is none, or if it may not be fetched.
-    async fn fetch_sitemap(
-        &mut self,
-        url: &Url,
-    ) -> Result<Option<(Sitemap, Option<SemaphorePermit<'static>>)>, String> {
-        let fetcher = &self.context.fetcher;
-        let mut url = url.clone();
-        for _ in 0..=HOPS_MAX {
-            if self.gate.check(fetcher, &url, &mut self.statistics).await.is_err() {
-                return Ok(None);
-            }
-            let reply = fetcher.get(&url, &Validators::default(), Resource::Sitemap).await;
-            self.statistics.retries += u64::from(reply.retries);
-            match reply.outcome {
-                FetchOutcome::Page(page) => {
-                    let permit = memory::parse_permit(sitemap::SIZE_MAX).await;
-                    let read = task::blocking(move || (Sitemap::parse(&url, &page), permit)).await;
-                    let (sitemap, permit) = read.map_err(|error| error.to_string())?;
-                    self.statistics.bytes += sitemap.file_size;
-                    return Ok(Some((sitemap, permit)));
-                }
-                FetchOutcome::Redirect(redirect) => url = redirect.to,
-                FetchOutcome::Refused(_) | FetchOutcome::NotModified => return Ok(None),
-                FetchOutcome::Failed(reason) => return Err(reason),
-                FetchOutcome::Paused(paused) => return Err(paused.to_string()),
-            }
-        }
-        Err("too many redirects".to_owned())
     }
 }

@@ -57,14 +57,14 @@ impl Crawl<'_> {
                 let reason = format!("missing ({status})");
                 if self.is_named_product(&target) {
                     // The answer hides no other page, so the crawl stays complete and can find the product gone.
-                    self.lacks_named_product = true;
+                    self.is_partial = true;
                     self.warn_of_start(&target, &reason);
                 } else {
                     self.miss(&target, &reason);
                 }
             }
             VisitOutcome::NoPage(content_type) if target.via == Via::Start && self.context.plan.explores() => {
-                self.start_at_sitemap(target.url, &content_type);
+                self.start_at_sitemap(target.url.clone(), &content_type);
             }
             VisitOutcome::NoPage(content_type) => {
                 self.statistics.pages_skipped += 1;
@@ -87,6 +87,7 @@ impl Crawl<'_> {
                 visited = Visited::Failed;
             }
         }
+        self.count_visit(&target, page_items.as_ref());
         self.meter.visited(visited, retries, self.frontier.len());
         page_items
     }
@@ -114,23 +115,17 @@ impl Crawl<'_> {
         self.matched.append(&mut content.matched);
 
         let is_paged = target.via == Via::Next || !content.next.is_empty();
-        let has_links = self.exploration_takes_links(target, &mut content);
-        let next = content.next.into_iter().map(|url| (url, Via::Next));
-        let has_links =
-            self.follow(next.chain(content.links.into_iter().map(|url| (url, Via::Link))), target.page_id) || has_links;
         let variant_pages = content.variants.iter().flatten().map(PageId::from_url).collect();
-        // A shop may link only the variants that it has in stock, so the known ones are visited too.
-        if let Some(variants) = content.variants {
-            let known = self.history.children.get(&target.page_id).into_iter().flatten().cloned();
-            self.follow(variants.into_iter().chain(known).map(|url| (url, Via::Link)), target.page_id);
+        self.note_page(target, &mut content);
+        let status = if self.context.plan.explores() {
+            self.explore(target, &mut content)
+        } else {
+            self.follow_selected_links(target, &mut content)
+        };
+        self.frontier.record(target.page_id, status);
+        if let Some(variants) = content.variants.filter(|_| !self.exploration.is_recheck) {
+            self.follow(variants.into_iter().map(|url| (url, Via::Variant)), target.page_id);
         }
-
-        let leads_on = has_links || content.items.iter().any(|found| found.placement != Placement::Page);
-        let has_items = !content.items.is_empty();
-        if target.via == Via::Start && self.context.plan.products_only && !has_items && !has_links {
-            self.note_unread_start(target, "it shows no product");
-        }
-        self.frontier.record(target.page_id, PageStatus::Read { has_items, leads_on, keyless: content.keyless });
 
         let items = self.limit_items(content.items);
         content.incomplete.append(&mut content.withheld);
@@ -138,10 +133,26 @@ impl Crawl<'_> {
         (!is_empty).then_some(PageItems {
             page_id: target.page_id,
             is_paged,
+            is_discovered: self.context.plan.explores() && target.via != Via::Start,
+            is_unlinked: target.via == Via::Known,
+            was_overlooked: self.was_overlooked(target.page_id),
             items,
             incomplete: content.incomplete,
             variant_pages,
         })
+    }
+
+    /// Queues the links that the settings have found on a page. Returns what the page has shown.
+    fn follow_selected_links(&mut self, target: &Target, content: &mut PageContent) -> PageStatus {
+        let next = content.next.drain(..).map(|url| (url, Via::Next));
+        let has_links = self.follow(next.chain(content.links.drain(..).map(|url| (url, Via::Link))), target.page_id);
+
+        let leads_on = has_links || content.items.iter().any(|found| found.placement != Placement::Page);
+        let has_items = !content.items.is_empty();
+        if target.via == Via::Start && self.context.plan.products_only && !has_items && !has_links {
+            self.note_unread_start(target, "it shows no product");
+        }
+        PageStatus::Read { has_items, leads_on, keyless: content.keyless }
     }
 
     /// Reports what a page has left out, and the values that may be wrong.
@@ -166,6 +177,7 @@ impl Crawl<'_> {
         // A login or a contact form may have a challenge, too.
         let is_wanted = || self.history.item_pages.contains(&target.page_id) || looks_like_a_product(&target.url);
         if content.obstacle == Some(Obstacle::Block) && (target.via == Via::Next || is_wanted()) {
+            self.is_partial |= self.context.plan.next.is_none() && target.via == Via::Next;
             self.findings.warn(Obstacle::Block.explain(), &target.url);
         }
         for doubt in std::mem::take(&mut content.doubts) {

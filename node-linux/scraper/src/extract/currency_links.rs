@@ -1,0 +1,86 @@
+//! Recognises links that switch a shop's currency. The shop may keep the choice in its session, and then all later pages
+//! of the run have other prices.
+
+use url::Url;
+
+/// Common currencies whose codes are no words of a catalogue, unlike ALL, CAD, GEL, PEN or TOP.
+const CODES: &[&str] = &[
+    "aed", "aud", "bgn", "brl", "chf", "cny", "czk", "dkk", "eur", "gbp", "hkd", "huf", "idr", "inr", "jpy", "krw",
+    "mxn", "myr", "nok", "nzd", "pln", "sek", "sgd", "thb", "twd", "uah", "usd", "vnd", "zar",
+];
+
+const SIGNS: &[char] = &['$', '€', '£', '¥', '₹'];
+
+/// Names of parameters, beside those that contain "currency".
+const PARAMETERS: &[&str] = &["ccy", "cur", "curr"];
+
+/// Words that make a path with "currency" an action. Without one, it may be a category of a shop for coins.
+const VERBS: &[&str] = &["change", "select", "set", "switch", "update"];
+
+/// Returns whether a link on `page` chooses a currency that the page's own URL does not.
+pub(crate) fn is_switch(link: &Url, page: &Url) -> bool {
+    let is_new = |pair: &(_, _)| !page.query_pairs().any(|own| own == *pair);
+    let mut new_parameters = link.query_pairs().filter(is_new);
+    new_parameters.any(|(name, value)| is_choice(&name.to_ascii_lowercase(), &value.to_ascii_lowercase()))
+        || (is_action(&link.path().to_ascii_lowercase()) && !is_action(&page.path().to_ascii_lowercase()))
+}
+
+/// Returns whether the text of a link is only a currency, such as "USD", "$" or "€ EUR".
+pub(super) fn is_label(text: &str) -> bool {
+    let word = text.trim_matches(|c: char| !c.is_alphanumeric());
+    if word.is_empty() { text.contains(SIGNS) } else { is_code(word) }
+}
+
+fn is_choice(name: &str, value: &str) -> bool {
+    name.contains("currency") || PARAMETERS.contains(&name) || is_code(value) || is_action(value)
+}
+
+/// Returns whether a path is like `/currency/switch/2`, `/set-currency` or `/currency/usd`.
+fn is_action(path: &str) -> bool {
+    let Some((before, after)) = path.split_once("currency") else { return false };
+    let is_separator = |c: char| !c.is_ascii_alphanumeric();
+    let previous = before.rsplit(is_separator).find(|word| !word.is_empty());
+    let next = after.split(is_separator).find(|word| !word.is_empty());
+
+    // A slug such as `/product/currency-set-1999` has further words.
+    let is_slug = after.split('/').next().is_some_and(|rest| rest.matches('-').count() > 1)
+        || before.rsplit('/').next().is_some_and(|rest| rest.matches('-').count() > 1);
+    !is_slug && previous.into_iter().chain(next).any(|word| VERBS.contains(&word) || is_code(word))
+}
+
+fn is_code(word: &str) -> bool {
+    CODES.iter().any(|code| code.eq_ignore_ascii_case(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_switch_is_told_from_a_page_of_the_catalogue() {
+        let page = Url::parse("http://h.example/list?cur=EUR").unwrap();
+        let is_switch = |link| is_switch(&page.join(link).unwrap(), &page);
+        for link in [
+            "?wmc-currency=CAD",
+            "?SubmitCurrency=1&id_currency=2",
+            "?cur=2",
+            "/switch?to=usd",
+            "/currency/USD",
+            "/changecurrency/3",
+            "/directory/currency/switch/currency/CAD/",
+            "/index.php?route=common/currency/set",
+        ] {
+            assert!(is_switch(link), "{link}");
+        }
+        for link in ["/lamp?cur=EUR", "?view=all", "?cursor=2", "/collections/currency", "/p/currency-set-1999", "/usd"]
+        {
+            assert!(!is_switch(link), "{link}");
+        }
+    }
+
+    #[test]
+    fn a_label_has_only_the_currency() {
+        assert_eq!(["USD", " € eur ", "($)"].map(is_label), [true; 3]);
+        assert_eq!(["$20", "20 EUR", "CAD", "»", ""].map(is_label), [false; 5]);
+    }
+}

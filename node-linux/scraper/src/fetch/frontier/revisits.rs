@@ -1,0 +1,101 @@
+//! The pages of a shop that earlier runs have visited. They wait until no other page does, and the longest unseen comes
+//! first. So runs that `pages_max` cuts take turns through the whole shop.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::{Target, Via};
+use crate::hash::PageId;
+
+/// A page that waits.
+pub(super) struct Revisit {
+    pub(super) target: Target,
+    pub(super) parent: PageId,
+}
+
+#[derive(Default)]
+pub(super) struct Revisits {
+    /// The latest visit of each page. A greater number is a later visit.
+    visits: HashMap<PageId, i64>,
+    latest_visit: i64,
+    waiting: HashMap<PageId, Revisit>,
+    /// The waiting pages of known products and the other waiting pages, by their latest visits.
+    products: BTreeSet<(i64, PageId)>,
+    others: BTreeSet<(i64, PageId)>,
+    /// Most pages of each kind. A run cannot visit more.
+    capacity: usize,
+}
+
+impl Revisits {
+    pub(super) fn new(visits: HashMap<PageId, i64>, capacity: usize) -> Self {
+        let latest_visit = visits.values().copied().max().unwrap_or_default();
+        Self { visits, latest_visit, capacity, ..Self::default() }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.waiting.len()
+    }
+
+    pub(super) fn products(&self) -> usize {
+        self.products.len()
+    }
+
+    pub(super) fn was_visited(&self, page_id: PageId) -> bool {
+        self.visits.contains_key(&page_id)
+    }
+
+    /// Returns the waiting pages that have no known product, the longest unseen first.
+    pub(super) fn others(&self) -> impl Iterator<Item = &Target> {
+        self.others.iter().filter_map(|(_, page_id)| Some(&self.waiting.get(page_id)?.target))
+    }
+
+    /// Lets a page wait. Returns false if it or another must be left to a later run.
+    pub(super) fn push(&mut self, revisit: Revisit) -> bool {
+        let page_id = revisit.target.page_id;
+        let kind = if revisit.target.via == Via::Known { &mut self.products } else { &mut self.others };
+        kind.insert((self.visits.get(&page_id).copied().unwrap_or_default(), page_id));
+        self.waiting.insert(page_id, revisit);
+
+        let surplus = if kind.len() > self.capacity { kind.pop_last() } else { None };
+        surplus.and_then(|(_, page_id)| self.waiting.remove(&page_id)).is_none()
+    }
+
+    /// Notes a way to a page. Returns whether the page waits.
+    pub(super) fn link(&mut self, page_id: PageId, via: Via, parent: Option<PageId>) -> bool {
+        let Some(revisit) = self.waiting.get_mut(&page_id) else { return false };
+        // Only a sitemap has the time of the last change.
+        if revisit.target.via == Via::Known || matches!(via, Via::Sitemap(_)) {
+            revisit.target.via = via;
+            revisit.parent = parent.unwrap_or(revisit.parent);
+        }
+        true
+    }
+
+    /// Takes the longest unseen page.
+    pub(super) fn pop(&mut self) -> Option<Revisit> {
+        let (_, page_id) = *self.products.first().into_iter().chain(self.others.first()).min()?;
+        self.take(page_id)
+    }
+
+    /// Takes the longest unseen page of a known product.
+    pub(super) fn pop_product(&mut self) -> Option<Revisit> {
+        self.take(self.products.first()?.1)
+    }
+
+    pub(super) fn take(&mut self, page_id: PageId) -> Option<Revisit> {
+        let revisit = self.waiting.remove(&page_id)?;
+        let key = (self.visits.get(&page_id).copied().unwrap_or_default(), page_id);
+        self.products.remove(&key);
+        self.others.remove(&key);
+        Some(revisit)
+    }
+
+    /// Notes the visit of a page that does not wait.
+    pub(super) fn note_visit(&mut self, page_id: PageId) {
+        self.latest_visit = self.latest_visit.saturating_add(1);
+        self.visits.insert(page_id, self.latest_visit);
+    }
+
+    pub(super) fn take_visits(&mut self) -> HashMap<PageId, i64> {
+        std::mem::take(&mut self.visits)
+    }
+}
