@@ -145,6 +145,11 @@ impl Machine {
         Ok(())
     }
 
+    /// Removes what the scraper keeps about the sites from the API. No run may be in progress.
+    pub(crate) fn lose_site_folders(&self) -> Outcome {
+        Ok(fs::remove_dir_all(self.folder.path().join("symphony-data/scraper/.api"))?)
+    }
+
     /// Waits until every check that a shop's products need is stored.
     pub(crate) async fn wait_for_checks(&self, host: &str) -> Outcome {
         let now_ms = now_ms() + self.clock_error_s * 1000;

@@ -5,6 +5,7 @@
 //! - `page`, `shop`, `user`, `machine`: the world around the program.
 //! - `notices`, `watchlist`: read mails and rows, and compare them.
 //! - `month`: one fixed story of five weeks, whose mails are counted.
+//! - `whole_shops`: stories of another kind, on the same machine.
 //!
 //! `STORIES=7` repeats one seed, and `STORIES=0..500` runs many. `STORIES_PROGRAM` names another program.
 
@@ -19,6 +20,7 @@ mod step;
 mod story;
 mod user;
 mod watchlist;
+mod whole_shops;
 
 use std::{env, error::Error, ops::Range};
 
@@ -48,6 +50,17 @@ type Outcome<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
 #[test]
 #[cfg_attr(target_os = "macos", ignore = "needs many loopback addresses")]
 fn stories_agree_with_their_oracle() {
+    assert_all_agree(run);
+}
+
+#[test]
+#[cfg_attr(target_os = "macos", ignore = "needs many loopback addresses")]
+fn whole_shops_agree_with_their_oracle() {
+    assert_all_agree(whole_shops::run);
+}
+
+/// Gives the seeds of each machine to `run`, which returns those that have failed.
+fn assert_all_agree<F: Future<Output = Vec<u64>> + Send + 'static>(run: fn(Vec<u64>) -> F) {
     descriptors::raise_limit();
     let seeds: Vec<_> = seeds().collect();
     assert!(!seeds.is_empty(), "STORIES names no seed");

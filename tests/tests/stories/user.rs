@@ -1,11 +1,11 @@
 //! The user, who fills in forms as a browser without scripts does.
 
-use reqwest::{Response, header};
+use reqwest::{RequestBuilder, Response, StatusCode, header};
 use scraper::{ElementRef, Html};
 use serde_json::{Value, json};
 use symphony_tests::{
     html::{default_entries, select},
-    symphony::{PATIENCE, Visitor},
+    symphony::{PATIENCE, Visitor, until},
 };
 use url::form_urlencoded;
 
@@ -84,6 +84,21 @@ impl User {
         Ok(serde_json::from_value(page["rows"].take())?)
     }
 
+    pub(crate) async fn get(&self, path: &str) -> Outcome<Value> {
+        let request = self.api.client().get(format!("{}{path}", self.base_url));
+        Ok(send_patiently(request).await?.json().await?)
+    }
+
+    pub(crate) async fn put(&self, path: &str, body: &Value) -> Outcome {
+        let request = self.api.client().put(format!("{}{path}", self.base_url));
+        send_patiently(request.json(body)).await.map(drop)
+    }
+
+    pub(crate) async fn post(&self, path: &str) -> Outcome {
+        let request = self.api.client().post(format!("{}{path}", self.base_url));
+        send_patiently(request).await.map(drop)
+    }
+
     /// Opens a page, and returns its form with this control.
     pub(crate) async fn open(&self, path: &str, control: &str) -> Outcome<Form> {
         let request = self.browser.client().get(format!("{}{path}", self.base_url)).timeout(PATIENCE);
@@ -142,6 +157,17 @@ impl Form {
         self.values.retain(|(other, _)| other != name);
         self
     }
+}
+
+/// Repeats a request while the program asks for that, as it does when many runs keep its database busy.
+async fn send_patiently(request: RequestBuilder) -> Outcome<Response> {
+    let is_busy =
+        |sent: &reqwest::Result<Response>| sent.as_ref().is_ok_and(|it| it.status() == StatusCode::SERVICE_UNAVAILABLE);
+    let attempt = || {
+        let sending = request.try_clone().expect("the body is no stream").send();
+        async move { Some(sending.await).filter(|sent| !is_busy(sent)) }
+    };
+    accepted(until("the API takes a request", attempt).await?).await
 }
 
 async fn accepted(response: Response) -> Outcome<Response> {
