@@ -111,6 +111,7 @@ impl Notices {
             site: product.shop.clone(),
             url: product.url.clone(),
             page: self.link(&product_page(&product.name)),
+            ..Entry::default()
         };
         let more = if others.is_empty() { String::new() } else { format!(", and {} more", others.len()) };
         Draft {

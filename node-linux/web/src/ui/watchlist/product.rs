@@ -133,6 +133,7 @@ impl<'a> ProductPage<'a> {
 
         let now_ms = time::now_ms();
         let steps = history.drawn_steps();
+        let range = product.checked_at_ms.and_then(|at_ms| history.recent_range(at_ms));
         let chart = Chart {
             source: &product.shop,
             steps: &steps,
