@@ -24,7 +24,7 @@ from table import Row, figure, markdown
 from waiting import free_port, wait_for
 from watchlist import Shop, product_urls, requested_paths, start_serve, start_shop, track, wait_for_first_checks
 
-COUNTS = [30, 300]
+COUNTS = [10, 300]
 PRODUCTS_PER_SHOP = 10
 EVERY_SECONDS = 60
 
@@ -118,7 +118,7 @@ def main() -> None:
     parser.add_argument("symphony", type=Path, nargs="+", help="one or more builds of the program symphony")
     parser.add_argument("--changedetection", type=Path, help="the program changedetection.io")
     parser.add_argument("--rounds", type=int, default=3, help="checks of each product that count (default: 3)")
-    parser.add_argument("--products", type=int, nargs="+", default=COUNTS, help="their numbers (default: 30 300)")
+    parser.add_argument("--products", type=int, nargs="+", default=COUNTS, help="their numbers (default: 10 300)")
     options = parser.parse_args()
 
     cases: list[tuple[str, Tracker, int]] = []

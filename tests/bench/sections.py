@@ -162,7 +162,7 @@ def idle(setup: Setup) -> str:
 
 def checks(setup: Setup) -> str:
     peer = [f"--changedetection={path}"] if (path := shutil.which("changedetection.io")) else []
-    return setup.run("tests/bench/checks.py", setup.program, *peer, quick="--rounds=1 --products=30")
+    return setup.run("tests/bench/checks.py", setup.program, *peer, quick="--rounds=1 --products=10")
 
 
 def pages(setup: Setup) -> str:
