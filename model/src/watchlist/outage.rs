@@ -111,7 +111,7 @@ impl Outages {
         product.baseline.outages.retain(is_known);
     }
 
-    /// Takes over an outage that release 0.2.3 has reported. That release has noted it only in the products.
+    /// Takes over an outage that release 0.2.2 has reported. That release has noted it only in the products.
     fn adopt_earlier_notice(&mut self, product: &mut Product, check: &OutageCheck<'_>) {
         let Some(failing) = check.before.unread().filter(|_| product.baseline.outages.is_empty()) else { return };
         let Some(reported_at_ms) = failing.reported_at_ms else { return };

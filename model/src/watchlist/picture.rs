@@ -35,7 +35,7 @@ impl Product {
         self.baseline.picture_retry = Some(PictureRetry { failures, at_ms: now_ms.saturating_add(wait_ms) });
     }
 
-    /// Returns when a picture that has failed is tried again. Releases up to 0.2.3 have noted no time.
+    /// Returns when a picture that has failed is tried again. Releases up to 0.2.2 have noted no time.
     pub(super) fn picture_retry_at_ms(&self) -> Option<i64> {
         self.baseline.picture_retry.map(|retry| retry.at_ms).or(self.summary.picture.is_none().then_some(0))
     }

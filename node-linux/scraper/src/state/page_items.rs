@@ -14,7 +14,7 @@ pub(crate) struct PageItems {
     pub(crate) is_discovered: bool,
     /// Whether the page was visited only because its product is known.
     pub(crate) is_unlinked: bool,
-    /// Whether releases up to 0.2.3 did not find the page, so that its items may well be old.
+    /// Whether releases up to 0.2.2 did not find the page, so that its items may well be old.
     pub(crate) was_overlooked: bool,
     pub(crate) items: Vec<FoundItem>,
     /// Ids of the items that lack a required field, or are withheld.

@@ -37,7 +37,7 @@ pub(crate) struct ReaderRecord {
     version: u32,
     /// The present items that only another version has read.
     outdated: BTreeSet<Hash128>,
-    /// False while only releases up to 0.2.3 have read the site. They have overlooked products that a sitemap lacks, and
+    /// False while only releases up to 0.2.2 have read the site. They have overlooked products that a sitemap lacks, and
     /// have taken products for gone without asking their pages.
     #[serde(default)]
     asks_own_pages: bool,

@@ -31,7 +31,7 @@ pub(super) struct Coverage {
     unlisted: Option<Url>,
     /// The pages that only a button continues.
     scripted_lists: Vec<(PageId, Url)>,
-    /// The pages that releases up to 0.2.3 did not find.
+    /// The pages that releases up to 0.2.2 did not find.
     overlooked: HashSet<PageId>,
 }
 
