@@ -119,6 +119,8 @@ mod products {
     pub(crate) mod matches;
 }
 
+mod preferences;
+
 /// Tracked products.
 mod watchlist {
     pub(crate) mod check;
@@ -160,8 +162,6 @@ mod clock;
 mod credentials;
 
 mod dead_letters;
-
-mod preferences;
 
 mod retention;
 mod run_messages;

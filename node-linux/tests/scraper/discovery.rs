@@ -258,3 +258,51 @@ async fn products_that_an_earlier_version_has_overlooked_are_no_news() {
     stock(tracked.site.page("/range?page=3", list(4..7, "")), 6..7, "10");
     assert_eq!((tracked.run().await.published.len(), corrections()), (1, 5));
 }
+
+#[tokio::test]
+async fn a_return_after_the_upgrade_is_no_news_until_a_run_has_seen_the_whole_shop() {
+    for (is_list_broken, expected) in [(true, "reader"), (false, "")] {
+        let tracked = listed_shop("").await;
+        tracked.run().await;
+        tracked.site.page("/range?page=3", list(4..5, "")).trouble("/product/5", &[404, 404]);
+        assert_eq!(tracked.run().await.gone(), 1);
+
+        fs::remove_file(tracked.state.path().join("test/pages/reader.json")).unwrap();
+        if is_list_broken {
+            tracked.site.trouble("/range?page=3", &[404]);
+        }
+        tracked.run().await;
+        tracked.site.page("/range?page=3", list(4..6, ""));
+        assert_eq!(tracked.run().await.published.len(), 1);
+        let body: Value = serde_json::from_slice(&tracked.broker.messages().last().unwrap().body).unwrap();
+        assert_eq!(body["reading"]["cause"].as_str().unwrap_or_default(), expected);
+    }
+}
+
+#[tokio::test]
+async fn a_product_whose_former_addresses_still_answer_stays_one_item() {
+    for sku in ["", r#""sku":"L-1","#] {
+        let tracked = Tracked::new("").await;
+        for run in 0..4 {
+            let path = format!("/product/lamp?visit={run}");
+            let page = product("Lamp", "10").replace(r#""name""#, &format!(r#"{sku}"name""#));
+            tracked.site.page("/", links(&[&path, "/about"])).page(&path, page).trouble("/about", &[500]);
+            assert_eq!(tracked.run().await.statistics["items_new"], u8::from(run == 0), "{sku} {run}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_currency_that_all_links_carry_is_no_switch() {
+    let tracked = Tracked::new("").await;
+    let carrying = ["/product/0?cur=EUR", "/product/1?cur=EUR"];
+    tracked.site.page("/", links(&carrying) + &links(&["/?cur=USD"]));
+    for price in ["10", "9"] {
+        for path in carrying {
+            tracked.site.page(path, product(path, price));
+        }
+        assert_eq!(tracked.run().await.published.len(), 2);
+        tracked.site.page("/", links(&["/?cur=USD"]));
+    }
+    assert!(tracked.site.hits("/?cur=USD").is_empty());
+}

@@ -1,6 +1,11 @@
 //! Recognises links that switch a shop's currency. The shop may keep the choice in its session, and then all later pages
 //! of the run have other prices.
 
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
+
 use url::Url;
 
 /// Common currencies whose codes are no words of a catalogue, unlike ALL, CAD, GEL, PEN or TOP.
@@ -17,18 +22,49 @@ const PARAMETERS: &[&str] = &["ccy", "cur", "curr"];
 /// Words that make a path with "currency" an action. Without one, it may be a category of a shop for coins.
 const VERBS: &[&str] = &["change", "select", "set", "switch", "update"];
 
+/// Least number of pages whose links make a currency the shop's own.
+const CARRYING_PATHS_MIN: usize = 2;
+
 /// Returns whether a link on `page` chooses a currency that the page's own URL does not.
 pub(crate) fn is_switch(link: &Url, page: &Url) -> bool {
-    let is_new = |pair: &(_, _)| !page.query_pairs().any(|own| own == *pair);
-    let mut new_parameters = link.query_pairs().filter(is_new);
-    new_parameters.any(|(name, value)| is_choice(&name.to_ascii_lowercase(), &value.to_ascii_lowercase()))
+    choices(link).any(|choice| !page.query_pairs().any(|own| own == choice))
         || (is_action(&link.path().to_ascii_lowercase()) && !is_action(&page.path().to_ascii_lowercase()))
+}
+
+/// Returns the URL of a page with the currency that the shop carries along in its `links`, as in `/lamp?cur=EUR`.
+///
+/// A switch leads to the page itself, or to one action. A carried currency leads to several pages that have no link without it.
+pub(crate) fn with_carried_currency(page: &Url, links: &[Url]) -> Url {
+    let mut plain_paths = BTreeSet::from([page.path()]);
+    let mut paths_by_choice: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for link in links {
+        match choices(link).next() {
+            Some(choice) => _ = paths_by_choice.entry(choice).or_default().insert(link.path()),
+            None => _ = plain_paths.insert(link.path()),
+        }
+    }
+
+    let counted = paths_by_choice.into_iter().map(|(choice, paths)| (paths.difference(&plain_paths).count(), choice));
+    let mut page = page.clone();
+    if let Some((_, (name, value))) = counted.max().filter(|(count, _)| *count >= CARRYING_PATHS_MIN) {
+        page.query_pairs_mut().append_pair(&name, &value);
+    }
+    page
+}
+
+/// Returns whether a URL has a parameter that chooses a currency.
+pub(super) fn has_choice(url: &Url) -> bool {
+    choices(url).next().is_some()
 }
 
 /// Returns whether the text of a link is only a currency, such as "USD", "$" or "€ EUR".
 pub(super) fn is_label(text: &str) -> bool {
     let word = text.trim_matches(|c: char| !c.is_alphanumeric());
     if word.is_empty() { text.contains(SIGNS) } else { is_code(word) }
+}
+
+fn choices(url: &Url) -> impl Iterator<Item = (Cow<'_, str>, Cow<'_, str>)> {
+    url.query_pairs().filter(|(name, value)| is_choice(&name.to_ascii_lowercase(), &value.to_ascii_lowercase()))
 }
 
 fn is_choice(name: &str, value: &str) -> bool {

@@ -93,14 +93,15 @@ pub(super) fn collect(request: &Request<'_>, document: &Document, next_link: Opt
     } else if plan.explores() {
         let mentioned = content.items.iter().filter(|found| found.placement == Placement::Mentioned);
         let mentioned = mentioned.filter_map(|found| Url::parse(&found.item.url).ok());
-        let others = explores.then(|| anchors.filter_map(|anchor| explored_link(request, document, anchor)));
+        let page = if explores { with_carried_currency(request.url, document) } else { request.url.clone() };
+        let others = explores.then(|| anchors.filter_map(|anchor| explored_link(&page, document, anchor)));
         // The menus of a product page are those of the lists. Only its links to other products are new.
         let is_new = |url: &Url| !is_product || looks_like_a_product(url) || folder(url) == folder(request.url);
         content.links = distinct(mentioned.chain(others.into_iter().flatten().filter(is_new)), &mut bytes_left);
 
         if !is_product {
             let stated = elements(document).filter(|element| paging::says_next(*element)).filter_map(url_of);
-            let stated = stated.chain(next_by_header).filter(|url| is_within_catalogue(request, url));
+            let stated = stated.chain(next_by_header).filter(|url| is_within_catalogue(&page, url));
             let numbered = content.links.iter().filter(|url| paging::is_next_page(url, request.url)).cloned();
             content.next = distinct(stated.chain(numbered), &mut bytes_left);
             content.has_load_more = content.next.is_empty() && elements(document).any(paging::is_load_more);
@@ -152,16 +153,28 @@ fn product_segment_at(url: &Url) -> Option<usize> {
 }
 
 /// Returns the target of a link, if the search for products follows it.
-fn explored_link(request: &Request<'_>, document: &Document, anchor: ElementRef<'_>) -> Option<Url> {
+fn explored_link(page: &Url, document: &Document, anchor: ElementRef<'_>) -> Option<Url> {
     if anchor.attr("rel").is_some_and(|rel| rel.contains("nofollow")) {
         return None;
     }
-    let url = document.link(anchor.attr("href")?).filter(|url| is_within_catalogue(request, url))?;
+    let url = document.link(anchor.attr("href")?).filter(|url| is_within_catalogue(page, url))?;
     (!currency_links::is_label(&paging::label(anchor))).then_some(url)
 }
 
-fn is_within_catalogue(request: &Request<'_>, url: &Url) -> bool {
-    is_same_site(url, request.url) && may_lead_to_products(url) && !currency_links::is_switch(url, request.url)
+fn is_within_catalogue(page: &Url, url: &Url) -> bool {
+    is_same_site(url, page) && may_lead_to_products(url) && !currency_links::is_switch(url, page)
+}
+
+/// See [`currency_links::with_carried_currency`]. Most pages have no currency in any link, and only their queries are parsed.
+fn with_carried_currency(page: &Url, document: &Document) -> Url {
+    let targets = || elements(document).filter(is_anchor).filter_map(|anchor| anchor.attr("href"));
+    let mut with_query = targets().filter(|link| link.contains('?')).filter_map(|link| document.link(link));
+    if !with_query.any(|url| currency_links::has_choice(&url)) {
+        return page.clone();
+    }
+    let links: Vec<_> =
+        targets().filter_map(|link| document.link(link)).filter(|url| is_same_site(url, page)).collect();
+    currency_links::with_carried_currency(page, &links)
 }
 
 fn elements(document: &Document) -> impl Iterator<Item = ElementRef<'_>> {

@@ -180,6 +180,12 @@ impl Frontier {
         }
     }
 
+    /// Gives the next turn to the product that a random number chooses. Returns false if none waits.
+    pub(crate) fn revisit_any_product(&mut self, random: u32) -> bool {
+        let revisit = self.revisits.as_mut().and_then(|revisits| revisits.pop_any_product(random));
+        revisit.map(|revisit| self.put_first(revisit)).is_some()
+    }
+
     /// Returns the latest visit of each page, in this run or an earlier one.
     pub(crate) fn take_visits(&mut self) -> HashMap<PageId, i64> {
         self.revisits.as_mut().map(Revisits::take_visits).unwrap_or_default()

@@ -103,7 +103,8 @@ impl SiteRunner {
             pending_removals::write(folder, &removals)?;
         }
 
-        let reader = upgrade.finish(&ledger, &seen)?;
+        let has_seen_all = statistics.complete && statistics.pages_missing == 0;
+        let reader = upgrade.finish(&ledger, &seen, has_seen_all)?;
         context.cache.iter().try_for_each(|cache| cache.tidy(|page_id| routes.contains_key(&page_id), complete))?;
 
         let mut reports = Vec::new();

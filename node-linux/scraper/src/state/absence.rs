@@ -22,6 +22,8 @@ pub(crate) enum Absence {
     Confirmed,
     /// It was not.
     Doubtful,
+    /// The page has lacked it for a day, and nothing links there. That also fits a shop that is closed for maintenance.
+    Abandoned,
     /// The settings no longer lead there.
     Dropped,
     /// The way there is not known.
@@ -86,10 +88,15 @@ impl Evidence<'_> {
             return if is_dropped { Absence::Dropped } else { Absence::Doubtful };
         };
 
-        // Some shops answer for a deleted product with a notice and the status 200, or with a temporary redirect.
-        let is_abandoned =
-            !route.is_linked && !self.has_cut && !self.is_recent(published) && self.destination(page_id).is_some();
-        if is_abandoned || self.has_left(page_id) { Absence::Confirmed } else { Absence::Doubtful }
+        if self.has_left(page_id) {
+            return Absence::Confirmed;
+        }
+
+        // Some shops answer for a deleted product with a notice and the status 200, or with a redirect for now or to another host.
+        let leaves_site = matches!(route.status, PageStatus::Moved { to, .. } if !self.routes.contains_key(&to));
+        let has_answered = leaves_site || self.destination(page_id).is_some();
+        let is_abandoned = has_answered && !route.is_linked && !self.has_cut && !self.is_recent(published);
+        if is_abandoned { Absence::Abandoned } else { Absence::Doubtful }
     }
 
     /// If nothing links to the page any more, the last page on the way to it must have done the work of a list.
@@ -161,9 +168,11 @@ mod tests {
         let id = publication(&mut ledger, item("a", "1", 0)).id();
         let published = &ledger.published[&id];
         let notice = PageStatus::Read { has_items: false, leads_on: true, keyless: 0 };
+        let elsewhere = PageStatus::Moved { to: PageId::from_text("http://other.example/"), permanent: true };
 
         for (status, is_linked, missed_for_ms, has_cut, expected) in [
-            (notice, false, DOUBT_MS, false, Absence::Confirmed),
+            (notice, false, DOUBT_MS, false, Absence::Abandoned),
+            (elsewhere, false, DOUBT_MS, false, Absence::Abandoned),
             (notice, true, DOUBT_MS, false, Absence::Doubtful),
             (notice, false, DOUBT_MS - 1, false, Absence::Doubtful),
             (notice, false, DOUBT_MS, true, Absence::Doubtful),

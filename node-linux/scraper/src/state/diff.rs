@@ -200,7 +200,8 @@ impl Differ {
                         continue;
                     }
                 }
-                (Hold::Unlinked, Some((id, _))) if seen.values(id).is_some() => continue,
+                // The new page has taken the item, and perhaps the alias by which this page had it.
+                (Hold::Unlinked, _) if known.is_none_or(|(id, _)| seen.values(id).is_some()) => continue,
                 (Hold::Duplicate, None) if self.plan.explores() && is_original_left_out(found, ledger, pages) => {
                     continue;
                 }
@@ -274,7 +275,7 @@ impl Differ {
         let is_damaged = self.lost_fields.count(&self.plan, id, found, before);
         self.damaged.extend(is_damaged.then_some(id));
         if *is_unlinked {
-            self.identities.note(found, *page_id);
+            self.identities.note_unlinked(found, *page_id);
             return Ok(Some(Hold::Unlinked));
         }
         if before.sighting.as_ref().is_some_and(|sighting| sighting.page_id != *page_id) {

@@ -62,12 +62,14 @@ pub(crate) fn absent(diff: &RunDiff, evidence: &Evidence<'_>, may_retire: bool) 
         *is_listed && evidence.is_recent(published) && *absence == Absence::Doubtful
     });
     let all_pages_are_read = !evidence.has_blank_page();
+    let is_shop_open = unseen.len() <= seen.ids().count();
     let mut absent = Absent::default();
     for (id, _, is_listed, absence) in unseen {
         match absence {
             _ if unreadable.contains(&id) || (list_is_in_doubt && is_listed) => false,
             Absence::Dropped if may_retire => absent.dropped.insert(id),
             Absence::Confirmed | Absence::Dropped => absent.gone.insert(id),
+            Absence::Abandoned => is_shop_open && absent.gone.insert(id),
             Absence::Unknown => all_pages_are_read && absent.gone.insert(id),
             Absence::Doubtful => false,
         };
@@ -92,7 +94,7 @@ pub(crate) fn unread(
         let sighting = sighting(id).filter(|_| seen.values(*id).is_none())?;
         let is_unread = match evidence.absence(*id, ledger.published.get(id)?) {
             _ if absent.gone.contains(id) => true,
-            Absence::Doubtful => !has_cut,
+            Absence::Doubtful | Absence::Abandoned => !has_cut,
             Absence::Confirmed => !sighting.listed && routes.contains_key(&sighting.page_id),
             Absence::Dropped | Absence::Unknown => false,
         };

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     extract::content::FoundItem,
-    hash::{Hash128, PageId},
+    hash::{Hash128, PageId, ValuesHash},
 };
 
 /// What a run knows about the identity of products. All functions block.
@@ -31,6 +31,8 @@ pub(crate) struct Identities {
     stored: Option<Stored>,
     /// The offers of this run on pages that exist in other languages.
     offers: HashSet<(PageId, u64)>,
+    /// What the known pages show to which nothing links any more. Many shops still answer at a product's former address.
+    unlinked: HashMap<PageId, HashSet<ValuesHash>>,
 }
 
 /// The items of earlier runs.
@@ -57,7 +59,6 @@ impl PageStates {
         let mut states = Self { is_complete, ..Self::default() };
         for (&page_id, route) in routes {
             match route.status {
-                // Many shops still answer at a product's former address.
                 PageStatus::Read { has_items: true, .. } if is_complete && !route.is_linked => {}
                 PageStatus::Unread | PageStatus::Read { has_items: true, .. } => drop(states.occupied.insert(page_id)),
                 PageStatus::Read { .. } | PageStatus::Missing => drop(states.vacant.insert(page_id, None)),
@@ -100,6 +101,12 @@ impl Identities {
         }
     }
 
+    /// Notes an item whose page was visited only because it is known.
+    pub(crate) fn note_unlinked(&mut self, found: &FoundItem, page_id: PageId) {
+        self.note(found, page_id);
+        self.unlinked.entry(page_id).or_default().insert(ValuesHash::from_item(&found.item));
+    }
+
     /// Returns whether the page in another language has the same offer, or has a known item but could not be read.
     pub(crate) fn is_translated(&self, found: &FoundItem, pages: &PageStates, read: &HashSet<PageId>) -> bool {
         let offer = offer(&found.item);
@@ -110,7 +117,8 @@ impl Identities {
         })
     }
 
-    /// Returns the known item that has moved to `page_id`: it has the same stable key, and has left its own page.
+    /// Returns the known item that has moved to `page_id`: it has the same stable key, and has left its own page or that
+    /// page's links.
     pub(crate) fn predecessor(
         &self,
         item: &Item,
@@ -122,8 +130,13 @@ impl Identities {
         let StableKey { hash, is_proof } = stable_key(item);
         let id = (*self.stored.as_ref()?.by_key.get(&hash)?).filter(|id| seen.values(*id).is_none())?;
         let before = ledger.published.get(&id)?.sighting.as_ref().filter(|sighting| !sighting.listed)?.page_id;
-        let has_moved =
-            if is_proof { pages.is_vacant(before) } else { pages.vacant.get(&before) == Some(&Some(page_id)) };
+        let left_behind = self.unlinked.get(&before);
+        let has_moved = if is_proof {
+            pages.is_vacant(before) || left_behind.is_some()
+        } else {
+            let is_copy = left_behind.is_some_and(|values| values.contains(&ValuesHash::from_item(item)));
+            is_copy || pages.vacant.get(&before) == Some(&Some(page_id))
+        };
         has_moved.then_some(id)
     }
 }
@@ -145,7 +158,7 @@ impl Stored {
 /// What stays when the URL of an item changes: its GTIN, SKU, number or name.
 pub(crate) struct StableKey {
     pub(crate) hash: u64,
-    /// Whether the key proves the identity. A name does not, so it counts only together with a redirect.
+    /// Whether the key proves the identity. A name does not, so it needs a redirect, or equal values on both pages.
     is_proof: bool,
 }
 

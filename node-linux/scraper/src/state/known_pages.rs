@@ -41,6 +41,7 @@ pub(crate) struct KnownPage {
 impl KnownPages {
     pub(crate) fn new(plan: &SitePlan, history: &RouteHistory, ledger: &Ledger, mut addresses: Addresses) -> Self {
         let starts: HashSet<_> = plan.start.iter().map(|url| PageId::from_url(&without_tracking(url))).collect();
+        let start_pages = with_carried_currency(plan, &addresses);
         let mut known = Self::default();
         for (id, published) in ledger.present() {
             let Some(address) = addresses.remove(id).filter(|address| is_address_of(address, published)) else {
@@ -57,7 +58,7 @@ impl KnownPages {
                 Some(start) => starts.get(&start).copied(),
                 None => start_on_site(plan, &url),
             };
-            match start.filter(|_| is_wanted(plan, &url)) {
+            match start.filter(|_| is_wanted(plan, &start_pages, &url)) {
                 Some(start) => {
                     known.pages.insert(page_id, KnownPage { url: address, start, seen_at_ms: published.seen_at_ms });
                 }
@@ -86,8 +87,17 @@ pub(crate) fn start_on_site(plan: &SitePlan, url: &Url) -> Option<PageId> {
     Some(PageId::from_url(&without_tracking(start)))
 }
 
+/// Returns the start pages with the currency that the shop carries along in the addresses of its products.
+fn with_carried_currency(plan: &SitePlan, addresses: &Addresses) -> Vec<Url> {
+    if !addresses.values().any(|address| address.contains('?')) {
+        return plan.start.clone();
+    }
+    let urls: Vec<Url> = addresses.values().filter_map(|address| address.parse().ok()).collect();
+    plan.start.iter().map(|start| currency_links::with_carried_currency(start, &urls)).collect()
+}
+
 /// Returns whether the crawl would follow a link to a URL. Earlier releases have followed links to other currencies.
-fn is_wanted(plan: &SitePlan, url: &Url) -> bool {
+fn is_wanted(plan: &SitePlan, start_pages: &[Url], url: &Url) -> bool {
     let is_selected = plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url));
-    is_selected && plan.start.iter().any(|start| !currency_links::is_switch(url, start))
+    is_selected && start_pages.iter().any(|start| !currency_links::is_switch(url, start))
 }

@@ -16,6 +16,7 @@ use symphony_model::{
     change::reading::{Cause, PAGE_READER},
     item::Item,
 };
+use symphony_protocols::unix_time::now_ms;
 
 use super::{
     files,
@@ -31,6 +32,9 @@ use crate::{
     page::Validators,
 };
 
+/// Time after the upgrade in which a broken list may heal, or runs that are cut may get through the shop.
+const UNASKED_MS: i64 = 14 * 24 * 3_600_000;
+
 /// Which version has read a site.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ReaderRecord {
@@ -41,6 +45,15 @@ pub(crate) struct ReaderRecord {
     /// have taken products for gone without asking their pages.
     #[serde(default)]
     asks_own_pages: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unasked: Option<UnaskedItems>,
+}
+
+/// The items that a release up to 0.2.2 has taken for gone. One that turns up may have been on sale all the time.
+#[derive(Clone, Serialize, Deserialize)]
+struct UnaskedItems {
+    ids: BTreeSet<Hash128>,
+    until_ms: i64,
 }
 
 /// The first reading of a site's items by this version.
@@ -101,7 +114,7 @@ impl ReaderUpgrade {
             set_cache_aside(&folder)?;
             let outdated = ledger.present().map(|(id, _)| *id).collect();
             let asks_own_pages = record.asks_own_pages || ledger.published.is_empty();
-            record = ReaderRecord { version: PAGE_READER, outdated, asks_own_pages };
+            record = ReaderRecord { version: PAGE_READER, outdated, asks_own_pages, ..record };
             record.write(&folder)?;
         }
 
@@ -109,7 +122,7 @@ impl ReaderUpgrade {
             Some(folder.join(FORMER_FILE)).filter(|path| path.exists()).map(PageCache::open_file).transpose()?;
         Ok(Self {
             cache: Arc::new(PageCache::open(&folder, fingerprint)?),
-            is_unfinished: former.is_some() || !record.outdated.is_empty(),
+            is_unfinished: former.is_some() || !record.outdated.is_empty() || record.unasked.is_some(),
             folder,
             record,
             former,
@@ -142,11 +155,18 @@ impl ReaderUpgrade {
         // Without notes, no version is known.
         if stored.version != 0 {
             self.record.asks_own_pages = stored.asks_own_pages;
+            self.record.unasked.clone_from(&stored.unasked);
         }
     }
 
     /// Finds the pages of the outdated items, when the ledger agrees with the database.
     pub(crate) fn begin(&mut self, ledger: &Ledger) {
+        if self.follows_former_rules() {
+            let ids = ledger.published.iter().filter(|(_, published)| published.gone).map(|(id, _)| *id).collect();
+            self.record.unasked = Some(UnaskedItems { ids, until_ms: now_ms().saturating_add(UNASKED_MS) });
+        }
+        self.record.unasked.take_if(|unasked| unasked.until_ms < now_ms());
+
         let outdated = self.record.outdated.iter().filter_map(|id| ledger.published.get(id));
         for sighting in outdated.filter(|published| !published.gone).filter_map(|published| published.sighting.as_ref())
         {
@@ -186,11 +206,11 @@ impl ReaderUpgrade {
     /// Returns whether an item would pass for new or for back, although it has probably been on sale all the time. It
     /// `was_overlooked` if earlier releases did not find its page, and `is_discovered` if no start page shows it.
     pub(crate) fn is_late_find(&self, id: Hash128, ledger: &Ledger, was_overlooked: bool, is_discovered: bool) -> bool {
-        let is_late = match ledger.published.get(&id) {
-            Some(published) => published.gone && is_discovered,
-            None => was_overlooked,
-        };
-        is_late && !self.record.asks_own_pages && self.has_outdated_items()
+        if ledger.published.contains_key(&id) {
+            is_discovered && self.record.unasked.as_ref().is_some_and(|unasked| unasked.ids.contains(&id))
+        } else {
+            was_overlooked && self.follows_former_rules()
+        }
     }
 
     /// Returns whether an item is missing only because of this version: its page is the same, or variants replace it.
@@ -204,18 +224,28 @@ impl ReaderUpgrade {
         is_split || (is_read && self.has_given(sighting.page_id, sighting.values))
     }
 
-    /// Records what a run has read. Returns the record for the database.
-    pub(crate) fn finish(mut self, ledger: &Ledger, seen: &SeenItems) -> io::Result<ReaderRecord> {
+    /// Records what a run has read. Returns the record for the database. A run that `has_seen_all` has met no missing page either.
+    pub(crate) fn finish(mut self, ledger: &Ledger, seen: &SeenItems, has_seen_all: bool) -> io::Result<ReaderRecord> {
         let is_present = |id: &Hash128| ledger.published.get(id).is_some_and(|published| !published.gone);
         self.record.outdated.retain(|id| is_present(id) && seen.values(*id).is_none());
         self.record.asks_own_pages |= seen.ids().next().is_some();
-        if self.is_unfinished || self.has_outdated_items() {
+        if let Some(unasked) = &mut self.record.unasked {
+            unasked.ids.retain(|id| !has_seen_all && !is_present(id));
+        }
+        self.record.unasked.take_if(|unasked| unasked.ids.is_empty());
+
+        if self.is_unfinished || self.has_outdated_items() || self.record.unasked.is_some() {
             self.record.write(&self.folder)?;
         }
         if self.former.is_some() && !self.has_outdated_items() {
             spool::remove(&self.folder.join(FORMER_FILE))?;
         }
         Ok(self.record)
+    }
+
+    /// Returns whether the site's state is that of a release up to 0.2.2.
+    fn follows_former_rules(&self) -> bool {
+        !self.record.asks_own_pages && self.has_outdated_items()
     }
 
     /// Returns whether the other version has read these values from the page as it is now.

@@ -50,6 +50,7 @@ fn a_button_that_works_or_waits_for_a_size_means_in_stock() {
             "PRICE<div class=sizes><button>S</button><button>L</button></div>DISABLED",
             "PRICE<p>Bitte Größe wählen</p>DISABLED",
             "PRICE<button disabled>Select a size</button>",
+            "PRICE<button>Select a size</button>",
         ],
     );
 }
@@ -62,6 +63,8 @@ fn a_notice_or_a_button_that_cannot_be_used_means_sold_out() {
         "out_of_stock",
         &[
             "PRICE DISABLED",
+            "PRICE<button>Select a size</button><div class=sizes><button class=selected>S</button><button>L</button></div>DISABLED",
+            "PRICE<fieldset disabled><div><div><p>BUY</div></div></fieldset>",
             "PRICE<button class=add-to-cart>Notify me</button>",
             "PRICE<button>Coming soon</button>",
             "PRICE<a href=#form>Notify me</a>",
@@ -86,6 +89,7 @@ fn other_buttons_tell_no_stock() {
         "-",
         &[
             "PRICE<button>Where to buy</button>",
+            "PRICE<form><p>Our newsletter</p><button>Notify me</button></form>",
             "PRICE<button>Añadir a favoritos</button>",
             "PRICE<a href=mailto:a@shop.example>Email me</a>",
             "PRICE<button disabled aria-busy=true>Add to cart</button>",
@@ -100,7 +104,15 @@ fn words_and_data_come_before_the_button() {
     let declared = kettle(r#""offers":{"availability":"OutOfStock"}"#);
     assert_reads("availability", &declared, "out_of_stock, Shown", &["PRICE BUY"]);
     assert_reads("availability", "", "out_of_stock, Rival", &["PRICE<p>Sold out</p>BUY"]);
-    assert_reads("availability", "", "in_stock, Rival", &["PRICE BUY<button>Notify me</button>"]);
+    assert_reads(
+        "availability",
+        "",
+        "in_stock, Rival",
+        &[
+            "PRICE BUY<button>Notify me</button>",
+            "PRICE<button>Select size</button><a href=#n>Notify me when my size is back in stock</a>",
+        ],
+    );
 }
 
 #[test]
@@ -163,6 +175,13 @@ fn a_price_for_members_gives_way_or_is_named() {
         ],
     );
     assert_reads("price", &declared, "24.00 EUR, Conditional", &["<p>Member price: €24</p>BUY"]);
+    assert_reads(
+        "price",
+        "",
+        "30.00 EUR, Conditional",
+        &["<p>Member price</p><p><s>€40</s> <b class=price>€30</b></p>BUY", "PRICE<p>Members only price</p>BUY"],
+    );
+    assert_reads("price", "", "30.00 EUR", &["PRICE<p>Sign in for the member price</p>BUY"]);
 }
 
 #[test]
@@ -201,6 +220,15 @@ fn a_giveaway_takes_no_other_price() {
         &[
             "<p class=price>Free</p><button>Get</button><div><h2>Tea set</h2>PRICE BUY</div>",
             "<p><s>€9</s> <b>0,00 €</b></p><h2>Tea set</h2>PRICE BUY",
+        ],
+    );
+    assert_reads(
+        "price",
+        "",
+        "30.00 EUR",
+        &[
+            "<li><b>FREE</b> <a href=/ship>UK delivery</a></li>PRICE BUY",
+            "<p><b>Free</b> next day delivery</p><h2>Offer</h2>PRICE BUY",
         ],
     );
     assert_reads("price", &kettle(&offer("0")), "-", &["<div><h2>Tea set</h2>PRICE BUY</div>"]);

@@ -250,8 +250,15 @@ impl Crawl<'_> {
         if !self.enter(Stage::Links) {
             return false;
         }
-        self.follow_deferred_link()
-            || (self.enter(Stage::Revisits) && !self.is_turned_away() && self.frontier.revisit())
+        if self.follow_deferred_link() {
+            return true;
+        }
+
+        if !self.enter(Stage::Revisits) || self.is_turned_away() {
+            return false;
+        }
+        // The longest unseen pages may all be dead. They would end each run before it has tried another.
+        (!self.has_answered() && self.frontier.revisit_any_product(rand::random())) || self.frontier.revisit()
     }
 
     /// Returns the id of the page that a link leads to.
@@ -276,8 +283,11 @@ impl Crawl<'_> {
     fn is_turned_away(&self) -> bool {
         let is_blocked = self.first_error.as_ref().is_some_and(|error| error.cause == ProblemCause::Blocked);
         let failures = self.statistics.errors + self.statistics.pages_missing;
-        let has_answered = !self.has_read_nothing() || self.exploration.is_searching || self.exploration.is_recheck;
-        !has_answered && (is_blocked || failures >= FIRST_FAILURES_MAX)
+        !self.has_answered() && (is_blocked || failures >= FIRST_FAILURES_MAX)
+    }
+
+    fn has_answered(&self) -> bool {
+        !self.has_read_nothing() || self.exploration.is_searching || self.exploration.is_recheck
     }
 
     fn take_links(&mut self, target: &Target, content: &mut PageContent) {

@@ -81,6 +81,12 @@ impl Revisits {
         self.take(self.products.first()?.1)
     }
 
+    /// Takes the page of the known product that a random number chooses.
+    pub(super) fn pop_any_product(&mut self, random: u32) -> Option<Revisit> {
+        let place = usize::try_from(random).ok()?.checked_rem(self.products.len())?;
+        self.take(self.products.iter().nth(place)?.1)
+    }
+
     pub(super) fn take(&mut self, page_id: PageId) -> Option<Revisit> {
         let revisit = self.waiting.remove(&page_id)?;
         let key = (self.visits.get(&page_id).copied().unwrap_or_default(), page_id);

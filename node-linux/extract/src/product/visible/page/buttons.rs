@@ -20,13 +20,17 @@ use crate::{
 /// Longest text of a button, in bytes.
 const CAPTION_MAX: usize = 90;
 
+/// Most pieces of a form that only asks for a mail address.
+const FORM_PIECES_MAX: usize = 5;
+
 static AVAILABLE: Phrases = Phrases::from_meanings(&["in stock", "available"]);
 
 /// Returns whether a button is enabled. It may be a box around the real one.
 pub(super) fn works(outline: &Outline<'_>, button: &Part<'_>) -> bool {
     let inside = outline.parts.iter().take(button.end).skip(button.index).take(10);
     let is_same_button = |it: &&Part<'_>| it.tag() == "button" && (it.pieces == button.pieces || buys(outline, it));
-    !outline.ancestors(button.index).take(3).chain(inside.filter(is_same_button)).any(is_disabled)
+    let fieldsets = outline.ancestors(button.index).filter(|it| it.tag() == "fieldset");
+    !outline.ancestors(button.index).take(3).chain(fieldsets).chain(inside.filter(is_same_button)).any(is_disabled)
 }
 
 /// Returns whether a button shows that it waits for a script.
@@ -81,7 +85,10 @@ pub(super) fn defers(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     } else {
         NOTIFY.occur_in(&text) && (names_stock() || opens_form())
     };
-    says_later && !OTHER_ACTION.occur_in(&text) && !words(&text).any(|word| PRICE.has(&word))
+    says_later
+        && !OTHER_ACTION.occur_in(&text)
+        && !words(&text).any(|word| PRICE.has(&word))
+        && !is_for_newsletter(outline, part)
 }
 
 /// Returns whether a part is a button like "Sold out" or "Notify me".
@@ -93,12 +100,19 @@ pub(super) fn declines(outline: &Outline<'_>, part: &Part<'_>) -> bool {
 /// Returns whether a part is a button like "Select a size", which buys after that choice.
 pub(super) fn asks_for_choice(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     let text = outline.lower(&part.pieces);
-    part.tag() == "button" && is_disabled(part) && CHOOSE.occur_in(text) && VARIANT_LABEL.occur_in(text)
+    part.tag() == "button" && CHOOSE.occur_in(text) && VARIANT_LABEL.occur_in(text)
 }
 
 /// Returns whether a button only resembles one that buys, as "Where to buy" and "Add to my wishlist" do.
 pub(super) fn has_other_action(outline: &Outline<'_>, button: &Part<'_>) -> bool {
     OTHER_ACTION.occur_in(&caption(outline, button)) || button.names.contains("wishlist")
+}
+
+fn is_for_newsletter(outline: &Outline<'_>, part: &Part<'_>) -> bool {
+    let mut boxes = outline.ancestors(part.index).take(3).take_while(|it| it.pieces.len() <= FORM_PIECES_MAX);
+    boxes.any(|it| {
+        it.names.contains("newsletter") || (it.tag() == "form" && outline.lower(&it.pieces).contains("newsletter"))
+    })
 }
 
 fn is_button(part: &Part<'_>) -> bool {

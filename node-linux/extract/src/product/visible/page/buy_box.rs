@@ -107,7 +107,9 @@ impl<'a> Page<'a> {
         let buttons = buttons.iter().filter_map(|it| outline.parts.get(*it)).filter(is_innermost);
         let buttons = buttons.filter(|it| !has_other_action(outline, it) && !defers(outline, it));
         let tied = buttons.chain(prompts.take(PROMPTS_MAX)).filter_map(|button| Some((self.tie(button)?, button)));
-        let best = tied.min_by_key(|(tie, button)| (*tie, self.layout.is_linked(button.index)));
+        // An enabled "Select a size" often only opens the list of sizes, so it counts if there is no other button.
+        let may_open_list = |button: &Part<'_>| asks_for_choice(outline, button) && works(outline, button);
+        let best = tied.min_by_key(|(tie, button)| (may_open_list(button), *tie, self.layout.is_linked(button.index)));
         let button = best.map(|(_, button)| button).or_else(|| self.distant_refusal())?;
 
         let piece = button.pieces.start;

@@ -11,13 +11,18 @@ use crate::{
             amounts::VisibleAmount,
             labels::Labels,
             outline::{Part, only},
-            vocabulary::{BEFORE_OTHER_AMOUNT, BUY, CONDITION_LABEL, GIVEAWAY, PROMISE, UNCONDITIONAL, USED},
+            vocabulary::{
+                BEFORE_OTHER_AMOUNT, BUY, CONDITION_LABEL, GIVEAWAY, PRICE, PROMISE, RESTRICTED, UNCONDITIONAL, USED,
+            },
         },
     },
 };
 
 /// Longest text that states a condition, in bytes.
 const CONDITION_MAX: usize = 50;
+
+/// Most words of a label that stands by itself.
+const LABEL_WORDS_MAX: usize = 3;
 
 /// Most pieces between an amount and a mark that belongs to it.
 const BESIDE: usize = 3;
@@ -51,6 +56,16 @@ impl Page<'_> {
         };
         let pieces = (start..start + BESIDE).chain(offer.pieces.start..=offer.button);
         pieces.filter(|it| self.is_own(*it) && self.says_used(*it)).take(NEAR).any(|it| is_about_price(&it))
+    }
+
+    /// Returns whether a label such as "Member price" stands beside an amount, and belongs to no other.
+    pub(crate) fn is_labelled_for_members(&self, amount: &VisibleAmount) -> bool {
+        let has_price = |pieces| self.own_amounts(pieces).any(|it| !self.is_crossed_out(it));
+        let above =
+            (amount.pieces.start.saturating_sub(2)..amount.pieces.start).rfind(|it| self.says_members_price(*it));
+        let below = amount.pieces.end;
+        above.is_some_and(|label| !has_price(label.saturating_sub(1)..amount.pieces.start))
+            || (self.says_members_price(below) && !has_price(below..below + BESIDE))
     }
 
     /// Returns whether the product is shown as free, before an amount that belongs to something else.
@@ -97,6 +112,18 @@ impl Page<'_> {
         (is_labelled || stands_alone) && !is_beside_new && !self.is_link(piece)
     }
 
+    /// Returns whether a piece is like "Members only price". An invitation such as "Sign in for the member price" is not.
+    fn says_members_price(&self, piece: usize) -> bool {
+        let text = self.outline.lower(&only(piece));
+        let is_label = text.split_whitespace().count() <= LABEL_WORDS_MAX && !text.contains(char::is_numeric);
+        is_label
+            && RESTRICTED.occur_in(text)
+            && PRICE.occur_in(text)
+            && !UNCONDITIONAL.occur_in(text)
+            && self.is_own(piece)
+            && !self.is_link(piece)
+    }
+
     /// Returns whether a piece is "Free" or an amount of zero, and not about the postage or the cart.
     fn says_free(&self, piece: usize) -> bool {
         let lower = |piece| self.outline.lower(&only(piece));
@@ -107,9 +134,18 @@ impl Page<'_> {
                 && text.chars().filter(|it| it.is_alphabetic()).count() <= 3
                 && has_currency(self.outline.text(&only(piece)))
         };
-        (GIVEAWAY.strip(text).is_some_and(|rest| matches!(rest, "" | "!")) || is_zero())
+        let is_word = GIVEAWAY.strip(text).is_some_and(|rest| matches!(rest, "" | "!"));
+        ((is_word && !self.begins_phrase(piece)) || is_zero())
             && self.is_own(piece)
             && !BEFORE_OTHER_AMOUNT.occur_in(lower(piece.saturating_sub(1)))
             && PROMISE.strip(lower(piece + 1)).is_none()
+    }
+
+    /// Returns whether words follow a piece in its line, as in "**Free** next day delivery".
+    fn begins_phrase(&self, piece: usize) -> bool {
+        let outline = &self.outline;
+        let is_inline = |it: &Part<'_>| matches!(it.tag(), "a" | "b" | "em" | "i" | "span" | "strong");
+        let line = |piece| outline.around(piece).find(|it| !is_inline(it)).map(|it| it.index);
+        line(piece) == line(piece + 1) && outline.lower(&only(piece + 1)).starts_with(char::is_alphabetic)
     }
 }
