@@ -109,9 +109,11 @@ impl Product {
         }
 
         let mut offer_change = offer_change(offer, &moved, earlier.old_price(), cause, check);
-        if let Some(change) = offer_change.as_mut().filter(|_| is_for_people) {
-            // This time tells whether another site has reported the same event.
-            change.values.old_at_ms = cause.values.old_at_ms;
+        if is_for_people {
+            // This time tells whether another site has reported the same event. The item's own is that of its last change.
+            let last_good_at_ms = self.summary.last_good_at_ms(check.previous_at_ms);
+            let change = offer_change.get_or_insert_with(|| cause.clone());
+            change.values.old_at_ms = cause.values.old_at_ms.max(last_good_at_ms.filter(|at_ms| *at_ms < cause.at_ms));
         }
         let alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
         Some(Raised { offer_change: offer_change.map(Box::new), ..alert })

@@ -11,6 +11,9 @@ use crate::item::Money;
 /// A doubted price is passing if a trusted one replaces it within this time. That covers two weekly checks.
 const PASSING_MS: i64 = 15 * 24 * 3_600_000;
 
+/// Two prices of one product are usually less than this factor apart.
+const ALIKE: f64 = 2.0;
+
 /// A price that does not count. The user can take that back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct IgnoredPrice {
@@ -25,6 +28,13 @@ pub struct IgnoredPrice {
 impl IgnoredPrice {
     pub(super) fn covers(&self, step: &PriceStep) -> bool {
         step.has_price(Some(&self.price)) && (step.at_ms <= self.until_ms || step.is_doubted)
+    }
+
+    /// Returns whether a correction from `wrong` to `right` takes back the one that has shown this price to be misread.
+    pub(super) fn is_cleared_by(&self, wrong: &Money, right: &Money) -> bool {
+        let Some(to_right) = ratio(&self.price, right) else { return false };
+        let is_nearer = |other: Option<f64>| other.is_none_or(|other| to_right < other);
+        self.is_misread && to_right < ALIKE && is_nearer(ratio(&self.price, wrong)) && is_nearer(ratio(wrong, right))
     }
 }
 

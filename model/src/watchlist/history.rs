@@ -84,6 +84,7 @@ impl History {
         if self.steps.last().is_some_and(|last| last.at_ms > step.at_ms) {
             self.follow_clock_back(step.at_ms);
         }
+        self.keep_ignoring(&step);
         self.steps.push(step);
         self.change_ids.push(change_id);
 
@@ -94,6 +95,16 @@ impl History {
                 self.change_ids.remove(usize::from(is_first_lowest));
             }
             self.before_target = self.before_target.saturating_sub(1);
+        }
+    }
+
+    /// Lets an ignored price stay so if the next step has it, too. Only the stock changes then.
+    fn keep_ignoring(&mut self, next: &PriceStep) {
+        let Some(last) = self.steps.iter().rfind(|step| step.price.is_some()) else { return };
+        for ignored in self.ignored.iter_mut().filter(|ignored| ignored.covers(last)) {
+            if next.has_price(Some(&ignored.price)) {
+                ignored.until_ms = ignored.until_ms.max(next.at_ms);
+            }
         }
     }
 
@@ -116,6 +127,7 @@ impl History {
         self.before_target = self.before_target.min(self.steps.len());
 
         let Some(right) = &step.price else { return };
+        self.ignored.retain(|ignored| !ignored.is_cleared_by(&wrong, right));
         let earlier: Vec<_> = exclusion::misread_like(&self.steps, &wrong, right).into_iter().cloned().collect();
         for price in earlier.iter().chain([&wrong]) {
             self.ignore(price, true);
@@ -230,7 +242,10 @@ impl History {
     }
 
     pub(super) fn recent(&self, end_ms: i64) -> Option<RecentPrices> {
-        RecentPrices::new(&self.counted(), &self.gaps, &self.price()?.currency, end_ms)
+        let end_of = |place: usize| self.steps.get(place + 1).map_or(end_ms, |next| next.at_ms);
+        let counted = exclusion::counted(&self.steps, None, &self.ignored);
+        let steps: Vec<_> = counted.into_iter().map(|(place, step)| (step, end_of(place))).collect();
+        RecentPrices::new(&steps, &self.gaps, &self.price()?.currency, end_ms)
     }
 }
 

@@ -33,7 +33,7 @@ pub struct Identity {
     /// The price that the page has crossed out.
     #[serde(skip_serializing_if = "Option::is_none")]
     crossed_out: Option<Money>,
-    titles: BTreeSet<String>,
+    pub(super) titles: BTreeSet<String>,
     /// The titles that the product has had before, the latest first. They return at the end of a campaign.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     former_titles: Vec<String>,

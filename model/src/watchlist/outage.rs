@@ -95,6 +95,10 @@ impl Outages {
                 reports.extend(self.report_failure(product, check, is_disconnected));
             }
             Some(_) => {}
+            // The shop answers, but the product is not read until the user has answered, too.
+            None if product.summary.failing.as_ref().is_some_and(|failing| failing.is_asked) => {
+                reports.extend(self.report_reconnection(product, check));
+            }
             None => {
                 reports.extend(self.report_reconnection(product, check));
                 reports.extend(self.report_recoveries(product, check));

@@ -2,6 +2,8 @@
 //!
 //! A check that finds nothing new changes none of it: the time of the last check is that of the site's last run.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +44,9 @@ pub struct Product {
 pub struct ProductSummary {
     /// The shop's title.
     pub(super) title: String,
+    /// The URL of the offer's item. The product's address may redirect to it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) item_url: Option<String>,
     /// The offer at the last good check, with the last known price.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) offer: Option<ProductOffer>,
@@ -85,6 +90,8 @@ pub struct ProductSummary {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Question {
     pub(super) price: Money,
+    #[serde(default)]
+    pub(super) titles: BTreeSet<String>,
     /// When its notice leaves. The products of one notice share it.
     pub(super) due_at_ms: i64,
 }
@@ -231,6 +238,7 @@ impl Product {
         let Self { summary, history, .. } = self;
         if let Some(item) = items.iter().find(|item| item.id == offer.item_id) {
             summary.title.clone_from(&item.title);
+            summary.item_url = Some(item.url.clone());
             let doubt = item.doubts().remove("price");
             summary.is_price_doubted = doubt.is_some();
             summary.is_other_offer = doubt.is_some_and(|doubt| doubt.is_about_other_offer());

@@ -28,7 +28,7 @@ pub(super) struct RecentPrices {
     pub(super) range: PriceRange,
     /// When the product first had a price in this currency.
     first_at_ms: i64,
-    /// The part of the last 90 days that lies in gaps.
+    /// The part of the last 90 days that lies in gaps, or has had prices that do not count.
     unseen_ms: i64,
 }
 
@@ -54,13 +54,16 @@ impl Gap {
 
 impl RecentPrices {
     /// Returns the prices of the 90 days up to `end_ms`; none if the product could not be bought in this currency.
-    pub(super) fn new(steps: &[&PriceStep], gaps: &[Gap], currency: &str, end_ms: i64) -> Option<Self> {
+    /// `steps` are those that count, each with its end.
+    pub(super) fn new(steps: &[(&PriceStep, i64)], gaps: &[Gap], currency: &str, end_ms: i64) -> Option<Self> {
         let start_ms = end_ms.saturating_sub(RECENT_MS);
-        let ends = steps.iter().skip(1).map(|next| next.at_ms).chain([end_ms]);
+        let seen_between = |from_ms: i64, until_ms: i64| {
+            let from_ms = from_ms.max(start_ms);
+            until_ms.saturating_sub(from_ms).saturating_sub(unseen_ms(gaps, from_ms, until_ms)).max(0)
+        };
         let mut spans = Vec::new();
-        for (step, until_ms) in steps.iter().zip(ends).filter(|(_, until_ms)| *until_ms > start_ms) {
-            let from_ms = step.at_ms.max(start_ms);
-            let seen_ms = until_ms.saturating_sub(from_ms).saturating_sub(unseen_ms(gaps, from_ms, until_ms));
+        for (step, until_ms) in steps.iter().filter(|(_, until_ms)| *until_ms > start_ms) {
+            let seen_ms = seen_between(step.at_ms, *until_ms);
             spans.extend(step.offered_in(currency).map(|price| (price, seen_ms.clamp(1, RECENT_MS))));
         }
         spans.sort_by_key(|(price, _)| price.micros());
@@ -73,9 +76,13 @@ impl RecentPrices {
         let range =
             PriceRange { lowest: spans.first()?.0.clone(), usual: (*usual).clone(), highest: spans.last()?.0.clone() };
 
-        let has_currency = |step: &&&PriceStep| step.price.as_ref().is_some_and(|price| price.currency == currency);
-        let first_at_ms = steps.iter().find(has_currency)?.at_ms;
-        Some(Self { range, first_at_ms, unseen_ms: unseen_ms(gaps, first_at_ms.max(start_ms), end_ms) })
+        let has_currency = |step: &&PriceStep| step.price.as_ref().is_some_and(|price| price.currency == currency);
+        let first_at_ms = steps.iter().map(|(step, _)| *step).find(has_currency)?.at_ms;
+        let pairs = steps.iter().zip(steps.iter().skip(1));
+        let excluded_ms: i64 =
+            pairs.map(|((_, until_ms), (next, _))| seen_between(first_at_ms.max(*until_ms), next.at_ms)).sum();
+        let unseen_ms = excluded_ms + unseen_ms(gaps, first_at_ms.max(start_ms), end_ms);
+        Some(Self { range, first_at_ms, unseen_ms })
     }
 
     /// Returns for how long the prices were seen, if the last good check was at `end_ms`.

@@ -3,6 +3,8 @@
 //! "Blanket – Rea" at €60 may be the blanket of €100, and "Camera case" at €30 is not the camera of €500. No list of words
 //! tells them apart in all languages. So neither price is stored, and the user hears of both at once.
 
+use std::collections::BTreeSet;
+
 use super::{
     facts::Check,
     offer::named_by,
@@ -13,8 +15,10 @@ use crate::{
     run::{RunResult, product::ProblemCause},
 };
 
-/// Time for which a question waits for those about other products of its shop, so that a campaign is one notice.
-const QUESTION_WAIT_MS: i64 = 15_000;
+/// A question waits for the checks of its shop's other products, so that a campaign is one notice. This is the shortest
+/// and the longest wait.
+const QUESTION_WAIT_MIN_MS: i64 = 15_000;
+const QUESTION_WAIT_MAX_MS: i64 = 30 * 60_000;
 
 /// A title that comes and goes within this time is asked about once.
 const QUESTION_MEMORY_MS: i64 = 7 * 24 * 3_600_000;
@@ -50,23 +54,31 @@ impl Product {
     pub fn note_possible_sale(&mut self, before: &ProductSummary, now_ms: i64) -> bool {
         let Self { summary, baseline, .. } = self;
         let Some(failing) = &mut summary.failing else { return false };
-        let price = baseline.possible_sale();
-        failing.is_asked = price.is_some();
+        let sale = baseline.possible_sale();
+        failing.is_asked = sale.is_some();
+        let Some((price, titles)) = sale else { return false };
+        let Some(told) = &summary.question else { return true };
 
         let was_asked = before.failing.as_ref().is_some_and(|failing| failing.is_asked);
-        let is_recent = |question: &&Question| now_ms.saturating_sub(question.due_at_ms) < QUESTION_MEMORY_MS;
-        let told = summary.question.as_ref().filter(|question| was_asked || is_recent(question));
-        price.is_some_and(|price| told.is_none_or(|told| price.change_from(&told.price).is_none_or(i64::is_negative)))
+        let is_recent = now_ms.saturating_sub(told.due_at_ms) < QUESTION_MEMORY_MS;
+        // A title may count the hours of a sale down, so at the same price another one is no news.
+        let is_same_sale = !told.titles.is_disjoint(titles) || price.is_same(&told.price);
+        let is_lower = price.change_from(&told.price).is_none_or(i64::is_negative);
+        is_lower || !is_same_sale || !(was_asked || is_recent)
     }
 
     /// Notes the question about a [possible sale](Self::note_possible_sale), and returns when its notice leaves. It joins a
-    /// notice that waits for this product, or for the `others` of its shop.
-    pub fn ask_about_sale(&mut self, others: &[&ProductSummary], now_ms: i64) -> i64 {
-        let latest_ms = now_ms + QUESTION_WAIT_MS;
+    /// notice that waits for this product, or for the `others` of its shop. `round_ms` is the time that the checks of the
+    /// shop's other products take.
+    pub fn ask_about_sale(&mut self, others: &[&ProductSummary], round_ms: i64, now_ms: i64) -> i64 {
+        let wait_ms = QUESTION_WAIT_MIN_MS.saturating_add(round_ms.max(0)).min(QUESTION_WAIT_MAX_MS);
+        let is_waiting = |at_ms: &i64| (now_ms + 1..=now_ms + QUESTION_WAIT_MAX_MS).contains(at_ms);
         let notices = others.iter().copied().chain([&self.summary]).filter_map(ProductSummary::question_due_at_ms);
-        let due_at_ms = notices.filter(|at_ms| (now_ms + 1..latest_ms).contains(at_ms)).min().unwrap_or(latest_ms);
+        let due_at_ms = notices.filter(is_waiting).min().unwrap_or(now_ms + wait_ms);
 
-        self.summary.question = self.baseline.possible_sale().map(|price| Question { price: price.clone(), due_at_ms });
+        let sale = self.baseline.possible_sale();
+        self.summary.question =
+            sale.map(|(price, titles)| Question { price: price.clone(), titles: titles.clone(), due_at_ms });
         due_at_ms
     }
 
@@ -89,8 +101,10 @@ impl Product {
 }
 
 impl ProductBaseline {
-    fn possible_sale(&self) -> Option<&Money> {
-        self.identity.as_ref()?.possible_sale(self.other.as_deref()?)
+    /// Returns the price and the titles of what the last check has found, if that may be the product on sale.
+    fn possible_sale(&self) -> Option<(&Money, &BTreeSet<String>)> {
+        let other = self.other.as_deref()?;
+        Some((self.identity.as_ref()?.possible_sale(other)?, &other.titles))
     }
 }
 

@@ -106,6 +106,9 @@ pub struct ProductView {
     /// What it is matched by.
     #[serde(skip)]
     pub(super) numbers: Numbers,
+    /// The URL of the item whose price counts. The product's address may redirect to it.
+    #[serde(skip)]
+    pub item_url: Option<String>,
     #[serde(skip)]
     shop_title: String,
     #[serde(skip)]
@@ -212,6 +215,7 @@ impl ProductView {
             picture: summary.picture,
             other_offers: Vec::new(),
             numbers: Numbers { joined: None, gtin: summary.gtin, mpn: summary.mpn },
+            item_url: summary.item_url,
             shop_title: summary.title,
             recent: summary.recent,
         };
@@ -220,7 +224,8 @@ impl ProductView {
         view
     }
 
-    /// Returns the verdict on the price after a change at the product's address, whichever site has seen it.
+    /// Returns the verdict on the price after a change at the product's address, whichever site has seen it. After a
+    /// fall that has since been taken back, that is the verdict on the present price.
     pub fn verdict_after(&self, change: &Change) -> Option<Verdict> {
         let values = &change.values;
         let is_sold_out = values.stock == Some(Stock::OutOfStock) && !values.doubts.contains_key("availability");
@@ -228,7 +233,10 @@ impl ProductView {
         let price =
             values.price.as_ref().filter(|_| change.kind != ChangeKind::Gone && !is_sold_out && !is_other_offer)?;
         if self.item_id.as_ref() == Some(&change.item_id) || is_same_title(&self.shop_title, &values.title) {
-            return Some(self.judge(price));
+            let has_fallen = values.price_change().is_some_and(i64::is_negative);
+            let is_later = has_fallen && self.price_changed_at_ms > Some(change.at_ms);
+            let has_risen = |present: &Verdict| is_later && present.price.change_from(price) > Some(0);
+            return self.verdict.clone().filter(has_risen).or_else(|| Some(self.judge(price)));
         }
 
         // The usual price is that of another variant. Unless one is chosen, each variant may reach the target.

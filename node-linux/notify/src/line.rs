@@ -61,6 +61,7 @@ impl<'a> Line<'a> {
             Some(verdict) if verdict.is_deal() && (is_good_news || self.change.kind == ChangeKind::New) => {
                 verdict.rank()
             }
+            Some(verdict) if verdict::is_outdated(self.change, verdict) => (Rating::High, i64::MAX),
             Some(verdict) if verdict.rating == Rating::High && has_fallen => verdict.rank(),
             _ if is_good_news => (Rating::Usual, 0),
             _ => (Rating::High, i64::MAX),
@@ -78,7 +79,9 @@ impl<'a> Line<'a> {
     /// Returns the verdict with its reasons, as the product's page has them.
     pub(crate) fn verdict(&self) -> Option<String> {
         let verdict = self.verdict.filter(|verdict| verdict::headline(self.change, verdict).is_some())?;
-        Some(format!("{}. {}", verdict_label(verdict), verdict_reasons(verdict)))
+        let is_outdated = verdict::is_outdated(self.change, verdict);
+        let present = if is_outdated { format!("Now {}. ", plain(&verdict.price)) } else { String::new() };
+        Some(format!("{present}{}. {}", verdict_label(verdict), verdict_reasons(verdict)))
     }
 
     pub(crate) fn title(&self) -> String {

@@ -58,6 +58,7 @@ pub(crate) fn headline(change: &Change, verdict: &Verdict) -> Option<&'static st
     let is_new = change.kind == ChangeKind::New;
     match verdict.rating {
         Rating::TargetReached | Rating::Good if step < 0 || is_new => Some(verdict_label(verdict)),
+        _ if is_outdated(change, verdict) => Some("Up again"),
         _ if is_back => Some("Back in stock"),
         Rating::High if step < 0 => Some("Still high"),
         _ if step < 0 => Some("Cheaper"),
@@ -66,6 +67,11 @@ pub(crate) fn headline(change: &Change, verdict: &Verdict) -> Option<&'static st
         Rating::TargetReached if change.values.prices().is_some() => Some(verdict_label(verdict)),
         _ => None,
     }
+}
+
+/// Returns whether the price has moved on since the change, so that the verdict is about another one.
+pub(crate) fn is_outdated(change: &Change, verdict: &Verdict) -> bool {
+    change.values.price.as_ref().is_some_and(|price| !price.is_same(&verdict.price))
 }
 
 /// Returns a price with what it is compared to, such as "€269, usually €329".

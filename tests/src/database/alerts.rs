@@ -258,7 +258,8 @@ async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {
     let now_ms = database.now_ms().await.unwrap();
     let step = ClockStep { from_ms: now_ms + 2 * 86_400_000, to_ms: now_ms };
     database.save_clock_reading(&token, now_ms, Some(step)).await.unwrap();
-    assert_eq!(mails(&database, &token).await, ["2"]);
+    // The step also ends the claim on the first mail, which was not sent.
+    assert_eq!(mails(&database, &token).await, ["1", "2"]);
     assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 3);
 }
 

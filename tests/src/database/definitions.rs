@@ -141,7 +141,9 @@ async fn a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary(url: Strin
     assert_eq!((changes.counts[&ChangeKind::Gone], gone), (1, vec![&item(2).id]));
 
     let fall = Rule { price_fell: Some(1), ..rule("fall", &[]) };
-    let rules = Rules::from_iter([rule("back", &[Event::BackInStock]), fall]);
+    let mut back = rule("back", &[Event::BackInStock]);
+    back.channel.to = vec!["buyer@example.org".into()];
+    let rules = Rules::from_iter([back, fall]);
     database.store_items_with_alerts(&token, &[priced(3_000, "5 EUR")], &rules).await.unwrap();
     assert_eq!(database.due_channels().await.unwrap().len(), 1, "only the fall");
     database.store_items_with_alerts(&token, &[of_site("shop", 2, 3_000)], &rules).await.unwrap();

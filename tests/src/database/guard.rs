@@ -90,7 +90,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 20], &[2]].concat());
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 21], &[2]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 

@@ -1,6 +1,15 @@
 //! In a cluster, a scraper reads the previews, so that they show what a run will see.
 
-use axum::response::{Html, IntoResponse as _, Redirect};
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering},
+};
+
+use axum::{
+    Router,
+    response::{Html, IntoResponse as _, Redirect},
+    routing::get,
+};
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use symphony_tests::{
@@ -13,6 +22,7 @@ use symphony_tests::{
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
+    sync::watch,
 };
 
 use crate::PROGRAM;
@@ -84,10 +94,7 @@ async fn a_scraper_reads_them(broker: &str) {
 }
 
 async fn a_long_one(broker: &str) {
-    let shop = Shop::start(0).await;
-    let rug = Html("<h1>Rug</h1><p class=price>€80</p><button>Add to cart</button>");
-    shop.lock().robots = "User-agent: *\nCrawl-delay: 20".to_owned();
-    shop.lock().hook = Some(Box::new(move |_, request| (request.path == "/rug").then(|| rug.into_response())));
+    let shop = SlowShop::start().await;
 
     let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
     let cluster = Cluster::new(PROGRAM, 3, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
@@ -134,12 +141,39 @@ async fn a_long_one(broker: &str) {
     let begun = form("/app/add").header("cookie", cookie).body(fields).send().await.unwrap();
     let job = begun.headers()["location"].to_str().unwrap();
 
-    until("the progress", async || page(&nodes[&2], job).await.contains("1 request").then_some(())).await;
+    until("the progress", async || page(&nodes[&2], job).await.contains(" sent, after").then_some(())).await;
+    shop.may_answer.send_replace(true);
     for node in nodes.values() {
         let result = until("the preview", async || Some(page(node, job).await).filter(|it| it.contains("€80"))).await;
         assert!(!result.contains(&any_scraper), "the manager has read it: {result}");
     }
-    assert_eq!(shop.lock().requests.iter().filter(|request| request.path == "/rug").count(), 1);
+    assert_eq!(shop.answers.load(Ordering::SeqCst), 1);
+}
+
+/// A shop that asks for a long pause, and then holds its page back until the test lets it go.
+struct SlowShop {
+    url: String,
+    may_answer: watch::Sender<bool>,
+    answers: Arc<AtomicUsize>,
+}
+
+impl SlowShop {
+    async fn start() -> Self {
+        let (may_answer, mut gate) = watch::channel(false);
+        let answers = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&answers);
+        let rug = move || async move {
+            gate.wait_for(|is_open| *is_open).await.unwrap();
+            counter.fetch_add(1, Ordering::SeqCst);
+            Html("<h1>Rug</h1><p class=price>€80</p><button>Add to cart</button>")
+        };
+        let routes = Router::new().route("/robots.txt", get("User-agent: *\nCrawl-delay: 20")).route("/rug", get(rug));
+
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async { axum::serve(listener, routes).await });
+        Self { url, may_answer, answers }
+    }
 }
 
 /// Returns a URL whose connections go to each server in turn, like the name of a scaled service under Compose.

@@ -33,6 +33,11 @@ const WATCHES: &str = "
     SELECT item_id, recipient, price_below, back_in_stock FROM watches
     WHERE item_id IN (SELECT id FROM items WHERE site = $1) ORDER BY item_id DESC";
 
+const REST: &str = "SELECT rest_until_ms FROM turns WHERE site = $1";
+
+/// Least time from one check at a public host to the next.
+const CHECK_MIN_MS: i64 = 1500;
+
 /// The notices of a check.
 struct Reports {
     reports: Vec<OutageReport>,
@@ -82,7 +87,8 @@ impl ProductRun<'_> {
 
     /// Tells those who wait for the product's alerts of the lower price under another title. That is both an alert and a problem.
     pub(super) async fn ask_about_sale(&self, write: &mut Write, product: &mut Product) -> Result<(), DatabaseError> {
-        let waiting = WaitingNotice::join(write, self.site, product).await?;
+        let round_ms = self.round_ms(write).await?;
+        let waiting = WaitingNotice::join(write, self.site, product, round_ms).await?;
         let own = self.own_view(product, ProductAlert::default(), write.now_ms);
         let others = self.other_views(waiting.others.clone(), write.now_ms);
         let notice = (self.word)(HealthNotice::PossibleSale, &own, &others);
@@ -90,6 +96,15 @@ impl ProductRun<'_> {
         let watches: Vec<Watch> = write.session.run(WATCHES, &[&self.site.name]).await?.all()?;
         let receivers = self.receivers(write, &watches, |usual| usual.alerts || usual.problems).await?;
         waiting.write(write, &notice, &receivers).await
+    }
+
+    /// Estimates how long the checks of the shop's other products take, if each is as slow as this one with its rest.
+    async fn round_ms(&self, write: &mut Write) -> Result<i64, DatabaseError> {
+        let rests: Vec<(i64,)> = write.session.run(REST, &[&self.site.id]).await?.all()?;
+        let free_at_ms = rests.into_iter().map(|(until_ms,)| until_ms).fold(self.result.finished_at_ms, i64::max);
+        let check_ms = free_at_ms.saturating_sub(self.message.started_at_ms).max(CHECK_MIN_MS);
+        let others = self.sites.values().filter(|site| site.shop == self.site.shop && site.name != self.site.name);
+        Ok(check_ms.saturating_mul(others.count().try_into().unwrap_or(i64::MAX)))
     }
 
     fn own_view(&self, product: &Product, alert: ProductAlert, now_ms: i64) -> ProductView {

@@ -34,11 +34,12 @@ impl<'a> WaitingNotice<'a> {
         write: &mut Write,
         site: &'a TrackedSite,
         product: &mut Product,
+        round_ms: i64,
     ) -> Result<Self, DatabaseError> {
         let mut others = list::rows(&mut write.session, ProductSet::FailingAtShop(&site.shop)).await?;
         others.retain(|row| row.name != site.name);
         let summaries: Vec<_> = others.iter().map(|row| &row.summary).collect();
-        let due_at_ms = product.ask_about_sale(&summaries, write.now_ms);
+        let due_at_ms = product.ask_about_sale(&summaries, round_ms, write.now_ms);
 
         others.retain(|row| row.summary.question_due_at_ms() == Some(due_at_ms));
         Ok(Self { shop: &site.shop, due_at_ms, others })

@@ -189,3 +189,57 @@ fn another_site_gets_the_verdict_only_for_the_variant_that_counts() {
     change.values.title = "Rug, small".into();
     assert_eq!(rug.view().verdict_after(&change), None);
 }
+
+#[test]
+fn a_wrong_pick_that_is_put_right_leaves_the_history_as_it_was() {
+    let mut lens = Tracked::default();
+    lens.reported(&["€400", "€400", "€400", "€350", "€410", "€300"]);
+    for picked in ["€19", "€300"] {
+        lens.is_correction = true;
+        lens.sees(picked);
+    }
+    assert_eq!(lens.lowest_and_usual(), [money("€300"), money("€400")]);
+    assert_eq!(lens.product.history.ignored, []);
+    lens.assert_rebuilds();
+}
+
+#[test]
+fn the_time_of_an_ignored_price_counts_for_no_other() {
+    let mut kettle = Tracked::default();
+    for (price, days) in [("€100", 3), ("€70", 1), ("€5", 9), ("€100", 1)] {
+        kettle.stays(price, days);
+    }
+    kettle.product.set_ignored(&money("€5"), true);
+    assert_eq!(kettle.lowest_and_usual(), [money("€70"), money("€100")]);
+    assert_eq!(kettle.verdict().unwrap().seen_ms / DAY_MS, 4);
+}
+
+#[test]
+fn an_ignored_price_outlasts_changes_of_the_stock() {
+    let mut kettle = Tracked::with_target("€50");
+    kettle.reported(&["€100", "€13"]);
+    kettle.product.set_ignored(&money("€13"), true);
+    for page in ["!€13", "€13", "!€13", "€13"] {
+        assert!(!kettle.sees(page).contains(&Event::Target), "{page}");
+    }
+    assert_eq!((kettle.verdict(), kettle.view().lowest), (None, Some(money("€100"))));
+}
+
+#[test]
+fn a_fall_has_happened_since_the_last_check_and_not_since_the_last_change() {
+    let mut rug = Tracked::with_target("€90");
+    rug.stays("€100", 10);
+    rug.sees("€80");
+    let change = rug.offer_change.unwrap();
+    assert!(change.values.old_at_ms > Some(change.at_ms - 2 * DAY_MS), "{change:?}");
+}
+
+#[test]
+fn a_fall_that_is_over_gets_the_verdict_on_the_present_price() {
+    let mut desk = Tracked::with_target("€90");
+    desk.reported(&["€100", "€100", "€100", "€80"]);
+    let fall = desk.changes.last().unwrap().clone();
+    desk.sees("€120");
+    let verdict = desk.view().verdict_after(&fall).unwrap();
+    assert_eq!((verdict.price, verdict.rating), (money("€120"), Rating::High));
+}

@@ -27,7 +27,7 @@ impl Verdicts {
             return Ok(verdicts);
         }
         for product in watchlist::all(web).await?.views {
-            if let Some(page) = page(&product.url) {
+            for page in product.item_url.iter().chain([&product.url]).filter_map(|url| page(url)) {
                 verdicts.by_page.entry(page).or_default().push(product.name.clone());
             }
             verdicts.by_name.insert(product.name.clone(), product);

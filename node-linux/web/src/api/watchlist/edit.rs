@@ -150,7 +150,9 @@ fn conditions(product: &ProductView, request: &AlertRequest) -> Result<ProductAl
     };
     let target = target.map_err(|reason| Problem::unprocessable(format!("target: {reason}")))?;
     let least_fall = request.least_fall.map(|least| parse_least_fall(&least.to_string())).transpose()?;
-    let AlertRequest { falls, rises, back_in_stock, .. } = *request;
+    let AlertRequest { rises, back_in_stock, .. } = *request;
+    // Whoever enters a new percentage wants to hear of such falls.
+    let falls = request.falls || (least_fall > Some(0.0) && least_fall != product.alert.least_fall);
     Ok(ProductAlert { target, falls, least_fall, rises, back_in_stock })
 }
 
