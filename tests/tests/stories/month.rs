@@ -6,7 +6,10 @@
 use std::{env, ops::Range};
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
-use symphony_tests::mailbox::Mail;
+use symphony_tests::{
+    mailbox::Mail,
+    servers::{clock::FakeClock, missing},
+};
 
 use crate::{
     Outcome,
@@ -80,6 +83,7 @@ const SALES: [(Range<usize>, Range<usize>, u32); 8] = [
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes ten minutes, and needs faketime and the program of release 0.2.2"]
 async fn a_month_tells_every_target_and_sale_in_a_third_of_the_mails() {
+    assert!(missing(&[FakeClock::PROGRAM]).is_empty(), "install faketime");
     let release = env::var("MONTH_RELEASE").expect("MONTH_RELEASE is the path of the release's program");
     let (mails, released_mails) = tokio::try_join!(live(machine::program()), live(release)).unwrap();
     for mail in &mails {

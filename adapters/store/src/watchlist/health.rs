@@ -100,8 +100,8 @@ impl ProductRun<'_> {
 
     /// Estimates how long the checks of the shop's other products take, if each is as slow as this one with its rest.
     async fn round_ms(&self, write: &mut Write) -> Result<i64, DatabaseError> {
-        let rests: Vec<(i64,)> = write.session.run(REST, &[&self.site.id]).await?.all()?;
-        let free_at_ms = rests.into_iter().map(|(until_ms,)| until_ms).fold(self.result.finished_at_ms, i64::max);
+        let rest_until_ms: Option<i64> = write.session.run(REST, &[&self.site.id]).await?.value()?;
+        let free_at_ms = rest_until_ms.unwrap_or_default().max(self.result.finished_at_ms);
         let check_ms = free_at_ms.saturating_sub(self.message.started_at_ms).max(CHECK_MIN_MS);
         let others = self.sites.values().filter(|site| site.shop == self.site.shop && site.name != self.site.name);
         Ok(check_ms.saturating_mul(others.count().try_into().unwrap_or(i64::MAX)))
