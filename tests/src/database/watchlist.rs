@@ -6,13 +6,14 @@ use serde_json::json;
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
     alert::{Envelope, Event, Limit, Rule, Rules, Scope, Watch},
+    clock::ClockStep,
     definition::Definition,
     health::Condition,
     run::{
         RunResult,
         product::{ProblemCause, ProductResult},
     },
-    watchlist::{Health, ProductAlert, ProductView, TrackedSite},
+    watchlist::{Health, Identity, ProductAlert, ProductView, TrackedSite},
 };
 use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, RunReport, Store};
 
@@ -27,6 +28,7 @@ promises![
     a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
+    a_question_about_a_sale_waits_and_is_one_mail,
     a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
     a_watch_and_the_alert_of_its_product_are_one_alert,
 ];
@@ -62,9 +64,12 @@ impl Tracked {
     }
 
     async fn end_run(&self, at_ms: i64, cause: Option<ProblemCause>) {
+        self.end_run_with(at_ms, ProductResult { failure: cause.map(Into::into), ..ProductResult::default() }).await;
+    }
+
+    async fn end_run_with(&self, at_ms: i64, product: ProductResult) {
         let Self { store, token, site, rules, .. } = self;
-        let product =
-            ProductResult { settings: site.hashes, failure: cause.map(Into::into), ..ProductResult::default() };
+        let product = ProductResult { settings: site.hashes, ..product };
         let result =
             &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
         let message = &run(at_ms, &[], Some(result.clone()));
@@ -123,6 +128,24 @@ async fn a_repeated_result_is_one_check(url: String) {
         assert_eq!(tracked.view(ProductSet::Suspect(0)).await.map(|product| product.health), problem, "{at_ms}");
     }
     assert!(tracked.store.product_variants("shop").await.unwrap().is_empty());
+}
+
+async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { database, token, .. } = &tracked;
+    for (at_ms, price) in [(10, "€60"), (11, "€50")] {
+        let mut sale = priced(at_ms, price).item;
+        sale.title = format!("Mellandagsrea: {}", sale.title);
+        let other = Some(Identity::from_items([&sale]).into());
+        let failure = Some(ProblemCause::OtherProduct.into());
+        tracked.end_run_with(at_ms, ProductResult { failure, other, ..ProductResult::default() }).await;
+    }
+    assert_eq!(mails(database, token).await, [""; 0]);
+
+    let now_ms = database.now_ms().await.unwrap();
+    let step = ClockStep { from_ms: now_ms + 60_000, to_ms: now_ms };
+    database.save_clock_reading(token, now_ms, Some(step)).await.unwrap();
+    assert_eq!(mails(database, token).await, ["Unreadable"]);
 }
 
 async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
