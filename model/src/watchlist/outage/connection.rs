@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::{Cover, Outage, OutageCheck, OutageKind, OutageReport, Outages};
 use crate::{
     run::product::ProblemCause,
-    watchlist::{product::Product, view::ProductRow},
+    watchlist::{failing::Failing, product::Product, view::ProductRow},
 };
 
 /// Fewest shops that must fail.
@@ -26,7 +26,7 @@ impl Outages {
     /// Returns whether the product's failure needs a look at all shops: see [`Self::is_disconnected`].
     pub fn suspects_connection(&self, product: &Product, check: &OutageCheck<'_>) -> bool {
         let failing = product.summary.unread().filter(|failing| failing.failure.cause == ProblemCause::Failed);
-        failing.is_some_and(|failing| failing.needs_notice())
+        failing.is_some_and(Failing::needs_notice)
             && self.cover(product, check) == Cover::None
             && !self.blames_connection(product, check.now_ms)
     }
