@@ -139,6 +139,9 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
     let target = data.filled(BELOW.key).map(|text| parse_target(text, currency)).transpose();
     let target = target.map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
     let least_fall = Some(parse_least_fall(data.get(LEAST_FALL.key))?).filter(|least| *least > 0.0);
+    if least_fall.is_some() && target.is_some() {
+        return Err(Problem::unprocessable("below: enter either this price or a percentage"));
+    }
     let falls = least_fall.is_some() || (target.is_none() && data.has(FALLS.key));
     let conditions =
         ProductAlert { target, falls, least_fall, rises: data.has(RISES.key), back_in_stock: data.has(BACK.key) };
