@@ -1,8 +1,11 @@
 //! In a cluster, a scraper reads the previews, so that they show what a run will see.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering},
+use std::{
+    fs,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
 };
 
 use axum::{
@@ -98,6 +101,7 @@ async fn a_long_one(broker: &str) {
 
     let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
     let cluster = Cluster::new(PROGRAM, 3, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
+    name_urls(&cluster);
     let second = format!("127.0.0.1:{}", free_port());
     let scrapers = [cluster.scraper.clone(), format!("http://{second}")];
     let standby = format!("127.0.0.1:{}", free_port());
@@ -148,6 +152,16 @@ async fn a_long_one(broker: &str) {
         assert!(!result.contains(&any_scraper), "the manager has read it: {result}");
     }
     assert_eq!(shop.answers.load(Ordering::SeqCst), 1);
+}
+
+/// Gives each member its URL. Without one, a node expects the others at its own port.
+fn name_urls(cluster: &Cluster) {
+    let path = cluster.folder().join("symphony.toml");
+    let mut settings = fs::read_to_string(&path).unwrap();
+    for (id, url) in cluster.urls() {
+        settings = settings.replace(&format!("{{ id = {id},"), &format!("{{ id = {id}, url = {url:?},"));
+    }
+    fs::write(path, settings).unwrap();
 }
 
 /// A shop that asks for a long pause, and then holds its page back until the test lets it go.
