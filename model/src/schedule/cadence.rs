@@ -41,7 +41,7 @@ pub struct CheckEnd {
     pub earlier_failures: u32,
     /// Time before the host may get the next request.
     pub rest_ms: i64,
-    /// What is left of the shop's `Retry-After`. It may exceed the longest rest.
+    /// Remaining time of the shop's `Retry-After`. It may exceed the longest rest.
     pub retry_after_ms: i64,
 }
 

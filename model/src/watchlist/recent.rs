@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::step::PriceStep;
 use crate::item::Money;
 
-/// The time for which the usual price is told.
+/// The period from which the usual price is computed.
 const RECENT_MS: i64 = 90 * DAY_MS;
 
 const DAY_MS: i64 = 24 * 3_600_000;

@@ -41,7 +41,7 @@ impl Product {
         items: &'a [Item],
     ) -> Option<&'a String> {
         if let Some(label) = &self.baseline.wanted_variant {
-            // A label is no item's id, so the user is told that the variant is gone.
+            // An unmatched label is kept as the id. No item has it, so the variant is reported as gone.
             let id = variant_label::find(label, items).map_or(label, |item| &item.id);
             return (result.product_failure().is_none() && !items.is_empty()).then_some(id);
         }

@@ -1,4 +1,4 @@
-//! What is stored about an outage that a notice has told of.
+//! The stored record of a reported outage.
 
 use std::collections::BTreeSet;
 
