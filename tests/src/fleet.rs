@@ -59,7 +59,8 @@ pub struct Fleet {
 impl Fleet {
     /// Starts the servers, the web nodes and the managers, and waits until they are ready. A rule reports every change.
     pub async fn start(program: &str, nodes: u16, managers: u16) -> Self {
-        let (rabbitmq, postgres) = block_in_place(|| (VirtualHost::take(), Postgres::start()));
+        // The benchmark of many sites measures durable commits.
+        let (rabbitmq, postgres) = block_in_place(|| (VirtualHost::take(), Postgres::start_with(&["fsync=on"])));
         let (database, alerts) = (postgres.create_database(), Arc::<Mutex<BTreeMap<_, _>>>::default());
         let kept = Arc::clone(&alerts);
         let keep = async move |Json(body): Json<Value>| {
