@@ -1,5 +1,7 @@
 //! Reads URLs as people type them, and as text files and spreadsheets have them.
 
+use std::collections::HashSet;
+
 use csv::StringRecord;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use serde_json::json;
@@ -15,6 +17,9 @@ const LIST_SIZE_MAX: usize = 8 << 20;
 /// Most rows of a list.
 const ROWS_MAX: usize = 4 * IMPORTED_MAX;
 
+/// Most rows that decide which column has the pages.
+const COMPARED_ROWS_MAX: usize = 50;
+
 /// Longest text of a line in a report, in characters.
 const QUOTED_LEN_MAX: usize = 100;
 
@@ -22,6 +27,15 @@ const QUOTED_LEN_MAX: usize = 100;
 const URL_HEADINGS: [&str; 6] = ["url", "urls", "address", "addresses", "link", "links"];
 const TITLE_HEADINGS: [&str; 5] = ["title", "name", "product", "product name", "product title"];
 const TAG_HEADINGS: [&str; 2] = ["tag", "tags"];
+
+/// The marks of the entries in a list. The last is Word's.
+const BULLETS: [char; 13] = ['-', '*', '+', '–', '—', '•', '·', '◦', '▪', '●', '○', '‣', '\u{f0b7}'];
+
+/// The endings of files that are no pages.
+const MEDIA_ENDINGS: [&str; 10] = [".jpg", ".jpeg", ".png", ".webp", ".gif", ".avif", ".svg", ".tif", ".pdf", ".mp4"];
+
+/// Parts of the headings and hosts of pictures, whose URLs may have no ending.
+const MEDIA_WORDS: [&str; 8] = ["imag", "img", "picture", "photo", "foto", "bild", "thumb", "cdn"];
 
 /// The sites in a file, and the parts of the file that are not imported.
 pub(super) struct Found {
@@ -106,7 +120,8 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
     }
     let mut sites = Vec::new();
     let mut left_out = Vec::new();
-    let rows = table(&text, &mut left_out).unwrap_or_else(|| lines(&text));
+    let rows = if is_bulleted(&text) { None } else { table(&text, &mut left_out) };
+    let rows = rows.unwrap_or_else(|| lines(&text));
     for Row { line, address, title, tags } in rows {
         match parse(&address) {
             Ok(address) => {
@@ -143,12 +158,38 @@ fn decode(content: &[u8]) -> String {
 fn lines(text: &str) -> Vec<Row> {
     let filled = (1..).zip(text.lines().map(str::trim)).filter(|(_, text)| !text.is_empty() && !text.starts_with('#'));
     let row = |(line, text): (u64, &str)| {
+        let text = without_bullet(text);
         let split = text.split_once(char::is_whitespace).filter(|(first, _)| parse(first).is_ok());
+        // As in "Oak table: https://…" and "[Oak table](https://…)".
+        if split.is_none()
+            && parse(text).is_err()
+            && text.contains("://")
+            && let Ok([url]) = find_all(text).as_deref()
+        {
+            return Row { line, address: url.to_string(), title: String::new(), tags: String::new() };
+        }
         let (address, tags) = split.unwrap_or((text, ""));
         Row { line, address: address.to_owned(), title: String::new(), tags: tags.to_owned() }
     };
     let is_heading = |text: &str| URL_HEADINGS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_matches('"')));
     filled.skip_while(|(_, text)| is_heading(text)).map(row).collect()
+}
+
+/// Returns whether each URL is in an entry of a list, whose commas separate no cells. A bare number may be a cell.
+fn is_bulleted(text: &str) -> bool {
+    let has_mark = |line: &str| {
+        let mark = line.strip_suffix(without_bullet(line)).unwrap_or_default();
+        mark.ends_with(' ') && mark.trim().parse::<u32>().is_err()
+    };
+    text.contains("://") && text.lines().map(str::trim).filter(|line| line.contains("://")).all(has_mark)
+}
+
+/// Removes the mark of an entry in a list: `-`, `•`, `1.`, `2)` or `- [x]`.
+fn without_bullet(line: &str) -> &str {
+    let is_number = |word: &str| word.trim_matches(['(', ')', '.']).parse::<u32>().is_ok();
+    let numbered = line.split_once(char::is_whitespace).filter(|(first, _)| is_number(first));
+    let rest = numbered.map_or(line, |(_, rest)| rest).trim_start_matches(BULLETS).trim_start();
+    ["[ ] ", "[x] ", "[X] "].iter().find_map(|mark| rest.strip_prefix(mark)).unwrap_or(rest)
 }
 
 /// Returns none unless the text is a table: it has a heading for its URLs, or they stand in cells of their own.
@@ -199,13 +240,42 @@ impl Table {
         let first = if rows.get(first).is_some_and(has_heading) { first + 1 } else { first };
         let headings = rows.drain(..first).next_back().filter(|headings| headings.len() > 1);
         let named = headings.as_ref().and_then(|headings| column(headings, &URL_HEADINGS));
-        let address = named.or_else(|| with_scheme(rows.first()?))?;
+        let address = page_column(headings.as_ref(), &rows, named)?;
         // A URL may have commas and semicolons of its own. If it comes first, what follows may be a part of it.
         let has_words = |row: &StringRecord| row.len() == 2 && row.get(1).is_some_and(|cell| cell.contains(' '));
         let is_even = rows.iter().all(|row| Some(row.len()) == rows.first().map(StringRecord::len));
         let is_table = headings.is_some() || address > 0 || (is_even && rows.len() > 1 && rows.iter().any(has_words));
         is_table.then_some(Self { headings, rows, address })
     }
+}
+
+/// Returns the column with the pages of the products, where others have their pictures or the pages of their brands.
+fn page_column(headings: Option<&StringRecord>, rows: &[StringRecord], named: Option<usize>) -> Option<usize> {
+    let names_media = |text: &str| MEDIA_WORDS.iter().any(|word| text.contains(word));
+    let rank = |place: usize| {
+        let cells = rows.iter().take(COMPARED_ROWS_MAX).filter_map(|row| row.get(place));
+        let cells = cells.filter(|cell| cell.contains("://") || (headings.is_some() && cell.contains('/')));
+        let urls: HashSet<_> = cells.filter_map(|cell| parse(cell).ok()).collect();
+        let is_file = |url: &&Url| MEDIA_ENDINGS.iter().any(|ending| url.path().to_lowercase().ends_with(ending));
+        let heading = headings.and_then(|headings| headings.get(place)).unwrap_or_default().to_lowercase();
+
+        let is_media = 2 * urls.iter().filter(is_file).count() > urls.len() || names_media(&heading);
+        let has_media_host = urls.iter().filter_map(Url::host_str).any(names_media);
+        let is_named = named == Some(place);
+        let is_about_product = TITLE_HEADINGS.iter().any(|word| heading.contains(word));
+        // The products of a brand share its page.
+        let is_shared = 2 * urls.len() <= rows.len().min(COMPARED_ROWS_MAX);
+        (is_named || !urls.is_empty()).then_some((
+            is_media,
+            !is_named,
+            !is_about_product,
+            has_media_host,
+            is_shared,
+            place,
+        ))
+    };
+    let width = headings.or(rows.first())?.len();
+    (0..width).filter_map(rank).min().map(|(.., place)| place)
 }
 
 fn column(headings: &StringRecord, names: &[&str]) -> Option<usize> {
@@ -276,6 +346,27 @@ mod tests {
             "https://a.example/1,Oak table\nhttps://a.example/2,Ash",
         ] {
             assert_eq!(found(text).0, ["https://a.example/1 []", "https://a.example/2 []"], "{text}");
+        }
+    }
+
+    #[test]
+    fn the_page_is_taken_and_not_its_picture() {
+        for text in [
+            "Name,Image URL,Product URL\nOak,https://a.example/i/7,#",
+            "Name;URL;Shop\nOak;https://a.example/7.JPG?w=9;#",
+            "Oak\thttps://img.a.example/7\t#",
+            "Brand page,Product page\nhttps://b.example/,#",
+        ] {
+            assert_eq!(found(text.replace('#', "https://a.example/1")).0, ["https://a.example/1 []"], "{text}");
+        }
+    }
+
+    #[test]
+    fn a_bulleted_list_is_read() {
+        for entry in ["- @", "  * @", "•@", "•\t@", "12. @", "3) @", "- [x] @", "- Oak, oiled: @", "1. [Oak table](@)"]
+        {
+            let lines = ["https://a.example/1", "https://a.example/2"].map(|url| entry.replace('@', url));
+            assert_eq!(found(lines.join("\n")).0, ["https://a.example/1 []", "https://a.example/2 []"], "{entry}");
         }
     }
 
