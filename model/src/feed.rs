@@ -1,25 +1,39 @@
 //! Suppliers' price lists: how they are read, and what became of them.
 
+mod comparison;
 mod fields;
+mod keyless;
 mod last;
 pub mod link;
+pub mod outline;
+mod price_moves;
 mod reading;
+mod verdict;
 mod versions;
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, HashSet},
+    fmt,
+};
 
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    comparison::{ItemComparison, ItemSummary, ListSample, SampledRow},
     fields::ListFields,
-    last::{LastList, PriceMoves},
+    keyless::KeylessRows,
+    last::LastList,
     reading::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey, ListReading},
+    verdict::{ListDifference, ListVerdict, judge},
     versions::ListVersion,
 };
 use crate::secret::Secret;
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";
+
+/// The value of [`FeedSettings::sheet`] for all visible sheets. Spreadsheets allow no such name.
+pub const ALL_SHEETS: &str = "*";
 
 /// A table of `[[feeds]]`. `docs/feeds.md` describes its keys. The database stores it with each list, as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +53,7 @@ pub struct FeedSettings {
     /// Name of the file in a ZIP archive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
-    /// Name of the sheet in a workbook.
+    /// Name of the sheet in a workbook, or [`ALL_SHEETS`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
     /// Encoding of a text file.
@@ -63,6 +77,9 @@ pub struct FeedSettings {
     /// Headings or letters of columns. An empty one says that there is no such column.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub columns: BTreeMap<ColumnRole, String>,
+    /// Headings or letters of the columns that are left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignore: Vec<String>,
     /// Address from which the list is fetched. Its query often holds a key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub url: Option<Secret>,
@@ -81,6 +98,13 @@ pub struct FeedSettings {
     /// Whether `url` and its redirects may lead to any private address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub private_network: bool,
+}
+
+impl FeedSettings {
+    /// Returns the name of the only sheet that is read, if the settings have one.
+    pub fn named_sheet(&self) -> Option<&str> {
+        self.sheet.as_deref().filter(|name| *name != ALL_SHEETS)
+    }
 }
 
 /// What a column means.
@@ -107,6 +131,8 @@ pub enum ColumnRole {
     PriceUnit,
     /// The number of pieces in stock, beside a column that says yes or no.
     Stock,
+    /// When the supplier has written the file. Another value alone is no change of an item.
+    ExportTime,
 }
 
 impl ColumnRole {
@@ -123,6 +149,7 @@ impl ColumnRole {
             Self::SalePrice => "sale_price",
             Self::PriceUnit => "price_unit",
             Self::Stock => "stock",
+            Self::ExportTime => "export_time",
         }
     }
 }
@@ -150,6 +177,10 @@ pub struct ListReport {
     /// Choices that leave little doubt, such as that of a net price beside a gross one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// How it differs from the last list of its feed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub differences: Vec<ListDifference>,
     /// The first rows that are not empty.
     pub first_rows: Vec<ShownRow>,
     /// What the feed remembers of the list; none if its columns were not found.
@@ -172,6 +203,9 @@ pub struct ListColumn {
 /// Why a row cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RowProblem {
+    /// Name of the sheet, if several are read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sheet: Option<String>,
     /// Number of the row in a spreadsheet, from 1.
     pub row: u32,
     /// Letter and heading of the column, if the problem has one.
@@ -182,6 +216,9 @@ pub struct RowProblem {
 
 impl fmt::Display for RowProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(sheet) = &self.sheet {
+            write!(f, "sheet {sheet:?}, ")?;
+        }
         match &self.column {
             Some(column) => write!(f, "row {}, column {column}: {}", self.row, self.text),
             None => write!(f, "row {}: {}", self.row, self.text),
@@ -288,6 +325,13 @@ pub struct ListEffect {
 }
 
 impl PriceList {
+    /// Returns the rows that show how it differs from the last list, each once.
+    pub fn evidence(&self) -> Vec<String> {
+        let mut seen = HashSet::new();
+        let rows = self.report.differences.iter().flat_map(|difference| &difference.evidence);
+        rows.filter(|row| seen.insert(*row)).cloned().collect()
+    }
+
     /// Returns the name of the file.
     pub fn file_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)

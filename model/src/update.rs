@@ -32,6 +32,10 @@ pub struct Update<'a> {
     pub alerts: Vec<Raised>,
     /// The messages that have had the id of another site's item.
     pub moves: Vec<ItemMove>,
+    /// The fields of a list with its time of export. Their values are no part of a fingerprint.
+    pub export_times: Vec<String>,
+    /// The fields that an item keeps if its row lacks them, because their columns have damaged cells.
+    pub damaged_fields: Vec<String>,
     rules: &'a Rules,
     /// The watches of the items, as rules.
     watches: HashMap<String, Vec<Rule>>,
@@ -122,6 +126,8 @@ impl<'a> Update<'a> {
             changes: Vec::new(),
             alerts: Vec::new(),
             moves: Vec::new(),
+            export_times: Vec::new(),
+            damaged_fields: Vec::new(),
             rules,
             watches: by_item,
             last_id,
@@ -140,15 +146,27 @@ impl<'a> Update<'a> {
 
     /// Returns whether a row of a price list says something new. If `fields` are given, the row first gets the other
     /// fields of its item.
-    pub fn complete_row(&self, row: &mut Item, fields: Option<&[String]>) -> bool {
-        let Some(state) = self.states.get(&row.id) else { return true };
+    pub fn complete_row(&mut self, row: &mut Item, fields: Option<&[String]>) -> bool {
+        let Some(state) = self.states.get_mut(&row.id) else { return true };
         // The leader has put the lists in order, so no clock may make a row outdated.
         row.scraped_at_ms = state.time_after(row.scraped_at_ms, self.now_ms);
         let stored = &state.item;
         if let Some(fields) = fields {
             complete(row, fields, stored);
         }
-        let is_same = (&stored.url, &stored.title, &stored.fields) == (&row.url, &row.title, &row.fields);
+        for (name, value) in self.damaged_fields.iter().filter_map(|name| stored.fields.get_key_value(name)) {
+            row.fields.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+
+        let is_same_field = |(name, value)| {
+            stored.fields.get::<String>(name).is_some_and(|old| old == value || self.export_times.contains(name))
+        };
+        let is_same = (&stored.url, &stored.title, stored.fields.len()) == (&row.url, &row.title, row.fields.len())
+            && row.fields.iter().all(is_same_field);
+        if is_same && !self.export_times.is_empty() {
+            // The stored fingerprint still includes the time. With a new one, the next list skips this row.
+            state.dirty = state.dirty.max(Dirty::Notes);
+        }
         !is_same || state.notes.gone_at_ms.is_some()
     }
 

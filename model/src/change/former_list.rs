@@ -16,6 +16,8 @@ pub enum FormerList {
     Read(FormerRows),
     /// Its file is deleted, or this version cannot read it.
     Unknown,
+    /// The same, and the feed [may have leftovers](crate::feed::LastList::may_have_leftovers).
+    UnknownWithLeftovers,
 }
 
 /// The rows of that list, as this version reads them.
@@ -23,7 +25,7 @@ pub enum FormerList {
 pub struct FormerRows {
     /// Sorted by their ids.
     rows: Vec<FormerRow>,
-    /// Whether every row could be read.
+    /// Whether an item that is not among the rows was not in the list.
     is_whole: bool,
 }
 
@@ -54,7 +56,7 @@ impl FormerRow {
 }
 
 impl FormerList {
-    /// Returns a list that was read again. It `is_whole` if it has no bad row.
+    /// Returns a list that was read again. It `is_whole` if no bad row is taken to hide an item.
     pub fn from_rows(mut rows: Vec<FormerRow>, is_whole: bool) -> Self {
         rows.sort_unstable_by_key(|row| row.id);
         Self::Read(FormerRows { rows, is_whole })
@@ -65,7 +67,7 @@ impl FormerList {
     pub fn cause_of_row(&self, row: &Item, is_stored: bool) -> Option<Cause> {
         match self {
             Self::Same => Some(Cause::Reader),
-            Self::Unknown => Some(Cause::Unknown),
+            Self::Unknown | Self::UnknownWithLeftovers => Some(Cause::Unknown),
             Self::Read(former) => match former.find(&row.id) {
                 Some(before) if !is_stored || *before == FormerRow::new(row) => Some(Cause::Reader),
                 Some(before) if before.is_filled_in_by(&FormerRow::new(row)) => None,
@@ -78,7 +80,9 @@ impl FormerList {
     pub fn cause_of_absence(&self, id: &str) -> Option<Cause> {
         match self {
             Self::Read(former) if former.find(id).is_some() => None,
-            Self::Same | Self::Read(FormerRows { is_whole: true, .. }) => Some(Cause::Reader),
+            Self::Same | Self::UnknownWithLeftovers | Self::Read(FormerRows { is_whole: true, .. }) => {
+                Some(Cause::Reader)
+            }
             Self::Read(_) | Self::Unknown => Some(Cause::Unknown),
         }
     }

@@ -147,6 +147,11 @@ pub fn feed_of_path(path: &str) -> Option<&str> {
     Some(path.strip_prefix(PATH_PREFIX).or_else(|| path.strip_prefix(UPLOAD_PREFIX))?.rsplit_once('/')?.0)
 }
 
+/// Returns whether the file with this path was fetched from a link.
+pub fn is_path_of_link(path: &str) -> bool {
+    path.starts_with(PATH_PREFIX)
+}
+
 /// Returns the path under which an upload is stored: `upload:FEED/NAME`.
 pub fn upload_path(feed: &str, name: &str) -> String {
     let last = name.rsplit(['/', '\\']).next().unwrap_or_default();

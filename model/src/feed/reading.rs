@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::ColumnRole;
+use super::{ColumnRole, outline::ListOutline};
 
 /// The choices that were made for a whole list. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +28,24 @@ pub struct ListReading {
     pub other_sheets: Vec<String>,
     /// The warnings that deserve a mail, without their numbers of rows, so that those of two lists can be compared.
     pub doubts: Vec<String>,
+    /// The fields with the time of export. Another value in them alone is no change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub export_times: Vec<String>,
+    /// The fields whose columns have damaged cells. A row without such a field leaves it as it is.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub damaged_fields: Vec<String>,
+    /// The setting `currency`, once a title has named the same. A title with another currency then overrules the setting.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub confirmed_currency: Option<String>,
+    /// The name of the sheet, in a workbook.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sheet: Option<String>,
+    /// The shape of the list; none if an earlier version has read it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outline: Option<ListOutline>,
+    /// The columns, keys and outlines of the sheets after the first, if all are read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub further_sheets: Vec<ListReading>,
 }
 
 /// The columns from which the id of an item is made.
@@ -80,7 +98,33 @@ pub enum FeedMemory {
     Reading(ListReading),
 }
 
+impl FeedMemory {
+    /// Returns what the feed knows of one sheet. A sheet with a new name is read like the first.
+    pub fn for_sheet(&self, name: &str) -> Self {
+        let Self::Reading(last) = self else { return self.clone() };
+        Self::Reading(last.sheets().find(|it| it.sheet.as_deref() == Some(name)).unwrap_or(last).clone())
+    }
+
+    /// Returns how the last list was read.
+    pub fn reading(&self) -> Option<&ListReading> {
+        match self {
+            Self::Reading(last) => Some(last),
+            Self::New | Self::Items => None,
+        }
+    }
+}
+
 impl ListReading {
+    /// Returns the reading of each sheet. A file without sheets counts as one.
+    pub fn sheets(&self) -> impl Iterator<Item = &Self> {
+        [self].into_iter().chain(&self.further_sheets)
+    }
+
+    /// Returns the heading of the column with a role.
+    pub fn heading(&self, role: ColumnRole) -> Option<&str> {
+        self.headings.get(role.name()).map(String::as_str)
+    }
+
     /// Returns whether the list has a doubt that the `last` one did not have.
     pub fn has_new_doubt(&self, last: Option<&Self>) -> bool {
         self.doubts.iter().any(|doubt| last.is_none_or(|last| !last.doubts.contains(doubt)))

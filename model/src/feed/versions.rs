@@ -129,11 +129,6 @@ impl ListState {
 }
 
 impl PriceList {
-    /// Returns whether the list must wait for an operator.
-    pub fn must_be_held(&self) -> bool {
-        self.state == ListState::Waiting && (self.lacks_most_items() || !self.doubts.is_empty())
-    }
-
     /// Returns whether the list lacks more than half of the feed's items.
     pub fn lacks_most_items(&self) -> bool {
         self.effect.missing > self.effect.before / 2

@@ -16,7 +16,15 @@ pub struct Fingerprint(SipHasher13);
 impl Fingerprint {
     /// Returns the fingerprint of an item.
     pub fn of(item: &Item) -> i64 {
-        item.fields.iter().fold(Self::new(&item.url), |hash, (name, value)| hash.value(name, value)).finish(&item.title)
+        Self::without_values(item, &[])
+    }
+
+    /// Returns the fingerprint of an item, in which the `blanked` fields count as empty texts.
+    pub fn without_values(item: &Item, blanked: &[String]) -> i64 {
+        let add = |hash: Self, (name, value): (&String, _)| {
+            if blanked.contains(name) { hash.text(name, "") } else { hash.value(name, value) }
+        };
+        item.fields.iter().fold(Self::new(&item.url), add).finish(&item.title)
     }
 
     /// Begins with the address.

@@ -63,6 +63,8 @@ pub(crate) struct Row {
     pub(crate) is_hidden: bool,
     /// Whether it is an object of JSON, and so neither a title, a heading nor a note.
     pub(crate) is_record: bool,
+    /// Whether a line end follows it, in CSV and similar texts.
+    pub(crate) has_line_end: Option<bool>,
     /// Why its cells cannot be trusted, with the remedy.
     pub(crate) fault: Option<&'static str>,
     /// The size of the texts that were set, in bytes.

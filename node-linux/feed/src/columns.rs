@@ -3,12 +3,14 @@
 //! 1. `sheets`, `headings` and `roles` find the headings, and the roles that their words allow. `inference` adds
 //!    the roles that single words and the cells suggest.
 //! 2. `lines` puts each cell below its heading. `sample` and `shifted_cells` collect statistics on the first rows.
-//! 3. `price_choice`, `key`, `stock_choice`, `currency_choice` and `dates` choose among the candidates for each role.
+//! 3. `price_choice`, `key`, `stock_choice`, `currency_choice`, `dates` and `export_time` choose among the candidates for
+//!    each role.
 
 mod compat;
 mod currency_choice;
 pub(crate) mod dates;
-mod headings;
+mod export_time;
+pub(crate) mod headings;
 mod inference;
 pub(crate) mod key;
 pub(crate) mod layout;

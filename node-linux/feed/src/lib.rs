@@ -9,6 +9,7 @@
 //! - `formats`: from bytes to rows of cells, which `cell` defines.
 //! - `columns`: finds the headings, and the meaning of each column.
 //! - `rows`: from rows to items.
+//! - `outline`: describes titles, rival prices and the end, for the comparison with the next list.
 //! - `values`, `vocabulary`: parse single cells and headings.
 //! - `remarks`, `refusal`: the warnings and errors of a report.
 
@@ -16,6 +17,7 @@ mod cell;
 mod check;
 mod columns;
 mod formats;
+mod outline;
 mod refusal;
 mod remarks;
 mod rows;
@@ -30,5 +32,5 @@ pub use self::{
         texts::{CellTexts, cell_texts},
     },
     refusal::Refusal,
-    rows::diff::{ListedPrice, StoredItems},
+    rows::diff::StoredItems,
 };

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use symphony_model::{feed::ListReport, text::with_separators};
+use symphony_model::{
+    feed::{ColumnRole, ListReport},
+    text::with_separators,
+};
 
 /// What is doubtful about a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -13,6 +16,9 @@ pub(crate) enum Doubt {
     SaleDates,
     InheritedKey,
     CheckDigit,
+    DamagedGtin,
+    DamagedSku,
+    DamagedStock,
     Characters,
     NoPrice,
     OtherPrice,
@@ -54,6 +60,15 @@ impl Doubt {
             }
             Self::InheritedKey => "an empty cell of the `key` takes the value above it: fill it in if that is wrong",
             Self::CheckDigit => "the EAN has a wrong length or check digit, and is kept as it is",
+            Self::DamagedGtin => {
+                "a spreadsheet has damaged the EAN, so the row is read without it: export the column as text"
+            }
+            Self::DamagedSku => {
+                "a spreadsheet has damaged the article number, so the row is read without it: export the column as text"
+            }
+            Self::DamagedStock => {
+                "the stock is a formula without a result, so the row is read without it: open and save the file in a spreadsheet"
+            }
             Self::Characters => "some characters cannot be read: set `encoding`, such as \"windows-1252\"",
             Self::NoPrice => "the price is empty, 0 or on request, so the item has none",
             Self::OtherPrice => "the price is empty, so the next best column counts: set `columns.price` to avoid that",
@@ -96,20 +111,40 @@ impl Remarks {
         self.rows.entry(doubt).or_insert(AffectedRows { count: 0, first: row }).count += 1;
     }
 
-    /// Writes the warnings and notes into a report.
-    pub(crate) fn report(self, report: &mut ListReport) {
+    /// Adds the warnings and notes to a report. They name their `sheet` if one is given.
+    pub(crate) fn report(self, sheet: Option<&str>, report: &mut ListReport) {
         if let Some(reading) = &mut report.reading {
             let serious = self.rows.keys().filter(|doubt| doubt.is_serious()).map(|doubt| doubt.sentence().to_owned());
-            reading.doubts = self.warnings.iter().cloned().chain(serious).collect();
+            add_new(&mut reading.doubts, self.warnings.iter().cloned().chain(serious));
+
+            let damaged = [(Doubt::DamagedGtin, ColumnRole::Gtin), (Doubt::DamagedSku, ColumnRole::Sku)];
+            let damaged = damaged.into_iter().filter(|(doubt, _)| self.rows.contains_key(doubt));
+            add_new(&mut reading.damaged_fields, damaged.map(|(_, role)| role.name().to_owned()));
         }
-        report.warnings = self.warnings;
-        report.notes = self.notes;
+
+        report.warnings.extend(self.warnings.iter().map(|text| on_sheet(sheet, text)));
+        report.notes.extend(self.notes.iter().map(|text| on_sheet(sheet, text)));
         for (doubt, AffectedRows { count, first }) in self.rows {
             let texts = if doubt == Doubt::Rounded { &mut report.notes } else { &mut report.warnings };
+            let sentence = on_sheet(sheet, doubt.sentence());
             texts.push(match count {
-                1 => format!("{} (row {first})", doubt.sentence()),
-                _ => format!("{} ({} rows, first row {first})", doubt.sentence(), with_separators(&count.to_string())),
+                1 => format!("{sentence} (row {first})"),
+                _ => format!("{sentence} ({} rows, first row {first})", with_separators(&count.to_string())),
             });
+        }
+    }
+}
+
+/// Returns a message that names its sheet, if one is given.
+pub(crate) fn on_sheet(sheet: Option<&str>, text: &str) -> String {
+    sheet.map_or_else(|| text.to_owned(), |name| format!("on the sheet {name:?}, {text}"))
+}
+
+/// Appends those texts that a list lacks.
+pub(crate) fn add_new(list: &mut Vec<String>, texts: impl Iterator<Item = String>) {
+    for text in texts {
+        if !list.contains(&text) {
+            list.push(text);
         }
     }
 }

@@ -187,7 +187,7 @@ fn a_note_below_the_table_may_name_the_currency() {
 }
 
 #[test]
-fn a_row_with_moved_cells_is_bad_and_may_be_about_any_item() {
+fn a_row_with_moved_cells_is_bad_and_has_lost_its_key() {
     let (head, tail) = ("SKU;Name;Pack;Price;Stock|A1;Bolt;10;1,50;7", "A3;Pin;5;0,90;12");
     for (rows, bad) in [
         ("A2;Nut;2,50;30", &[3][..]),
@@ -273,7 +273,7 @@ fn blocks_side_by_side_are_all_read_also_after_an_interruption() {
 }
 
 #[test]
-fn a_row_without_its_key_makes_no_item_gone() {
+fn a_row_without_its_key_is_bad() {
     let memory = read("SKU;Name;Price|a;Key;2.00|b;Lock;9.00").memory();
     for row in [";Lock;9.00", "-;Lock;9.00", "#BEZUG!;Lock;9.00", ";;9.00", ";;2.00"] {
         let it = read_next(&format!("SKU;Name;Price|a;Key;2.00|{row}"), json!({}), &memory);

@@ -44,7 +44,7 @@ fn only_changed_rows_become_items_whether_they_are_held_or_read_again() {
         assert!(all.len() == rows / every - 1 && items(&mut diff, 0) == all, "{every}");
         assert!(items(&mut diff, every as u32 + 2) == all[1..], "{every}");
         assert_eq!(diff.count_if_all_mentioned(), Some(rows as u64));
-        assert!((500..=700).contains(&diff.prices().count()));
+        assert_eq!(diff.take_sample().rows.len(), all.len());
     }
     for missing in ["0a".repeat(16), "of another program".to_owned()] {
         let diff = check_changes(list(&|_| "1,50", "").into(), &settings, &FeedMemory::New, 0, || stored(&[&missing]));

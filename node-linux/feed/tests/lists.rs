@@ -210,12 +210,12 @@ fn a_currency_comes_from_the_cell_before_the_settings() {
 
 #[test]
 fn a_bad_row_is_named_and_the_others_are_kept() {
-    let list = "Spring\n\nsku,ean,name,price\na,,\"Lamp,\nwhite\",1\n\nb,4.00638E+12,Desk,2\nc,,Desk 1,5,2\n,,Chair,3\n\
+    let list = "Spring\n\nsku,ean,name,price\na,,\"Lamp,\nwhite\",1\n\n4.00638E+12,,Desk,2\nc,,Desk 1,5,2\n,,Chair,3\n\
                 d,,Shelf,4\nd,,Shelf,5\n";
     let (report, items) = read(list);
     let problems: Vec<_> = report.problems.iter().map(ToString::to_string).collect();
     let starts = [
-        "row 6, column B (\"ean\"): \"4.00638E+12\" has lost",
+        "row 6, column A (\"sku\"): \"4.00638E+12\" has lost",
         "row 7: it has 5 cells",
         "row 8, column A",
         "row 9",
@@ -237,8 +237,9 @@ fn an_item_in_a_bad_row_is_not_missing() {
     };
     let id = &read(CLEAN).1[0].id;
     assert!(checked(&CLEAN.replace("1299.50", "soon")).mentions(id));
-    let damaged = checked(&CLEAN.replace("00123", "1.23E+11"));
-    assert!(!damaged.mentions(id) && damaged.has_damaged_key() && !checked(CLEAN).has_damaged_key());
+    let mut damaged = checked(&CLEAN.replace("00123", "1.23E+11"));
+    assert!(!damaged.mentions(id) && !damaged.take_sample().keyless.is_empty());
+    assert!(checked(CLEAN).take_sample().keyless.is_empty());
 }
 
 #[test]

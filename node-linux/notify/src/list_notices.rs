@@ -27,10 +27,14 @@ pub fn describe_list_state(list: &PriceList) -> String {
         ListState::Waiting | ListState::Accepted => "The list waits to be read.".to_owned(),
         ListState::Storing => format!("The list is being stored, so far up to row {}.", list.stored_row),
         ListState::Stored => {
-            format!(
-                "The list is stored, with {}: {new} new, {changed} changed, {gone} gone.",
-                many(list.report.items, "item")
-            )
+            let items = many(list.report.items, "item");
+            let stored = format!("The list is stored, with {items}: {new} new, {changed} changed, {gone} gone.");
+            let reasons: Vec<_> = list.report.differences.iter().map(|difference| difference.reason.as_str()).collect();
+            if reasons.is_empty() {
+                stored
+            } else {
+                format!("{stored} It differs from the last one: {}.", reasons.join("; "))
+            }
         }
         ListState::Held => why_held(list),
         ListState::Refused => {
@@ -58,12 +62,13 @@ fn why_held(list: &PriceList) -> String {
         if list.lacks_most_items() { format!("; it lacks {missing} of the feed's {items}") } else { String::new() };
     format!(
         "The list differs from the last one: {doubts}{lack}. Nothing has changed. If its rows are read rightly, accept the \
-         list under Problems. Otherwise dismiss it, or set `columns`, `decimal` or `key`."
+         list under Problems. Otherwise dismiss it, or change the feed's columns, sheet or other settings."
     )
 }
 
 impl Notices {
-    /// Returns the notice about a list, unless all of it is stored and it has no doubt that the `last` one lacked.
+    /// Returns the notice about a list, unless all of it is stored, and it has neither a difference from the `last` one nor
+    /// a new doubt.
     pub fn price_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<Notice> {
         let PriceList { report, settings, .. } = list;
         // A link may give a new file every hour, in which the supplier has not corrected the rows.
@@ -77,10 +82,13 @@ impl Notices {
             ListState::Stored if report.bad_rows > 0 && !are_rows_known => {
                 format!("has {} that cannot be read", many(report.bad_rows, "row"))
             }
-            ListState::Stored if has_new_doubt => "is stored, but needs a look".to_owned(),
+            ListState::Stored if has_new_doubt || !report.differences.is_empty() => {
+                "is stored, but needs a look".to_owned()
+            }
             _ => return None,
         };
         let mut paragraphs = vec![describe_list_state(list)];
+        paragraphs.extend(list.evidence());
         if list.state == ListState::Stored && report.bad_rows > 0 {
             paragraphs.push("These rows were left out. Their items stay as they were.".to_owned());
             paragraphs.extend(report.problems.iter().take(ROWS_MAX).map(ToString::to_string));

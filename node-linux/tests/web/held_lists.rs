@@ -68,3 +68,10 @@ async fn held_lists_need_the_token_even_for_reading() {
     assert_eq!(leader.get(HELD).await.status(), 401);
     assert_eq!(browser().post(format!("{}{HELD}/1/accept", leader.url)).send().await.unwrap().status(), 401);
 }
+
+#[tokio::test]
+async fn a_held_list_shows_rows_as_evidence() {
+    let leader = leader_after("sku;name;price\nA1;Bowl;7,50 €\nA2;Plate;9,50 €\n").await;
+    let evidence = waiting_list(&leader).await["evidence"][0].to_string();
+    assert!(evidence.contains("Bowl") && evidence.contains("Cup"), "{evidence}");
+}

@@ -50,6 +50,8 @@ pub(crate) fn trials() -> Vec<Trial> {
         .chain(with("late_changes_apply_unless_newer_ones_have_replaced_them", late_changes_apply))
         .chain(with("a_feed_of_changes_returns_whole", a_feed_of_changes_returns_whole))
         .chain(with("a_sale_ends_without_a_new_list", a_sale_ends_without_a_new_list))
+        .chain(with("side_columns_change_no_item", side_columns_change_no_item))
+        .chain(with("leftovers_leave_as_corrections", leftovers_leave_as_corrections))
         .collect()
 }
 
@@ -137,6 +139,9 @@ fn only_a_list_in_order_changes_items(url: &str) {
         assert!(matches!(outcome(10, rows(1..=10)).await, (ListState::Stored, 10, _)));
         assert!(matches!(outcome(9, rows(1..=11)).await, (ListState::Outdated, 0, _)));
         assert!(matches!(outcome(11, "%PDF-1.7\n".into()).await, (ListState::Refused, 0, _)));
+
+        let times = database.uploaded_list_times().await.unwrap();
+        assert_eq!(Vec::from_iter(times), [("full".to_owned(), 10)]);
 
         // Item 10 is gone, and item 3 stays as it is.
         let (_, count, list) = outcome(12, rows(1..=9).replace("3,50", "soon")).await;
@@ -242,7 +247,7 @@ fn a_list_that_means_something_else_waits(url: &str) {
 
         assert!(database.decide_price_list(held[3].id, ListState::Dismissed).await.unwrap());
         assert_eq!(accept(database, &held[0]).await.state, ListState::Stored);
-        // The feed remembers the accepted columns. A row without its key makes no item gone.
+        // The feed remembers the accepted columns. A row without its key keeps the item of its name.
         let next = others[0].replace("150,00", "140,00").replace("P2", "");
         assert_eq!(read(database, "/full.csv", 9, next).await.state, ListState::Stored);
         assert_eq!(offers(database).await, ["Pipe 30.00", "Pump 140.00"]);
@@ -304,6 +309,43 @@ fn a_feed_of_a_release_keeps_its_key(url: &str) {
         let list = read(database, "/full.csv", 3, numbered.into()).await;
         assert_eq!((list.state, list.effect.new, list.effect.gone), (ListState::Stored, 0, 0), "{list:?}");
         assert_eq!(offers(database).await, ["Pipe 40.00", "Pump 190.00"]);
+    });
+}
+
+fn side_columns_change_no_item(url: &str) {
+    with_node(url, async |database| {
+        let list = |day: u8, ean: &str| {
+            let rows = format!("A;Axe;{ean};10,00 €;@\nB;Bar;;11,00 €;@\nC;Cap;;12,00 €;@\n");
+            "SKU;Name;EAN;Price;Exported\n".to_owned() + &rows.replace('@', &format!("2020-05-0{day} 06:00"))
+        };
+        read(database, "/full.csv", 1, list(1, "4006381333931")).await;
+        read(database, "/full.csv", 2, list(2, "4,00638E+12")).await;
+        assert_eq!(changes(database).await, 3);
+
+        read(database, "/full.csv", 3, list(3, "4,00638E+12").replace("10,00", "9,00")).await;
+        let latest = database.latest_changes(&ChangeQuery::default()).await.unwrap().rows.remove(0);
+        assert!(changes(database).await == 4 && latest.values.fields.keys().eq(["exported", "price"]), "{latest:?}");
+    });
+}
+
+fn leftovers_leave_as_corrections(url: &str) {
+    with_node(url, async |database| {
+        let with_keyless_row = |first| rows(first..=30) + ";Wrapping;2,00 €\n";
+        let first = read(database, "/full.csv", 1, with_keyless_row(1)).await;
+        // Release 0.2.2 has stored a list without the first 20 items, and kept them.
+        let second = upload(database, "/other.csv", 2, with_keyless_row(21)).await;
+        let mut last = database.last_list(&first.settings.name).await.unwrap().unwrap();
+        last.sha256 = Some(second);
+        last.reader = Some(1);
+        last.reading.outline = None;
+        let token = database.leader().await.unwrap().unwrap().token;
+        database.keep_last_list(&token, "full", &last).await.unwrap();
+
+        let list = read(database, "/full.csv", 3, with_keyless_row(22)).await;
+        assert_eq!((list.state, list.effect.gone, list.report.differences.len()), (ListState::Stored, 21, 1));
+        let changes = database.latest_changes(&ChangeQuery::default()).await.unwrap().rows;
+        let news = changes.iter().filter(|change| change.kind == ChangeKind::Gone && !change.values.correction);
+        assert!(news.map(|change| &change.values.title).eq(["Lamp 21"]));
     });
 }
 

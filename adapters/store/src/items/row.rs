@@ -147,10 +147,10 @@ pub(crate) async fn read(write: &mut Write, ids: &str) -> Result<Vec<ItemState>,
 pub(crate) struct Batches([Option<String>; 4]);
 
 impl Batches {
-    pub(crate) fn new(states: &BTreeMap<String, ItemState>) -> Result<Self, DatabaseError> {
+    pub(crate) fn new(states: &BTreeMap<String, ItemState>, export_times: &[String]) -> Result<Self, DatabaseError> {
         let [mut new, mut whole, mut values, mut noted] = [const { Vec::new() }; 4];
         for state in states.values().filter(|state| state.dirty != Dirty::Nothing) {
-            let row = new_state(state);
+            let row = new_state(state, export_times);
             let keys =
                 hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
             match (state.dirty, state.stored_keys) {
@@ -195,7 +195,10 @@ fn state(row: StateRow) -> ItemState {
     ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing, stored_keys: Some(keys) }
 }
 
-fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) -> NewState<'_> {
+fn new_state<'s>(
+    ItemState { item, stored_at_ms, revision, notes, .. }: &'s ItemState,
+    export_times: &[String],
+) -> NewState<'s> {
     // A currency is part of an index, so it must be short.
     let price = item.price().map(|(_, price)| price).filter(|price| price.currency.len() <= SORT_TITLE_LEN);
     let (price_micros, price_currency) = price.and_then(|price| Some((price.micros()?, price.currency))).unzip();
@@ -222,6 +225,6 @@ fn new_state(ItemState { item, stored_at_ms, revision, notes, .. }: &ItemState) 
         retired_at_ms: notes.retired_at_ms,
         mpn: product::mpn(item),
         stock: Stock::from_item(item),
-        fingerprint: Fingerprint::of(item),
+        fingerprint: Fingerprint::without_values(item, export_times),
     }
 }

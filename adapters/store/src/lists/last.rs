@@ -1,10 +1,10 @@
-//! Reads the last stored list of a feed and its prices, with which a new list is compared.
+//! Reads the last stored list of a feed and its items, with which a new list is compared.
 
 use std::collections::HashMap;
 
 use serde::Deserialize;
 use symphony_model::{
-    feed::{LastList, PriceList},
+    feed::{ItemSummary, LastList, PriceList, link},
     item::Money,
     records::Token,
 };
@@ -25,16 +25,32 @@ const LAST_STORED: &str = r"
     AND CAST(replace(report, '\u0000', '\ufffd') AS JSON) ->> 'refusal' IS NULL
     ORDER BY started_at_ms DESC LIMIT 1";
 
-const PRICES: &str = "
-    SELECT id, price_currency, price_micros FROM items
-    WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))
-    AND gone_at_ms IS NULL AND price_micros IS NOT NULL";
+const SUMMARIES: &str = "
+    SELECT id, substr(title, 1, 200) AS title, substr(fields ->> 'sku', 1, 200) AS sku,
+        substr(fields ->> 'gtin', 1, 200) AS gtin, price_currency, price_micros
+    FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND gone_at_ms IS NULL";
+
+const NEWEST_LISTS: &str = "
+    SELECT feed, path, modified_at_ms FROM (
+        SELECT feed, path, modified_at_ms, ROW_NUMBER() OVER (PARTITION BY feed ORDER BY modified_at_ms DESC) AS place
+        FROM price_lists WHERE state IN ('storing', 'stored')) AS lists
+    WHERE place = 1";
 
 #[derive(Deserialize)]
-struct PriceRow {
+struct SummaryRow {
     id: String,
-    price_currency: String,
-    price_micros: i64,
+    title: String,
+    sku: Option<String>,
+    gtin: Option<String>,
+    price_currency: Option<String>,
+    price_micros: Option<i64>,
+}
+
+#[derive(Deserialize)]
+struct NewestListRow {
+    feed: String,
+    path: String,
+    modified_at_ms: i64,
 }
 
 impl Store {
@@ -61,10 +77,21 @@ impl Store {
         Ok(!rows::with_items(&mut self.session().await?, &[feed]).await?.is_empty())
     }
 
-    /// Returns the prices of those of some items that have one and are not gone, by their ids.
-    pub async fn present_prices(&self, ids: &[&str]) -> Result<HashMap<String, Money>, DatabaseError> {
-        let rows: Vec<PriceRow> = self.read(PRICES, &[&value::keys(ids.iter())?]).await?.all()?;
-        Ok(rows.into_iter().map(|row| (row.id, Money::of_micros(row.price_micros, row.price_currency))).collect())
+    /// Returns those of some items that are not gone.
+    pub async fn present_summaries(&self, ids: &[String]) -> Result<Vec<ItemSummary>, DatabaseError> {
+        let rows: Vec<SummaryRow> = self.read(SUMMARIES, &[&value::keys(ids.iter())?]).await?.all()?;
+        let summary = |row: SummaryRow| {
+            let price = row.price_micros.zip(row.price_currency).map(|(micros, code)| Money::of_micros(micros, code));
+            ItemSummary::new(row.id, &row.title, row.sku.as_deref(), row.gtin.as_deref(), price)
+        };
+        Ok(rows.into_iter().map(summary).collect())
+    }
+
+    /// Returns the time of each feed's newest stored list, unless it came from a link, which each request confirms.
+    pub async fn uploaded_list_times(&self) -> Result<HashMap<String, i64>, DatabaseError> {
+        let rows: Vec<NewestListRow> = self.read(NEWEST_LISTS, &[]).await?.all()?;
+        let uploaded = rows.into_iter().filter(|row| !link::is_path_of_link(&row.path));
+        Ok(uploaded.map(|row| (row.feed, row.modified_at_ms)).collect())
     }
 }
 

@@ -148,6 +148,10 @@ impl ListReading<'_> {
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
         let ids = value::keys(items.iter().map(|item| &item.id))?;
         let mut update = update::read(write, ids, rules).await?;
+        if let Some(reading) = &list.report.reading {
+            update.export_times.clone_from(&reading.export_times);
+            update.damaged_fields.clone_from(&reading.damaged_fields);
+        }
 
         let to_arrival = |mut item: Item| {
             let stored = update.states.get(&item.id);

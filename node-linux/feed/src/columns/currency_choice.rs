@@ -26,7 +26,7 @@ pub(super) fn choose(
         let counts = sample.counts(*column);
         2 * counts.currencies >= counts.filled && !roles.values().any(|taken| taken == column)
     };
-    let possible: Vec<_> = (0..headings.width).filter(may_have_currencies).collect();
+    let possible: Vec<_> = headings.columns().filter(may_have_currencies).collect();
 
     let price_heading = compact(headings.text(price.column));
     let is_about_price = |column: &usize| {

@@ -74,8 +74,11 @@ impl DateColumns {
             let bound = bound(&words);
             let counts = sample.counts(column);
             // "Offer price from 10 pieces" and "Offer applies to" have no dates.
-            let has_prices =
-                counts.dates == 0 && counts.has_prices() && (bound == Some(Bound::Start) || has_digit(cell));
+            let has_serials = counts.serial_days + counts.zeros == counts.amounts && !has_digit(cell);
+            let has_prices = counts.dates == 0
+                && !has_serials
+                && counts.has_prices()
+                && (bound == Some(Bound::Start) || has_digit(cell));
             let has_words = counts.filled > 0 && counts.with_digit == 0;
             if !has_any(&words, PERIOD) && (bound.is_none() || has_prices || has_words) {
                 continue;
@@ -125,7 +128,8 @@ impl DateColumn {
         let Some(cell) = row.cell(self.column).filter(|cell| !is_withheld(cell) && !is_zero(&cell.text)) else {
             return Validity::Holds;
         };
-        match (date::in_column(&cell.text).as_slice(), self.bound) {
+        let dates = date::from_serial(&cell.text).map_or_else(|| date::in_column(&cell.text), |day| vec![day.into()]);
+        match (dates.as_slice(), self.bound) {
             ([start, end], _) => self.check(*start, Bound::Start, calendar).max(self.check(*end, Bound::End, calendar)),
             ([date], Some(bound)) => self.check(*date, bound, calendar),
             _ if cell.text.eq_ignore_ascii_case("null") => Validity::Holds,
@@ -144,6 +148,17 @@ impl DateColumn {
         });
         answers.reduce(|one, other| if one == other { one } else { Validity::Unclear }).unwrap_or(Validity::Unclear)
     }
+}
+
+/// Returns whether a heading is about availability, and so may stand over dates as well as over counts.
+pub(crate) fn names_availability(heading: &str) -> bool {
+    has_any(&words(heading), AVAILABLE)
+}
+
+/// Returns whether a heading says from or until when something holds, as "Valid from" does.
+pub(super) fn names_period(heading: &str) -> bool {
+    let words = words(heading);
+    bound(&words).is_some() || has_any(&words, AVAILABLE) || is_about_sale(&words)
 }
 
 fn bound(words: &[String]) -> Option<Bound> {

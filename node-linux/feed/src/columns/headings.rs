@@ -41,6 +41,8 @@ pub(crate) struct Headings {
     pub(crate) candidates: Candidates,
     /// The candidates that no known heading names.
     pub(crate) inferred: Vec<InferredColumn>,
+    /// The columns of the setting `ignore`, with their headings. In `row`, they have none.
+    pub(crate) ignored: BTreeMap<usize, String>,
     /// The columns of the setting `key`.
     pub(crate) key: Vec<usize>,
     pub(crate) empty_key_cells: EmptyKeyCells,
@@ -138,6 +140,7 @@ impl Headings {
     fn from_rows(parts: Vec<Row>, settings: &FeedSettings, width: usize) -> Result<Self, Refusal> {
         let row = parts.iter().cloned().reduce(|upper, lower| join(&upper, lower)).unwrap_or_default();
         let mut headings = Self { row, parts, width, ..Self::default() };
+        headings.ignore(settings);
         let named = |heading: &String, key: &str| {
             headings.column(heading).ok_or_else(|| headings.missing_column(&format!("is called {heading:?}"), key))
         };
@@ -156,6 +159,20 @@ impl Headings {
 
         headings.is_without_price = is_price_off(settings) && !headings.changes_stock(settings);
         Ok(headings)
+    }
+
+    /// Takes the headings from the columns that the settings leave out, so that no word gives them a role.
+    fn ignore(&mut self, settings: &FeedSettings) {
+        let columns: Vec<_> = settings.ignore.iter().filter_map(|heading| self.column(heading)).collect();
+        for column in columns {
+            let heading = self.row.cells.get_mut(column).map(std::mem::take).unwrap_or_default();
+            self.ignored.entry(column).or_insert(heading.text);
+        }
+    }
+
+    /// Returns the columns that the settings do not leave out.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
+        (0..self.width).filter(|column| !self.ignored.contains_key(column))
     }
 
     /// Refuses the headings unless they have all columns that are needed.
@@ -189,13 +206,15 @@ impl Headings {
     /// Returns the first columns without a role that stand left of the prices. They often describe a variant.
     pub(crate) fn attributes(&self) -> impl Iterator<Item = usize> {
         let price = self.candidates.for_role(ColumnRole::Price).iter().min().copied().unwrap_or_default();
-        (0..price).filter(|column| !self.candidates.contains(*column)).take(ATTRIBUTES_MAX)
+        self.columns().filter(move |column| *column < price && !self.candidates.contains(*column)).take(ATTRIBUTES_MAX)
     }
 
     /// Returns the column with a heading, or else with these letters.
     pub(crate) fn column(&self, heading: &str) -> Option<usize> {
         let mut rows = [&self.row].into_iter().chain(self.parts.iter().rev());
-        rows.find_map(|row| column_with(row, heading)).or_else(|| column_at(heading, self.width))
+        let ignored =
+            || self.ignored.iter().find(|(_, own)| own.eq_ignore_ascii_case(heading)).map(|(column, _)| *column);
+        rows.find_map(|row| column_with(row, heading)).or_else(ignored).or_else(|| column_at(heading, self.width))
     }
 
     /// Returns the number of the first row of headings; 0 without any.

@@ -111,7 +111,11 @@ fn free_columns<'r>(headings: &Headings, items: &[&'r Row]) -> Vec<Profile<'r>> 
             && !variants.contains(column)
             && role_of(headings.text(*column)).is_none()
     };
-    let profiles = (0..width).filter(is_free).map(|it| Profile::new(it, Hint::from_heading(headings.text(it)), items));
+    let profiles = headings
+        .columns()
+        .take_while(|column| *column < width)
+        .filter(is_free)
+        .map(|it| Profile::new(it, Hint::from_heading(headings.text(it)), items));
     // The role of a column in the setting `key` could change the ids.
     profiles.filter(|it| !headings.key.contains(&it.column)).collect()
 }

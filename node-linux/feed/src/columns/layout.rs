@@ -13,6 +13,7 @@ use symphony_model::{
 use super::{
     compat, currency_choice,
     dates::DateColumns,
+    export_time::ExportTimes,
     headings::Headings,
     inference,
     key::{self, Key, Roles},
@@ -25,6 +26,7 @@ use super::{
 use crate::{
     cell::{Cell, Row},
     formats::table::{Table, View},
+    outline::terms::Terms,
     refusal::{Refusal, excerpt},
     remarks::Remarks,
     values::{
@@ -35,7 +37,7 @@ use crate::{
 };
 
 /// Most rows of a list. Empty ones do not count.
-const LIST_ROWS_MAX: usize = 2_000_000;
+pub(crate) const LIST_ROWS_MAX: usize = 2_000_000;
 
 /// Longest name of a field, in characters.
 const FIELD_NAME_LEN_MAX: usize = 60;
@@ -56,6 +58,12 @@ pub(crate) struct Layout {
     /// The columns that may name the currency of the price, but are not used for that.
     pub(crate) possible_currencies: Vec<usize>,
     pub(crate) dates: DateColumns,
+    /// The names of the fields with the time of export.
+    pub(crate) export_times: Vec<String>,
+    /// The statements of titles and notes about the prices.
+    pub(crate) terms: Terms,
+    /// See [`ListReading::confirmed_currency`].
+    confirmed_currency: Option<String>,
     pub(crate) calendar: Calendar,
     /// Whether a row has several blocks side by side.
     pub(crate) has_blocks: bool,
@@ -65,6 +73,8 @@ pub(crate) struct Layout {
     pub(crate) footer: Option<u32>,
     /// The number of lines below the headings.
     pub(crate) lines: usize,
+    /// The number of the last row.
+    pub(crate) last_row: u32,
 }
 
 /// What the reading of a list depends on, besides its file.
@@ -81,10 +91,12 @@ impl Layout {
         table: &mut Table,
         view: &View,
         mut headings: Headings,
-        Context { settings, memory, now_ms }: Context<'_>,
+        first_rows: &[Row],
+        context: Context<'_>,
         row_limit: usize,
         remarks: &mut Remarks,
     ) -> Result<Self, Refusal> {
+        let Context { settings, memory, now_ms } = context;
         headings.empty_key_cells = key::empty_cells(&headings, memory);
         let sample = Sample::take(table, view, &headings, row_limit)?;
         let price = price_choice::choose(&headings, &sample, settings, remarks)?;
@@ -116,6 +128,10 @@ impl Layout {
             possible_currencies: possible_currencies.unwrap_or_default(),
             dates,
             calendar: Calendar::new(now_ms),
+            export_times: Vec::new(),
+            terms: Terms::from_titles(first_rows, &headings, view),
+            confirmed_currency: None,
+            last_row: 0,
             footer: None,
             lines: 0,
             headings,
@@ -124,7 +140,9 @@ impl Layout {
             key,
             price,
         };
-        layout.read_columns(table, view, settings, row_limit)?;
+        layout.sample.forget_cells();
+        layout.check_ignored(settings, remarks)?;
+        layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
         Ok(layout)
     }
@@ -166,8 +184,27 @@ impl Layout {
             key: self.key.describe(&self.headings),
             decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
             divisor: self.price.as_ref().map(|it| it.scale.divisor()).filter(|divisor| *divisor > 1),
+            confirmed_currency: self.confirmed_currency.clone(),
             ..ListReading::default()
         }
+    }
+
+    /// Refuses to leave out a column that is needed, and warns of a heading in `ignore` that the list lacks.
+    fn check_ignored(&self, settings: &FeedSettings, remarks: &mut Remarks) -> Result<(), Refusal> {
+        for heading in &settings.ignore {
+            match self.headings.column(heading) {
+                None => remarks.warn(format!("no column is called {heading:?}: correct it in `ignore`")),
+                Some(column)
+                    if self.key.columns().any(|it| it == column) || self.headings.candidates.contains(column) =>
+                {
+                    return Err(Refusal(format!(
+                        "the column {heading:?} identifies the items or is named in `columns`: remove it from `ignore`"
+                    )));
+                }
+                Some(_) => {}
+            }
+        }
+        Ok(())
     }
 
     /// Finds out what only all rows can tell: the form of the prices, the columns in use, and where the table ends.
@@ -175,9 +212,13 @@ impl Layout {
         &mut self,
         table: &mut Table,
         view: &View,
-        settings: &FeedSettings,
+        Context { settings, memory, .. }: Context<'_>,
         row_limit: usize,
+        remarks: &mut Remarks,
     ) -> Result<(), Refusal> {
+        let mut terms = std::mem::take(&mut self.terms);
+        let mut export_times = ExportTimes::default();
+        let mut last_row = 0;
         let mut statistics = PriceStatistics::default();
         let mut lines = 0;
         let mut footer = None;
@@ -193,7 +234,9 @@ impl Layout {
             let is_in_place = line.section == Section::Table && row.fault.is_none();
             if is_in_place && self.skip_reason(row).is_some() {
                 note_sign = note_sign.or_else(|| currency_of_sentence(&row.filled().next()?.1.text));
+                terms.add_note(row);
             } else if is_in_place {
+                export_times.add(row, &self.calendar);
                 for (_, cell) in self.price_cells(row) {
                     if let Some(written) = amount_of(cell) {
                         statistics.add(&written, self.cell(row, ColumnRole::Currency));
@@ -206,28 +249,42 @@ impl Layout {
                 }
             }
             lines += 1;
+            last_row = row.number;
             if lines > LIST_ROWS_MAX.min(row_limit) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-
-        if lines > LIST_ROWS_MAX {
-            return Err(Refusal(
-                "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
-            ));
-        }
 
         // The setting tells which dollars "Price ($)" means, but does not make euros of them.
         let heading_sign = self.price.as_ref().and_then(|it| it.sign);
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
         let currency = currency
             .filter(|it| heading_sign.is_none_or(|sign| sign.only_currency().is_some() || sign.stands_for(*it)));
+        let stated = terms.currency();
+        let is_stated = stated.zip(currency).map(|(sign, set)| sign.stands_for(set));
+        let was_confirmed = memory.reading().is_some_and(|last| last.confirmed_currency == settings.currency);
+        self.confirmed_currency = settings.currency.clone().filter(|_| was_confirmed || is_stated == Some(true));
+        let overruling = stated.filter(|_| was_confirmed && is_stated == Some(false));
+        let set_sign = overruling.or(currency.map(Sign::from_currency));
         let separator =
             settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
-        let signs = [heading_sign, currency.map(Sign::from_currency), headings.title_sign, note_sign];
+        let signs = [heading_sign, set_sign, headings.title_sign, note_sign];
         self.remove_columns_with_roles(&mut used, settings);
+        // The second "Note" stays `note_2` when the first is left out.
+        used.extend(headings.ignored.iter().map(|(column, heading)| (*column, heading.as_str())));
         self.others = field_names(&used, &self.roles);
+        self.others.retain(|column, _| !headings.ignored.contains_key(column));
         self.prices = statistics.decide(separator, signs.into_iter().flatten());
         self.lines = lines;
         self.footer = footer.filter(|_| has_prices);
+        self.last_row = last_row;
+        self.terms = terms;
+
+        for column in export_times.finish(self, settings) {
+            self.export_times.extend(self.others.get(&column).cloned());
+            remarks.note(format!(
+                "column {} is the time of export, which alone changes no item: `columns.export_time = \"\"` compares it",
+                self.headings.name_of(column)
+            ));
+        }
         Ok(())
     }
 

@@ -48,10 +48,6 @@ pub(crate) struct Position {
 }
 
 impl Line<'_> {
-    pub(crate) fn position(&self) -> Position {
-        Position { row: self.row.number, offset: self.offset }
-    }
-
     /// Returns the last row of which all blocks have been visited. An interrupted import resumes below that row.
     pub(crate) fn complete_row(&self) -> u32 {
         self.row.number - u32::from(self.has_more)

@@ -318,7 +318,7 @@ impl Chooser<'_> {
                 && counts.large > 0
                 && !headings.candidates.contains(*column)
         };
-        if let Some(name) = (0..headings.width).find(is_unit).map(|column| headings.name_of(column)) {
+        if let Some(name) = headings.columns().find(is_unit).map(|column| headings.name_of(column)) {
             let remedy = "set `columns.price_unit` to divide by it, or `price_per = 1`";
             self.remarks.warn(format!("column {name} may have the pieces that a price is for: {remedy}"));
         }

@@ -67,6 +67,8 @@ pub(crate) struct Counts {
     /// Cells that are the code or the sign of a currency.
     pub(crate) currencies: usize,
     pub(crate) dates: usize,
+    /// Amounts that may be dates in a spreadsheet, such as 46461.
+    pub(crate) serial_days: usize,
     /// Dates such as `13/04/2027`.
     pub(crate) days_first: usize,
     /// Dates such as `04/13/2027`.
@@ -129,6 +131,12 @@ impl Sample {
         amounts(column).zip(amounts(other)).filter_map(|(own, other)| Some((*own)? / (*other)?)).collect()
     }
 
+    /// Frees the hashes and amounts once the key and the price are chosen. A workbook may have a sample for each sheet.
+    pub(crate) fn forget_cells(&mut self) {
+        self.hashes.clear();
+        self.amounts.clear();
+    }
+
     fn add(&mut self, row: &Row, headings: &Headings) {
         self.shapes.add(row, headings);
         // A row that lacks a cell says nothing about the columns, unless many rows end early.
@@ -181,6 +189,7 @@ impl Counts {
         let value = written.amount.approximate();
         let may_be_thousands = written.places == 3 && !cell.is_number;
         self.amounts += 1;
+        self.serial_days += usize::from(date::from_serial(&cell.text).is_some());
         self.zeros += usize::from(value == 0.0);
         self.ones += usize::from((value - 1.0).abs() < f64::EPSILON);
         self.large += usize::from(value > 3.0 || may_be_thousands);

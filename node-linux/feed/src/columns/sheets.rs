@@ -50,14 +50,44 @@ struct PricedSheet {
     priced_rows: usize,
 }
 
-/// Returns the view in which the headings are understood best.
+/// Returns the first rows of a sheet that have amounts; none if it seems to have no prices, as a cover.
+pub(crate) fn rows_with_prices(table: &mut Table, name: &str) -> Option<Vec<Row>> {
+    let found = read(table, View::Sheet(name.to_owned()), &FeedSettings::default(), Evidence::KnownHeadings);
+    PricedSheet::from_view(&found)?;
+    let headings = found.headings.map_or(0, |it| it.row.number);
+    let rows: Vec<_> = found.rows.into_iter().filter(|row| row.number > headings && has_amount(row)).collect();
+    (!rows.is_empty()).then_some(rows)
+}
+
+/// Examines a sheet of a feed that reads all. Returns none for one without goods, such as a cover.
+pub(crate) fn examine(
+    table: &mut Table,
+    view: View,
+    settings: &FeedSettings,
+    memory: &FeedMemory,
+    remarks: &mut Remarks,
+) -> Result<Option<ExaminedView>, Refusal> {
+    if PricedSheet::from_view(&read(table, view.clone(), settings, Evidence::KnownHeadings)).is_none() {
+        return Ok(None);
+    }
+    let found = choose(table, vec![view], settings, memory, remarks)?;
+    match &found.headings {
+        Err(fault) if found.is_unreadable => Err(fault.clone()),
+        Ok(headings) if !found.is_unreadable && found.rows.iter().all(|row| row.number <= headings.row.number) => {
+            Ok(None)
+        }
+        _ => Ok(Some(found)),
+    }
+}
+
+/// Returns that of the `views` in which the headings are understood best.
 pub(crate) fn choose(
     table: &mut Table,
+    views: Vec<View>,
     settings: &FeedSettings,
     memory: &FeedMemory,
     remarks: &mut Remarks,
 ) -> Result<ExaminedView, Refusal> {
-    let views = table.views(settings)?;
     let mut known = best_view(table, views.clone(), settings, memory, Evidence::KnownHeadings, remarks)?;
     if let Ok(headings) = &mut known.headings {
         inference::add_roles(headings, &known.rows, settings, memory);
@@ -204,12 +234,12 @@ fn main_sheet<'s>(sheets: &'s [PricedSheet], memory: &FeedMemory) -> Result<Opti
         [] => Ok(None),
         [only] if !is_outdone(only) => Ok(Some(&only.name)),
         _ => Err(Refusal(format!(
-            "several sheets have prices: set `sheet` to one of {}, and save any other that you need as a file of its own",
+            "several sheets have prices: set `sheet` to one of {}, or to \"*\" for all of them",
             quoted(sheets.iter().map(|sheet| &sheet.name))
         ))),
     }
 }
 
-fn is_freight(name: &str) -> bool {
+pub(crate) fn is_freight(name: &str) -> bool {
     FREIGHT.occur_in(&fold(name))
 }

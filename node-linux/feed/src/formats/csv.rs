@@ -78,6 +78,7 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
         }
         if !row.cells.is_empty() {
             row.width = split.width;
+            row.has_line_end = Some(split.len < rest.len());
             row.fault = split.is_damaged.then_some(STRAY_MARK).or(split.seems_joined.then_some(JOINED_ROWS));
         }
         row.pass_to(visit)?;

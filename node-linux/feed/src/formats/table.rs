@@ -26,6 +26,13 @@ pub(crate) enum View {
     Whole,
 }
 
+impl View {
+    /// Returns the name of the sheet, in a workbook.
+    pub(crate) fn sheet(&self) -> Option<&str> {
+        if let Self::Sheet(name) = self { Some(name) } else { None }
+    }
+}
+
 /// An open file.
 pub(crate) enum Table {
     Text(Box<Text>),
@@ -63,7 +70,7 @@ impl Table {
             TextFormat::Html => Ok(Self::Html(Box::new(text))),
             TextFormat::ExcelXml => Workbook::from_excel_xml(text).map(workbook),
             TextFormat::FlatOds => Workbook::from_flat_ods(text).map(workbook),
-            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlProducts::open(text, settings.sheet.as_deref())?))),
+            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlProducts::open(text, settings.named_sheet())?))),
         }
     }
 
@@ -71,11 +78,16 @@ impl Table {
     pub(crate) fn views(&mut self, settings: &FeedSettings) -> Result<Vec<View>, Refusal> {
         Ok(match self {
             Self::Workbook(workbook, _) => {
-                workbook.sheets(settings.sheet.as_deref())?.into_iter().map(View::Sheet).collect()
+                workbook.sheets(settings.named_sheet())?.into_iter().map(View::Sheet).collect()
             }
             Self::Text(text) => csv::separators(&text.head()?).map(View::Separated).collect(),
             Self::Html(_) | Self::Xml(_) | Self::Json(_) => vec![View::Whole],
         })
+    }
+
+    /// Returns the visible sheets of a workbook; none if it has more than can be examined.
+    pub(crate) fn visible_sheets(&self) -> Vec<String> {
+        if let Self::Workbook(workbook, _) = self { workbook.sheets(None).unwrap_or_default() } else { Vec::new() }
     }
 
     /// Returns the hidden sheets of a workbook, which are not among its views.

@@ -5,7 +5,10 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use serde_json::{Value, json};
-use symphony_model::item::{Fingerprint, Item, Money};
+use symphony_model::{
+    feed::ItemSummary,
+    item::{Fingerprint, Item, Money},
+};
 
 use crate::columns::key::ItemId;
 
@@ -29,13 +32,19 @@ impl Article<'_> {
         if let Some(Field::Money(price)) = self.fields.get("price") { Some(price) } else { None }
     }
 
-    /// Returns the fingerprint of its item, which lacks only the title.
-    pub(crate) fn fingerprint(&self) -> Fingerprint {
+    /// Returns the fingerprint of its item, which lacks only the title. See [`Fingerprint::without_values`].
+    pub(crate) fn fingerprint(&self, blanked: &[String]) -> Fingerprint {
         self.fields.iter().fold(Fingerprint::new(self.url), |hash, (name, field)| match field {
+            _ if blanked.iter().any(|it| it == name) => hash.text(name, ""),
             Field::Text(text) => hash.text(name, text),
             Field::Money(Money { amount, currency }) => hash.money(name, amount, currency),
             Field::Other(value) => hash.value(name, value),
         })
+    }
+
+    pub(crate) fn summary(&self) -> ItemSummary {
+        let text = |name| if let Some(Field::Text(text)) = self.fields.get(name) { Some(&**text) } else { None };
+        ItemSummary::new(hex::encode(self.id), self.title, text("sku"), text("gtin"), self.price().cloned())
     }
 
     /// Returns its item, without a time.

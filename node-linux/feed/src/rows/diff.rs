@@ -2,15 +2,14 @@
 //!
 //! The rows are compared by their fingerprints, while the list is checked.
 
-use symphony_model::item::Money;
+use std::collections::BTreeMap;
 
-use super::article::Article;
+use symphony_model::feed::{ListSample, SampledRow};
+
+use super::{article::Article, duplicates::Keys, sampler::Sampler};
 use crate::{
     cell::Row,
-    columns::{
-        key::ItemId,
-        lines::{Line, Position},
-    },
+    columns::{key::ItemId, lines::Position},
 };
 
 /// Most stored items whose fingerprints are held. They take 16 MB. The rows of the others count as changed.
@@ -22,25 +21,12 @@ const CHANGED_SIZE_MAX: usize = 8 << 20;
 /// Bytes of a cell in memory, without its text.
 const CELL_SIZE: usize = 88;
 
-/// Most prices of a list that are compared with the stored ones.
-const PRICES_COMPARED_MAX: usize = 1000;
-
 /// The present items of a feed.
 #[derive(Default)]
 pub struct StoredItems {
     /// The [`short_id`] of each item, with the fingerprint.
     entries: Vec<(u64, i64)>,
     count: u64,
-}
-
-/// The price in a row.
-pub struct ListedPrice {
-    /// Id of the item.
-    pub item_id: String,
-    /// The start of its title.
-    pub title: String,
-    /// None if the row has none.
-    pub price: Option<Money>,
 }
 
 /// The difference between a list and the stored items.
@@ -52,25 +38,36 @@ pub(crate) struct Diff {
     pub(crate) changed: Option<Vec<ChangedLine>>,
     /// The size of `changed`, in bytes.
     changed_size: usize,
-    /// With 50, every 50th item is sampled on average. Items are picked by id, so the order of the rows has no effect.
-    sample_interval: u64,
-    pub(crate) sample: Vec<SampledPrice>,
+    /// Some of the lines whose items are stored with other values.
+    changed_sample: Sampler<SampledLine>,
+    /// Some of the other lines that differ. They have their own sample, so that a few show among many changed prices.
+    new_sample: Sampler<SampledLine>,
+    /// For each sheet, the number of unchanged lines with a price.
+    unchanged_prices: BTreeMap<usize, usize>,
+}
+
+/// Where a line is in a list. The rows of a sheet are counted on from those of the sheets before it.
+#[derive(Clone, Copy)]
+pub(crate) struct Place {
+    pub(crate) sheet: usize,
+    pub(crate) position: Position,
+    /// See [`crate::columns::lines::Line::complete_row`].
+    pub(crate) complete_row: u32,
+    /// Whether it is among the last lines of its sheet.
+    pub(crate) is_near_end: bool,
 }
 
 /// A line whose item is new or has changed.
 pub(crate) struct ChangedLine {
     pub(crate) id: ItemId,
-    pub(crate) position: Position,
-    /// See [`Line::complete_row`].
-    pub(crate) complete_row: u32,
+    pub(crate) place: Place,
     pub(crate) row: Row,
 }
 
-/// A price that will be compared with the stored price, to notice a list in which most prices jump.
-pub(crate) struct SampledPrice {
-    pub(crate) id: ItemId,
-    pub(crate) position: Position,
-    pub(crate) listed: ListedPrice,
+struct SampledLine {
+    id: ItemId,
+    position: Position,
+    row: SampledRow,
 }
 
 impl StoredItems {
@@ -85,11 +82,10 @@ impl StoredItems {
 }
 
 impl Diff {
-    /// Returns an empty diff for a list with this many lines.
-    pub(crate) fn new(mut stored: StoredItems, lines: usize) -> Self {
+    /// Returns an empty diff.
+    pub(crate) fn new(mut stored: StoredItems) -> Self {
         stored.entries.sort_unstable();
-        let sample_interval = lines.div_ceil(PRICES_COMPARED_MAX).max(1) as u64;
-        Self { stored, changed: Some(Vec::new()), sample_interval, ..Self::default() }
+        Self { stored, changed: Some(Vec::new()), ..Self::default() }
     }
 
     /// Returns whether an item is stored as it is.
@@ -103,29 +99,40 @@ impl Diff {
         Some(*count).filter(|count| entries.len() as u64 == *count && entries.iter().all(|(id, _)| is_mentioned(*id)))
     }
 
-    /// Keeps a line if its item has changed, and samples its price.
-    pub(crate) fn add(&mut self, line: &Line<'_>, article: &Article<'_>, fingerprint: i64) {
-        let Article { id, title, .. } = article;
-        if short_id(id).checked_rem(self.sample_interval) == Some(0) && self.sample.len() < PRICES_COMPARED_MAX {
-            let item_id = hex::encode(id);
-            let title = format!("{title:.100}");
-            let price = article.price().cloned();
-            let listed = ListedPrice { item_id, title, price };
-            self.sample.push(SampledPrice { id: *id, position: line.position(), listed });
+    /// Keeps and samples a line if its item has changed.
+    pub(crate) fn add(&mut self, place: Place, row: &Row, article: &Article<'_>, fingerprint: i64) {
+        let id = article.id;
+        if self.is_stored(&id, fingerprint) {
+            *self.unchanged_prices.entry(place.sheet).or_default() += usize::from(article.price().is_some());
+            return;
         }
 
-        if self.changed.is_some() && !self.is_stored(id, fingerprint) {
-            self.changed_size += line.row.cells.iter().map(|cell| CELL_SIZE + cell.size()).sum::<usize>();
-            self.changed.take_if(|_| self.changed_size > CHANGED_SIZE_MAX);
-            if let Some(changed) = &mut self.changed {
-                changed.push(ChangedLine {
-                    id: *id,
-                    position: line.position(),
-                    complete_row: line.complete_row(),
-                    row: line.row.clone(),
-                });
-            }
+        let is_known = self.stored.entries.binary_search_by_key(&short_id(&id), |(id, _)| *id).is_ok();
+        let sample = if is_known { &mut self.changed_sample } else { &mut self.new_sample };
+        // A cut and a new numbering both show at the end.
+        sample.add(place.is_near_end, || {
+            let row = SampledRow { sheet: place.sheet, row: row.number, item: article.summary() };
+            SampledLine { id, position: place.position, row }
+        });
+
+        if let Some(changed) = &mut self.changed {
+            self.changed_size += row.cells.iter().map(|cell| CELL_SIZE + cell.size()).sum::<usize>();
+            changed.push(ChangedLine { id, place, row: row.clone() });
         }
+        self.changed.take_if(|_| self.changed_size > CHANGED_SIZE_MAX);
+    }
+
+    /// Removes and returns the sample of a list with this many sheets, without the rows that repeat a key.
+    pub(crate) fn take_sample(&mut self, sheets: usize, keys: &Keys) -> ListSample {
+        let changed = std::mem::take(&mut self.changed_sample);
+        let unchanged =
+            |sheet| self.unchanged_prices.get(&sheet).map_or(0, |count| count.div_ceil(changed.interval) as u64);
+        let unchanged_prices = (0..sheets).map(unchanged).collect();
+
+        let lines = changed.into_values().chain(std::mem::take(&mut self.new_sample).into_values());
+        let rows =
+            lines.filter(|line| keys.duplicate(&line.id, line.position).is_none()).map(|line| line.row).collect();
+        ListSample { rows, unchanged_prices, ..ListSample::default() }
     }
 }
 

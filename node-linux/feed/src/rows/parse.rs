@@ -14,7 +14,7 @@ use super::article::{Article, Field};
 use crate::{
     cell::{Cell, CellProblem, NOT_COMPUTED, Row},
     columns::{
-        dates::Validity,
+        dates::{Validity, names_availability},
         key::ItemId,
         layout::{Layout, skipped_rows::NO_PRODUCT},
         lines::{Line, Section},
@@ -44,7 +44,7 @@ pub(crate) enum Outcome<T> {
     Skipped(&'static str),
     Bad {
         problem: RowProblem,
-        /// Whether the key is empty, damaged or in another column, so that the line may be about any item.
+        /// Whether the key is empty, damaged or in another column, so that only other cells can tell its item.
         is_key_lost: bool,
     },
 }
@@ -52,7 +52,7 @@ pub(crate) enum Outcome<T> {
 impl<T> Outcome<T> {
     /// Returns the outcome of a row that is bad as a whole.
     fn bad_row(row: &Row, text: String, is_key_lost: bool) -> Self {
-        Self::Bad { problem: RowProblem { row: row.number, column: None, text }, is_key_lost }
+        Self::Bad { problem: RowProblem { sheet: None, row: row.number, column: None, text }, is_key_lost }
     }
 }
 
@@ -161,7 +161,7 @@ impl Layout {
         let row = line.row;
         let bad_cell = |CellProblem { column, text }, is_key_lost| {
             let column = Some(self.headings.name_in_block(column, line.offset));
-            Outcome::Bad { problem: RowProblem { row: row.number, column, text }, is_key_lost }
+            Outcome::Bad { problem: RowProblem { sheet: None, row: row.number, column, text }, is_key_lost }
         };
 
         let no_key = "it is empty, so the item cannot be told from others: fill it in, or set `key` to other columns";
@@ -332,14 +332,19 @@ impl Layout {
         let mut doubts = Vec::new();
         let mut add = |name, field| drop(fields.insert(name, field));
         let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
-        if let Some((column, sku)) = self.cell_with_column(row, ColumnRole::Sku) {
-            add("sku", Field::Text(intact(sku).map_err(|text| CellProblem { column, text })?.into()));
+        // A row with a damaged key has no id, and does not get here.
+        match self.cell(row, ColumnRole::Sku).map(intact) {
+            Some(Ok(sku)) => add("sku", Field::Text(sku.into())),
+            Some(Err(_)) => doubt(Doubt::DamagedSku, true),
+            None => {}
         }
-        if let Some((column, number)) = self.cell_with_column(row, ColumnRole::Gtin)
-            && let Some(number) = gtin(number).map_err(|text| CellProblem { column, text })?
-        {
-            doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
-            add("gtin", Field::Text(number.into()));
+        match self.cell(row, ColumnRole::Gtin).map(gtin) {
+            Some(Ok(Some(number))) => {
+                doubt(Doubt::CheckDigit, product::gtin(&number).is_none());
+                add("gtin", Field::Text(number.into()));
+            }
+            Some(Err(_)) => doubt(Doubt::DamagedGtin, true),
+            Some(Ok(None)) | None => {}
         }
 
         let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.as_str());
@@ -366,7 +371,11 @@ impl Layout {
             add("price", Field::Money(price.money));
         }
 
-        self.read_stock(row, &mut add)?;
+        match self.read_stock(row, &mut add) {
+            // Without a price, the stock is what the row is about.
+            Err(problem) if self.price.is_none() => return Err(problem),
+            read => doubt(Doubt::DamagedStock, read.is_err()),
+        }
         for (column, name) in &self.others {
             if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
                 let exact = cell.exact.as_deref().cloned().map(Field::Other);
@@ -381,6 +390,18 @@ impl Layout {
         Ok((Article { id, title, url, fields }, doubts))
     }
 
+    /// Returns a cell of the stock as a date, if it is the serial number of one in a column that has no counts.
+    fn serial_day(&self, column: usize, cell: &Cell) -> Option<Cell> {
+        let counts = self.sample.counts(column);
+        let has_words = counts.filled > counts.amounts;
+        let has_counts = counts.amounts > counts.serial_days + counts.zeros + counts.ones;
+        if has_counts || counts.serial_days == 0 || !(has_words || names_availability(self.headings.text(column))) {
+            return None;
+        }
+        let day = date::from_serial(&cell.text).filter(|day| self.calendar.is_near(*day))?;
+        Some(Cell::from_text(&day.to_string()))
+    }
+
     /// Passes the fields `availability` and `stock` of a row to `add`.
     fn read_stock<'r>(&self, row: &Row, mut add: impl FnMut(&'r str, Field<'r>)) -> Result<(), CellProblem> {
         // The flag comes last, because it overrules the count.
@@ -389,6 +410,8 @@ impl Layout {
             if cell.lacks_result {
                 return Err(CellProblem { column, text: NOT_COMPUTED.to_owned() });
             }
+            let day = self.serial_day(column, cell);
+            let cell = day.as_ref().unwrap_or(cell);
             let (mut stock, mut detail) = stock::read(cell, self.prices.separator());
             let is_offered = stock.map_or_else(|| !date::find_all(&cell.text).is_empty(), |it| it == Stock::InStock);
             if is_offered && stock::names_later_day(&cell.text, &self.calendar) {

@@ -16,6 +16,15 @@ const TEXT_SIZE_MAX: usize = 120;
 /// The years of dates. Business software writes 9999 for "without end".
 const YEARS: RangeInclusive<i32> = 1900..=9999;
 
+/// The numbers that spreadsheets give the days from 2009 to 2050, and the Julian day of their number 0.
+const SERIALS: RangeInclusive<i32> = 40_000..=55_000;
+const SERIAL_EPOCH: i32 = 2_415_019;
+
+const DAY_MS: i64 = 24 * 3600 * 1000;
+
+/// Most days between today and a date in a column of the stock. 50,000 is a number of pieces, and no day in 2036.
+const NEAR_DAYS_MAX: i64 = 5 * 365;
+
 const MONTHS: [&str; 12] = [
     "jan janu* janv* janeiro ene enero gennaio stycz* янв* січня січень",
     "feb febr* febbraio fev* luty lutego фев* лютого лютии",
@@ -45,6 +54,12 @@ pub(crate) struct Calendar {
     next_change_ms: AtomicI64,
 }
 
+impl From<Date> for WrittenDate {
+    fn from(day: Date) -> Self {
+        Self { day_first: Some(day), month_first: Some(day) }
+    }
+}
+
 impl WrittenDate {
     pub(crate) fn meanings(self) -> impl Iterator<Item = Date> {
         self.day_first.into_iter().chain(self.month_first)
@@ -62,6 +77,15 @@ impl Calendar {
             self.next_change_ms.fetch_min(start_ms, Ordering::Relaxed);
         }
         start_ms <= self.now_ms
+    }
+
+    /// Returns the whole days from now to a day. Unlike the other answers, this one never has a list read again.
+    pub(crate) fn days_until(&self, day: Date) -> i64 {
+        (day.midnight().assume_utc().unix_timestamp() * 1000).saturating_sub(self.now_ms) / DAY_MS
+    }
+
+    pub(crate) fn is_near(&self, day: Date) -> bool {
+        self.days_until(day).abs() <= NEAR_DAYS_MAX
     }
 
     pub(crate) fn has_ended(&self, day: Date) -> bool {
@@ -95,7 +119,14 @@ pub(crate) fn find_all(text: &str) -> Vec<WrittenDate> {
 /// Returns the dates in a cell of a column of dates, where `20270315` is one too.
 pub(crate) fn in_column(text: &str) -> Vec<WrittenDate> {
     let compact = || date(text.get(..4)?, text.get(4..6)?, text.get(6..).filter(|day| day.len() == 2)?);
-    compact().map_or_else(|| find_all(text), |day| vec![WrittenDate { day_first: Some(day), month_first: Some(day) }])
+    compact().map_or_else(|| find_all(text), |day| vec![day.into()])
+}
+
+/// Returns the day that a spreadsheet has saved as a number, such as `46461` or `46461.25` for 15 March 2027.
+pub(crate) fn from_serial(text: &str) -> Option<Date> {
+    let (days, time) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let days = days.parse().ok().filter(|days| SERIALS.contains(days) && time.bytes().all(|it| it.is_ascii_digit()))?;
+    Date::from_julian_day(SERIAL_EPOCH + days).ok()
 }
 
 /// Returns the number of the month that a folded word names.

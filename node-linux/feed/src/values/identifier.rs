@@ -25,11 +25,16 @@ pub(crate) fn intact(cell: &Cell) -> Result<&str, String> {
         return Err(NOT_COMPUTED.to_owned());
     }
 
-    let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text.starts_with("###"));
-    if is_error || ERRORS.contains(&text) || text.starts_with("Err:5") {
+    if is_error(text) {
         return Err(format!("{:?} is an error of the spreadsheet: correct the cell", excerpt(text)));
     }
     Ok(text)
+}
+
+/// Returns whether a text is an error of a spreadsheet, such as `#REF!`.
+pub(crate) fn is_error(text: &str) -> bool {
+    let is_marked = text.starts_with('#') && (text.ends_with(['!', '?']) || text.starts_with("###"));
+    is_marked || ERRORS.contains(&text) || text.starts_with("Err:5")
 }
 
 fn lost_digits(text: &str) -> String {

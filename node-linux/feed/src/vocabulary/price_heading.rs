@@ -198,8 +198,7 @@ impl PriceHeading {
             return None;
         }
 
-        let text = words.join(" ");
-        let mut kind = KINDS.iter().find(|(_, phrases)| phrases.occur_in(&text)).map(|(kind, _)| *kind);
+        let mut kind = kind_in(&words);
         if let Some(discount) =
             words.iter().position(|word| is_in(DISCOUNT, word)).filter(|_| kind != Some(PriceKind::List))
         {
@@ -270,7 +269,7 @@ impl Scale {
     /// Reads a sentence such as "All prices per 100 pieces". Returns none unless it gives prices a scale.
     pub(crate) fn from_sentence(text: &str) -> Option<Self> {
         let words = words(text);
-        Some(Self::from_words(&words)).filter(|it| it.divisor() > 1 && words.iter().any(|word| is_in(PRICE, word)))
+        Some(Self::from_words(&words)).filter(|it| it.divisor() > 1 && is_about_prices(&words))
     }
 
     fn from_words(words: &[String]) -> Self {
@@ -340,7 +339,40 @@ pub(crate) fn currency_in(text: &str) -> Option<Sign> {
 
 /// Returns the currency that a sentence about prices names, as "All prices in CHF" does.
 pub(crate) fn currency_of_sentence(text: &str) -> Option<Sign> {
-    currency_in(text).filter(|_| words(text).iter().any(|word| is_in(PRICE, word)))
+    currency_in(text).filter(|_| is_about_prices(&words(text)))
+}
+
+/// Returns whether some words speak of prices.
+pub(crate) fn is_about_prices(words: &[String]) -> bool {
+    words.iter().any(|word| is_in(PRICE, word))
+}
+
+/// Returns what a sentence says about tax. The word nearest to "VAT" counts, as in "incl. VAT, plus shipping".
+pub(crate) fn tax_of_sentence(words: &[String]) -> Option<Tax> {
+    let nearest = || {
+        let tax = words.iter().position(|word| is_in(TAX, word))?;
+        let near = words.iter().enumerate().filter(|(at, _)| (tax.saturating_sub(4)..=tax + 3).contains(at));
+        let qualifiers = near.filter(|(_, word)| {
+            is_in(WITH, word) || is_in(WITHOUT, word) || is_in("include includes exclude excludes", word)
+        });
+        let (at, word) = qualifiers.min_by_key(|(at, _)| (*at > tax, at.abs_diff(tax)))?;
+        let is_negated = words.get(at.wrapping_sub(1)).is_some_and(|before| is_in("not no non nicht", before));
+        let is_without = is_in(WITHOUT, word) || word.starts_with("excl");
+        Some(if is_without == is_negated { Tax::Gross } else { Tax::Net })
+    };
+    let plain = |word: &String| [(NET, Tax::Net), (GROSS, Tax::Gross)].into_iter().find(|(list, _)| is_in(list, word));
+    nearest().or_else(|| Some(words.iter().find_map(plain)?.1))
+}
+
+/// Returns whether some words name a tax.
+pub(crate) fn is_about_tax(words: &[String]) -> bool {
+    words.iter().any(|word| is_in(TAX, word))
+}
+
+/// Returns the first kind of price that some words name.
+pub(crate) fn kind_in(words: &[String]) -> Option<PriceKind> {
+    let text = words.join(" ");
+    KINDS.iter().find(|(_, phrases)| phrases.occur_in(&text)).map(|(kind, _)| *kind)
 }
 
 /// Returns whether the words of a heading name a sale.

@@ -31,8 +31,9 @@ pub(crate) fn read_at(list: &str, mut settings: Value, memory: &FeedMemory, now_
     settings["path"] = json!("*");
     settings["currency"] = json!("EUR");
     let settings = serde_json::from_value(settings).unwrap();
-    let (report, list) = check_changes(list.replace('|', "\n").into(), &settings, memory, now_ms, StoredItems::default);
-    let has_damaged_key = list.as_ref().is_some_and(CheckedList::has_damaged_key);
+    let (report, mut list) =
+        check_changes(list.replace('|', "\n").into(), &settings, memory, now_ms, StoredItems::default);
+    let has_damaged_key = list.as_mut().is_some_and(|list| !list.take_sample().keyless.is_empty());
     let items = list.map(|list| all_items(list, &report)).unwrap_or_default();
     Read { report, items, has_damaged_key }
 }

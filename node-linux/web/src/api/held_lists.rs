@@ -48,6 +48,8 @@ struct HeldList {
     state: &'static str,
     /// Why it waits, in words.
     reason: String,
+    /// A few rows that show how it differs from the last list, in words.
+    evidence: Vec<String>,
 }
 
 pub(crate) fn routes() -> Routes<WebState> {
@@ -92,7 +94,8 @@ async fn list(State(web): State<WebState>) -> Result<Json<Vec<HeldList>>, Proble
 impl From<PriceList> for HeldList {
     fn from(list: PriceList) -> Self {
         let reason = describe_list_state(&list);
+        let evidence = list.evidence();
         let PriceList { id, settings, path, sha256, state, .. } = list;
-        Self { id, feed: settings.name, path, sha256, state: state.name(), reason }
+        Self { id, feed: settings.name, path, sha256, state: state.name(), reason, evidence }
     }
 }

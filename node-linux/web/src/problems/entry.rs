@@ -50,7 +50,7 @@ pub(crate) enum ProblemDetail {
     /// The error of a server, which may quote an address.
     Error(String),
     /// The buttons that decide about a price list.
-    List { id: i64, state: ListState },
+    List { id: i64, state: ListState, evidence: Vec<String> },
     /// The buttons that decide about the moves of items between two sites.
     Moves { from: String, to: String },
 }

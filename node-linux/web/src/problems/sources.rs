@@ -49,7 +49,7 @@ pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, Databas
             remedy: remedy.to_owned(),
             page: list_page(&list.sha256),
             count: 1,
-            detail: Some(ProblemDetail::List { id: list.id, state: list.state }),
+            detail: Some(ProblemDetail::List { id: list.id, state: list.state, evidence: list.evidence() }),
         }
     });
     Ok(entries.collect())

@@ -1,11 +1,22 @@
 //! Compares a checked list with what its feed has stored.
 
-use symphony_feed::{CheckedList, ListedPrice};
+use symphony_feed::CheckedList;
 use symphony_model::{
-    feed::{ColumnRole, FeedMemory, LastList, ListState, PriceList, PriceMoves},
+    change::{FormerList, reading::Cause},
+    feed::{FeedMemory, ItemComparison, LastList, ListEffect, ListState, PriceList},
     records::Token,
 };
 use symphony_store::{DatabaseError, Store};
+
+use super::{missing::Missing, steps::BATCH_ITEMS};
+
+/// A list beside the present items of its feed.
+pub(super) struct Compared {
+    pub(super) items: ItemComparison,
+    /// The items that are gone if the list is stored.
+    pub(super) gone: Missing,
+    pub(super) effect: ListEffect,
+}
 
 /// Returns the last stored list of a feed, and what a reading needs to know of it.
 pub(super) async fn last_list(
@@ -31,20 +42,59 @@ pub(super) async fn last_list(
     Ok((last, memory))
 }
 
-/// Returns the ways in which a list differs from the `last` one so much that an operator must see it.
-pub(super) async fn doubts(
+/// Compares the rows of a list with the present items. In a feed that may have leftovers, the `former` list tells them.
+pub(super) async fn items(
     database: &Store,
     list: &PriceList,
     checked: &mut CheckedList,
-    last: &LastList,
-) -> Result<Vec<String>, DatabaseError> {
-    let mut moves = PriceMoves::default();
-    if checked.fields().iter().any(|field| field == ColumnRole::Price.name()) {
-        let sample: Vec<_> = checked.prices().collect();
-        let stored = database.present_prices(&sample.iter().map(|it| it.item_id.as_str()).collect::<Vec<_>>()).await?;
-        for ListedPrice { item_id, title, price } in sample {
-            stored.get(item_id).into_iter().for_each(|stored| moves.add(title, stored, price.as_ref()));
+    last: Option<&LastList>,
+    former: Option<&FormerList>,
+) -> Result<Compared, DatabaseError> {
+    let sample = checked.take_sample();
+    let ids: Vec<_> = sample.rows.iter().map(|row| row.item.id.clone()).collect();
+    let mut items = ItemComparison::new(sample, database.present_summaries(&ids).await?, last);
+
+    let (present, mut unlisted) = unlisted_items(database, list, checked).await?;
+    // Under another key, all items would look like leftovers.
+    let has_same_ids = 2 * (present - unlisted.len() as u64) > list.report.items;
+    let former = former.filter(|former| has_same_ids && !matches!(former, FormerList::UnknownWithLeftovers));
+    let mut gone = Missing::default();
+    while !unlisted.is_empty() {
+        for item in database.present_summaries(&unlisted.take(BATCH_ITEMS)).await? {
+            let is_leftover = former.is_some_and(|former| former.cause_of_absence(&item.id) == Some(Cause::Reader));
+            if items.add_unlisted(&item, is_leftover) {
+                gone.add(item.id);
+            }
         }
     }
-    Ok(last.doubts(list, &moves).into_iter().chain(moves.doubt()).collect())
+
+    if items.spares_missing() {
+        gone = Missing::default();
+    }
+    Ok(Compared { effect: items.effect(present), items, gone })
+}
+
+/// Returns the number of the present items, and those whose key no row has. A list of changes lacks none.
+async fn unlisted_items(
+    database: &Store,
+    list: &PriceList,
+    checked: &mut CheckedList,
+) -> Result<(u64, Missing), DatabaseError> {
+    let mut unlisted = Missing::default();
+    if list.settings.changes_only {
+        return Ok((0, unlisted));
+    }
+    if let Some(present) = checked.count_if_all_mentioned() {
+        return Ok((present, unlisted));
+    }
+
+    let mut present = 0;
+    let visit = |id: String| {
+        present += 1;
+        if !checked.mentions(&id) {
+            unlisted.add(id);
+        }
+    };
+    database.visit_present_ids(&list.settings.name, visit).await?;
+    Ok((present, unlisted))
 }

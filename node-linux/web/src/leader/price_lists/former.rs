@@ -19,17 +19,21 @@ use crate::stored_file;
 const ATTEMPTS_MAX: i64 = 2;
 
 /// Returns what is known of the `last` list before `list`; none if this version has read it.
+///
+/// Gives `last` its outline if it has none.
 pub(super) async fn read(
     database: &Store,
     token: &Token,
     list: &PriceList,
-    last: Option<&LastList>,
+    last: Option<&mut LastList>,
 ) -> Result<Option<FormerList>, DatabaseError> {
     let Some(last) = last.filter(|last| last.reader != Some(LIST_READER)) else { return Ok(None) };
+    let has_leftovers = last.may_have_leftovers();
+    let unknown = if has_leftovers { FormerList::UnknownWithLeftovers } else { FormerList::Unknown };
     let sha256 = match sha256(database, token, list, last).await? {
         Some(sha256) if sha256 == list.sha256 => return Ok(Some(FormerList::Same)),
         Some(sha256) if list.attempts < ATTEMPTS_MAX => sha256,
-        _ => return Ok(Some(FormerList::Unknown)),
+        _ => return Ok(Some(unknown)),
     };
 
     let content = stored_file::content(database, &sha256).await?;
@@ -43,9 +47,11 @@ pub(super) async fn read(
             rows.push(FormerRow::new(&item));
             ControlFlow::Continue(())
         });
-        read.ok().map(|()| FormerList::from_rows(rows, report.bad_rows == 0))
+        read.ok().map(|()| FormerList::from_rows(rows, report.bad_rows == 0 || has_leftovers)).zip(report.reading)
     };
-    Ok(Some(task::blocking(read).await.ok().flatten().unwrap_or(FormerList::Unknown)))
+    let Ok(Some((former, reading))) = task::blocking(read).await else { return Ok(Some(unknown)) };
+    last.complete(reading);
+    Ok(Some(former))
 }
 
 /// Returns the hash of the last list's file. Releases up to 0.2.1 have not noted it, and it can be looked up only until

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     change::FormerList,
-    feed::{FeedMemory, LastList, ListEffect, ListFields, ListReport, ListState, PriceList},
+    feed::{FeedMemory, LastList, ListFields, ListReport, ListState, ListVerdict, PriceList, judge},
     records::Token,
 };
 use symphony_protocols::task;
@@ -13,7 +13,8 @@ use symphony_store::{DatabaseError, ListStep, NextList, Store};
 use tokio::{sync::oneshot, time::Instant};
 
 use super::{
-    compare, former, late,
+    compare::{self, Compared},
+    former, late,
     missing::Missing,
     steps::{BATCH_ITEMS, Steps},
     unreadable,
@@ -32,7 +33,7 @@ pub(super) async fn import(
     NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
     let (last, memory) = compare::last_list(database, token, &list.settings.name).await?;
-    let import = Import { database, alerting, definitions, has_scraped_items, token, last };
+    let mut import = Import { database, alerting, definitions, has_scraped_items, token, last };
     let is_begun = list.state == ListState::Storing;
     if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
@@ -46,42 +47,39 @@ pub(super) async fn import(
         }
     }
 
-    let former = former::read(database, token, &list, import.last.as_ref()).await?;
+    let has_leftovers = import.last.as_ref().is_some_and(LastList::may_have_leftovers);
+    let former = former::read(database, token, &list, import.last.as_mut()).await?;
+    let last = import.last.as_ref();
+    let memory = last.map_or(memory, |last| FeedMemory::Reading(last.reading.clone()));
+
     let needs_comparison = list.needs_comparison();
     let (report, checked) = import.read(&list, memory).await?;
-    list.report = report;
+    let earlier_differences = std::mem::replace(&mut list.report, report).differences;
     list.doubts = Vec::new();
     let Some(mut checked) = checked else { return import.set_aside(list, ListState::Refused).await };
-    if let Some(last) = import.last.as_ref().filter(|_| needs_comparison) {
-        list.doubts = compare::doubts(database, &list, &mut checked, last).await?;
-    }
+    let Compared { items, gone, effect } =
+        compare::items(database, &list, &mut checked, last, former.as_ref().filter(|_| has_leftovers)).await?;
 
-    // Find the stored items that the list lacks.
-    let mut before = 0;
-    let mut missing = Missing::default();
-    if !list.settings.changes_only && !checked.has_damaged_key() {
-        if let Some(count) = checked.count_if_all_mentioned() {
-            before = count;
-        } else {
-            let visit = |id: String| {
-                before += 1;
-                if !checked.mentions(&id) {
-                    missing.add(id);
-                }
-            };
-            database.visit_present_ids(&list.settings.name, visit).await?;
+    if is_begun {
+        // The leader that began the list has judged it. The notice leaves with the last step.
+        list.report.differences = earlier_differences;
+    } else {
+        list.effect = effect;
+        list.stored_row = 0;
+        match judge(&list, last.filter(|_| needs_comparison), &items) {
+            ListVerdict::Store => {}
+            ListVerdict::Tell(differences) => list.report.differences = differences,
+            ListVerdict::Hold(differences) => {
+                list.doubts = differences.iter().map(|difference| difference.reason.clone()).collect();
+                list.report.differences = differences;
+                return import.set_aside(list, ListState::Held).await;
+            }
         }
     }
-    if !is_begun {
-        list.effect = ListEffect { before, missing: missing.len() as u64, ..ListEffect::default() };
-        list.stored_row = 0;
-    }
+    drop(items);
 
-    if list.must_be_held() {
-        return import.set_aside(list, ListState::Held).await;
-    }
     let fields = fields.map(|fields| ListFields { own: checked.fields(), ..fields });
-    import.store(list, checked, fields, missing, former.as_ref()).await
+    import.store(list, checked, fields, gone, former.as_ref()).await
 }
 
 fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {

@@ -30,6 +30,8 @@ impl Missing {
         let mut ids = self.others.split_off(self.others.len().saturating_sub(count));
         let rest = self.packed.len().saturating_sub(count - ids.len());
         ids.extend(self.packed.drain(rest..).map(unpacked));
+        // The ids may move to another list, and must not take their memory twice.
+        self.packed.shrink_to_fit();
         ids
     }
 }

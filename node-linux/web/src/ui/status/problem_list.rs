@@ -6,7 +6,7 @@ use symphony_pipeline::access::session::Session;
 
 use crate::{
     problems::{ProblemDetail, ProblemEntry, ProblemKind},
-    ui::widgets::value,
+    ui::{stored_files::price_list, widgets::value},
 };
 
 /// Most entries of a section.
@@ -60,6 +60,7 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
                 @for entry in group { a href=(entry.page) { (entry.title) } }
                 p.alarm { (value::prose(&value::capitalized(&first.cause))) }
                 @if let Some((ProblemDetail::Error(error), _)) = detail { p.muted { (value::capitalized(error)) } }
+                @if let Some((ProblemDetail::List { evidence, .. }, _)) = detail { (price_list::evidence(evidence)) }
                 p { (first.remedy) }
             }
             @if let Some((ProblemDetail::Moves { from, to }, session)) = detail {
@@ -71,7 +72,7 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
                     button.small aria-label={ "Dismiss " (first.title) } { "Dismiss" }
                 }
             }
-            @if let Some((ProblemDetail::List { id, state }, session)) = detail {
+            @if let Some((ProblemDetail::List { id, state, .. }, session)) = detail {
                 @let (name, label) = if *state == ListState::Held { ("accept", "Accept") } else { ("retry", "Retry") };
                 form method="post" action="/app/problems/lists" {
                     (session.csrf_field())

@@ -75,13 +75,14 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<FilePage>, Datab
         }
         @for list in &lists {
             @let is_troubled = matches!(list.state, ListState::Held | ListState::Refused) || list.report.bad_rows > 0;
-            p.banner.bad[is_troubled].good[!is_troubled && list.state == ListState::Stored] {
+            p.banner.bad[is_troubled].good[!is_troubled && list.report.differences.is_empty() && list.state == ListState::Stored] {
                 a href=(list::url("/app/", [("site", list.settings.name.as_str())])) { (list.settings.name) }
                 ", " (time::full(list.modified_at_ms)) ": " (value::prose(&describe_list_state(list)))
                 @if list.state == ListState::Stored && list.report.bad_rows > 0 {
                     " " a href="#problems" { (many(list.report.bad_rows, "row")) " cannot be read." }
                 }
             }
+            (evidence(&list.evidence()))
         }
         @if lists.is_empty() {
             p.banner { (value::prose("No feed has this file, so it has made no items. Add it on the page Lists, or run `symphony preview FILE` for the settings of a feed.")) }
@@ -114,6 +115,11 @@ async fn preview_rows(web: &WebState, file: &StoredFile, list: Option<&PriceList
         @if let Some(refusal) = &report.refusal { p { "As a price list, it cannot be read: " (value::prose(refusal)) "." } }
         (rows(&report, false))
     })
+}
+
+/// Returns the rows that show how a list differs from the last one.
+pub(crate) fn evidence(rows: &[String]) -> Markup {
+    html! { @if !rows.is_empty() { blockquote.evidence { @for row in rows { p { (row) } } } } }
 }
 
 /// Returns how a file was read. Rows link to their items if these `are_stored`.

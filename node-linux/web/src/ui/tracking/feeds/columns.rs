@@ -33,7 +33,7 @@ use crate::{
 /// The choice for a role that no column has.
 const NO_COLUMN: &str = "-";
 
-const ROLES: [(ColumnRole, &str); 10] = [
+const ROLES: [(ColumnRole, &str); 11] = [
     (ColumnRole::Price, "Price"),
     (ColumnRole::Name, "Product name"),
     (ColumnRole::Sku, "Article number"),
@@ -44,12 +44,13 @@ const ROLES: [(ColumnRole, &str); 10] = [
     (ColumnRole::PriceUnit, "Pieces that a price is for"),
     (ColumnRole::Currency, "Column of currencies"),
     (ColumnRole::Url, "Product page"),
+    (ColumnRole::ExportTime, "Time of export"),
 ];
 
 const NAME: [Input; 1] = [Input::new("name", "Name of the list", Control::Text, "It cannot be changed later.")];
 const EVERY: [Input; 1] = [Input::new("every", "How often", Control::Choice(INTERVALS), "")];
 
-const READING: [Input; 9] = [
+const READING: [Input; 10] = [
     Input::new("currency", "Currency", Control::Text, "For prices that name none, such as EUR."),
     Input::new(
         "decimal",
@@ -65,7 +66,8 @@ const READING: [Input; 9] = [
         Control::Words,
         "Headings or letters. Another choice makes new items.",
     ),
-    Input::new("sheet", "Sheet of the workbook", Control::Text, ""),
+    Input::new("ignore", "Columns to leave out", Control::Words, "Headings or letters, with commas between them."),
+    Input::new("sheet", "Sheet of the workbook", Control::Text, "Its name, or `*` for all sheets."),
     Input::new("encoding", "Encoding", Control::Text, "Such as `windows-1250`, if letters look wrong."),
     Input::new("file", "File in the ZIP file", Control::Text, ""),
     Input::new(

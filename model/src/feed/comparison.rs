@@ -1,0 +1,219 @@
+//! Compares the rows of a list with the stored items, as the input of [`super::judge`].
+
+use std::{collections::HashMap, fmt};
+
+use super::{KeylessRows, LastList, ListEffect, price_moves::PriceMoves, verdict::EVIDENCE_MAX};
+use crate::{item::Money, text::fold};
+
+/// Longest name or number that is compared, in characters.
+const LABEL_LEN_MAX: usize = 120;
+
+/// As much of an item as two lists are compared by.
+#[derive(Clone, Debug, Default)]
+pub struct ItemSummary {
+    /// Id of the item.
+    pub id: String,
+    /// The start of its title.
+    pub title: String,
+    /// The start of its article number.
+    pub sku: Option<String>,
+    /// Its EAN.
+    pub gtin: Option<String>,
+    /// Its price.
+    pub price: Option<Money>,
+}
+
+/// A row that is new or has changed.
+#[derive(Clone, Debug)]
+pub struct SampledRow {
+    /// The place of its sheet among those that are read, from 0.
+    pub sheet: usize,
+    /// Its number in that sheet.
+    pub row: u32,
+    /// Its item.
+    pub item: ItemSummary,
+}
+
+/// The rows of a list that deserve a comparison.
+#[derive(Debug, Default)]
+pub struct ListSample {
+    /// The new and changed rows; of a long list, an even part of them.
+    pub rows: Vec<SampledRow>,
+    /// For each sheet, the number of unchanged rows with a price, reduced to the same part.
+    pub unchanged_prices: Vec<u64>,
+    /// The bad rows that have lost their keys.
+    pub keyless: KeylessRows,
+}
+
+/// A number of cases, with the first few in words.
+#[derive(Debug, Default)]
+pub(super) struct Cases {
+    pub(super) count: u64,
+    pub(super) examples: Vec<String>,
+}
+
+/// The rows of a list beside the stored items. Its size does not depend on the length of the list.
+#[derive(Debug, Default)]
+pub struct ItemComparison {
+    pub(super) sample: ListSample,
+    /// The present items of the sampled rows, by their ids.
+    pub(super) stored: HashMap<String, ItemSummary>,
+    /// The places of the sampled rows without a present item, by their plain names and by their plain numbers.
+    new_by_name: HashMap<String, usize>,
+    new_by_number: HashMap<String, usize>,
+    /// The plain name of each sampled row, with whether a missing item has it.
+    pub(super) names_of_missing: HashMap<String, bool>,
+    /// The items that the list lacks, and that no bad row is about.
+    pub(super) missing: Cases,
+    /// Those of them that a new row has under another spelling of their number, such as `17` for `0017`.
+    pub(super) respelled: Cases,
+    /// Those of them whose name a new row has.
+    pub(super) renumbered: Cases,
+    /// The ids of the last list's last items, each with whether it is missing.
+    pub(super) former_end: Vec<(String, bool)>,
+    /// The number of items that an earlier list has lacked already.
+    pub(super) leftovers: u64,
+}
+
+impl ItemSummary {
+    /// Returns a summary with as much of the texts as is compared.
+    pub fn new(id: String, title: &str, sku: Option<&str>, gtin: Option<&str>, price: Option<Money>) -> Self {
+        let start = |text: &str| text.chars().take(LABEL_LEN_MAX).collect();
+        Self { id, title: start(title), sku: sku.map(start), gtin: gtin.map(start), price }
+    }
+
+    pub(super) fn has_price_of(&self, other: &Self) -> bool {
+        self.price.as_ref().map(Money::micros) == other.price.as_ref().map(Money::micros)
+    }
+
+    /// Returns the article number without what spreadsheets change: `0017`, `17` and `17.0` are the same.
+    fn plain_number(&self) -> Option<String> {
+        let sku = self.sku.as_deref()?;
+        let whole = [".0", ".00", ",00"].iter().find_map(|zeros| sku.strip_suffix(zeros));
+        Some(plain(whole.unwrap_or(sku)).replace(' ', ""))
+    }
+}
+
+impl fmt::Display for ItemSummary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "\"{:.60}\"", self.title)?;
+        if let Some(sku) = self.sku.as_ref().filter(|sku| **sku != self.title) {
+            write!(f, " (no. {sku:.30})")?;
+        }
+        match &self.price {
+            Some(price) => write!(f, " at {price}"),
+            None => write!(f, " without a price"),
+        }
+    }
+}
+
+impl fmt::Display for SampledRow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Row {}: {}", self.row, self.item)
+    }
+}
+
+impl Cases {
+    pub(super) fn add(&mut self, describe: impl FnOnce() -> String) {
+        self.count += 1;
+        self.examples.extend((self.examples.len() < EVIDENCE_MAX).then(describe));
+    }
+}
+
+impl ItemComparison {
+    /// Begins with a sample, and the `stored` items of its rows that are not gone.
+    pub fn new(sample: ListSample, stored: Vec<ItemSummary>, last: Option<&LastList>) -> Self {
+        let stored: HashMap<_, _> = stored.into_iter().map(|item| (item.id.clone(), item)).collect();
+        let new = || sample.rows.iter().enumerate().filter(|(_, row)| !stored.contains_key(&row.item.id));
+        let end = last.and_then(|last| last.reading.outline.as_ref()).map(|outline| &outline.end.item_ids);
+        Self {
+            new_by_name: new().map(|(place, row)| (plain(&row.item.title), place)).collect(),
+            new_by_number: new().filter_map(|(place, row)| Some((row.item.plain_number()?, place))).collect(),
+            names_of_missing: sample.rows.iter().map(|row| (plain(&row.item.title), false)).collect(),
+            former_end: end.into_iter().flatten().map(|id| (id.clone(), false)).collect(),
+            sample,
+            stored,
+            ..Self::default()
+        }
+    }
+
+    /// Takes a present item whose key no row has. Returns whether it is gone, which it is unless a bad row may be about it.
+    ///
+    /// It `is_leftover` if the last list has lacked it too.
+    pub fn add_unlisted(&mut self, item: &ItemSummary, is_leftover: bool) -> bool {
+        let keyless = &mut self.sample.keyless;
+        if keyless.names(item) {
+            return false;
+        }
+        if keyless.has_price_of(item) {
+            keyless.nameless = keyless.nameless.saturating_sub(1);
+            return false;
+        }
+        if is_leftover {
+            self.leftovers += 1;
+            return true;
+        }
+
+        self.missing.add(|| format!("Missing: {item}"));
+        for (id, is_missing) in &mut self.former_end {
+            *is_missing |= *id == item.id;
+        }
+        self.names_of_missing.entry(plain(&item.title)).and_modify(|is_missing| *is_missing = true);
+        self.find_successor(item);
+        true
+    }
+
+    /// Returns whether no item is gone after all, because each missing one may be in a row with neither key nor name.
+    pub fn spares_missing(&self) -> bool {
+        self.leftovers == 0 && self.missing.count <= self.sample.keyless.nameless
+    }
+
+    /// Returns the numbers of a list's effect that are known before it is stored. The feed has `present` items.
+    pub fn effect(&self, present: u64) -> ListEffect {
+        let missing = if self.spares_missing() { 0 } else { self.missing.count };
+        ListEffect { before: present.saturating_sub(self.leftovers), missing, ..ListEffect::default() }
+    }
+
+    /// Returns the sampled rows that have a present item, each with that item.
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&SampledRow, &ItemSummary)> {
+        self.sample.rows.iter().filter_map(|row| Some((row, self.stored.get(&row.item.id)?)))
+    }
+
+    pub(super) fn price_moves(&self, sheet: usize) -> PriceMoves {
+        let mut moves = PriceMoves::new(self.sample.unchanged_prices.get(sheet).copied().unwrap_or_default());
+        for (row, stored) in self.pairs().filter(|(row, _)| row.sheet == sheet) {
+            if let Some(price) = &stored.price {
+                moves.add(row, price);
+            }
+        }
+        moves
+    }
+
+    /// Looks for a new row that has a missing item under another key.
+    fn find_successor(&mut self, item: &ItemSummary) {
+        // The sizes of an article share its number and its name, and come and go.
+        let row_at =
+            |place: usize| self.sample.rows.get(place).filter(|row| item.sku.is_none() || row.item.sku != item.sku);
+        let by_number = item.plain_number().and_then(|number| self.new_by_number.get(&number).copied());
+        let by_number = by_number.and_then(row_at).filter(|row| is_respelling(&row.item, item));
+        if let Some(row) = by_number {
+            self.respelled.add(|| format!("{row}, was {item}"));
+        } else if let Some(row) = self.new_by_name.remove(&plain(&item.title)).and_then(row_at) {
+            self.renumbered.add(|| format!("{row}, was {item}"));
+        }
+    }
+}
+
+/// Returns whether two items with the same plain number are one. `1-23` and `12-3` may be different goods.
+fn is_respelling(one: &ItemSummary, other: &ItemSummary) -> bool {
+    one.sku.as_deref().map(plain) == other.sku.as_deref().map(plain)
+        || plain(&one.title) == plain(&other.title)
+        || one.has_price_of(other)
+}
+
+/// Returns the words of a name or a number, without case, accents, punctuation and leading zeros.
+pub(super) fn plain(label: &str) -> String {
+    let folded = fold(&label.chars().take(LABEL_LEN_MAX).collect::<String>());
+    let words: Vec<_> = folded.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    words.join(" ").trim_start_matches('0').to_owned()
+}

@@ -1,0 +1,104 @@
+//! The shape of a price list, apart from its items. The reader writes it, and [`super::judge`] compares two of them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::text::fold;
+
+/// The shape of a list, or of one of its sheets. The database stores this as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListOutline {
+    /// The statements of its titles and notes about all prices.
+    pub terms: Vec<PriceTerm>,
+    /// The columns that have or may get prices.
+    pub columns: Vec<PriceSource>,
+    /// The number of all columns, if they have no headings.
+    pub unnamed_columns: Option<usize>,
+    /// The sheets with prices. Only the outline of the first sheet has them.
+    pub sheets: Vec<PriceSource>,
+    /// How it ends.
+    pub end: ListEnd,
+}
+
+/// A statement about all prices, such as "Prices in EUR".
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PriceTerm {
+    /// What it is about.
+    pub subject: TermSubject,
+    /// Its meaning, in words that follow "prices are": `in EUR`, `net`, `per 100`.
+    pub meaning: String,
+    /// The start of its row.
+    pub quote: String,
+}
+
+/// What a [`PriceTerm`] is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TermSubject {
+    /// The currency.
+    Currency,
+    /// Whether prices include tax.
+    Tax,
+    /// The pieces that a price is for, or cents.
+    Scale,
+    /// Whether prices are for dealers or for their customers.
+    Audience,
+}
+
+/// A column or a sheet with prices.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PriceSource {
+    /// Its heading, letter or name.
+    pub name: String,
+    /// The words of the name without numbers and months, which "Price May 2026" and "Price June 2026" share.
+    pub stem: String,
+    /// How it relates to the prices that are read.
+    pub standing: Standing,
+    /// Whether the first amounts of a column are all above the prices that are read, or all below.
+    pub is_higher: Option<bool>,
+    /// A few of its rows, in words. Only a verdict needs them.
+    #[serde(skip)]
+    pub examples: Vec<String>,
+}
+
+/// How a column or a sheet relates to the prices that are read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Standing {
+    /// It is read.
+    Read,
+    /// It is not read, but may well replace those prices: "Price 2027", or a sheet with the same goods.
+    Rival,
+    /// It is not read, and the meaning of its amounts is unknown.
+    #[default]
+    Unclear,
+    /// It is not read, and plainly not what the buyer pays: a recommended price, or freight.
+    Minor,
+    /// It has no amounts.
+    Empty,
+}
+
+/// The end of a list.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListEnd {
+    /// The ids of the last few items, in their order.
+    pub item_ids: Vec<String>,
+    /// Whether a total or a note follows them.
+    pub has_footer: bool,
+    /// Whether the last row has a line end; none unless the file is CSV or a similar text.
+    pub has_line_end: Option<bool>,
+    /// Whether that row has fewer cells, or its last cell fewer decimal places, than all items above.
+    pub is_short: bool,
+    /// The number of that row.
+    pub row: u32,
+    /// The start of that row.
+    pub quote: String,
+}
+
+/// Compares two headings or names of sheets without their case, accents, spaces and punctuation.
+pub(super) fn is_same_name(one: &str, other: &str) -> bool {
+    let plain = |name| fold(name).replace(|char: char| char.is_whitespace() || "_-.,:;/()[]*".contains(char), "");
+    plain(one) == plain(other)
+}

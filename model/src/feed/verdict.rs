@@ -1,0 +1,139 @@
+//! Judges a price list against the last one of its feed.
+//!
+//! A list is held if storing it would likely put a wrong price on an item, or part items from their histories. It is stored
+//! with a notice if that is only possible. New prices, goods that come and go, and a new date in a title are neither.
+
+mod columns;
+mod end;
+mod keys;
+mod rivals;
+#[cfg(test)]
+mod tests;
+mod titles;
+
+use serde::{Deserialize, Serialize};
+
+use super::{ColumnRole, ItemComparison, LastList, ListReading, ListState, PriceList, price_moves::PriceMoves};
+
+/// Most rows that are shown for one difference.
+pub(super) const EVIDENCE_MAX: usize = 3;
+
+/// Most differences of a verdict. Each of 100 sheets may have the same.
+const DIFFERENCES_MAX: usize = 5;
+
+/// What becomes of a list.
+#[derive(Debug, PartialEq, Eq)]
+pub enum ListVerdict {
+    /// It is stored.
+    Store,
+    /// It is stored, and the user gets a notice.
+    Tell(Vec<ListDifference>),
+    /// It waits for the user. Without a difference, it [lacks most items](PriceList::lacks_most_items).
+    Hold(Vec<ListDifference>),
+}
+
+/// A way in which a list differs from the last one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListDifference {
+    /// The difference in a buyer's words.
+    pub reason: String,
+    /// A few rows that show it.
+    pub evidence: Vec<String>,
+}
+
+/// Decides what becomes of a list that has its report and its effect. Without a `last` one, only missing items count.
+pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) -> ListVerdict {
+    let mut findings = Findings::default();
+    if let Some((last, now)) = last.zip(list.report.reading.as_ref()) {
+        compare_sheets(list, &last.reading, now, items, &mut findings);
+        keys::compare(list, &last.reading, now, items, &mut findings);
+        if let Some((before, now)) = last.reading.outline.as_ref().zip(now.outline.as_ref()) {
+            rivals::compare_sheets(&before.sheets, &now.sheets, &mut findings);
+            end::compare(&before.end, &now.end, items, &mut findings);
+        }
+    }
+
+    let Findings { mut grave, mut slight, .. } = findings;
+    if list.state == ListState::Waiting && (list.lacks_most_items() || !grave.is_empty()) {
+        // An accepted list is not compared again, so the user must see all differences now.
+        grave.extend(slight.into_iter().filter(|_| !list.lacks_most_items()));
+        grave.truncate(DIFFERENCES_MAX);
+        return ListVerdict::Hold(grave);
+    }
+
+    slight.truncate(DIFFERENCES_MAX);
+    if items.leftovers > 0 {
+        let reason =
+            format!("items that earlier lists have dropped are now gone, without alerts ({})", items.leftovers);
+        slight.push(ListDifference { reason, evidence: Vec::new() });
+    }
+    if slight.is_empty() { ListVerdict::Store } else { ListVerdict::Tell(slight) }
+}
+
+/// One sheet of a list beside the same sheet of the last list.
+struct SheetPair<'a> {
+    list: &'a PriceList,
+    before: &'a ListReading,
+    now: &'a ListReading,
+    moves: PriceMoves,
+}
+
+/// The differences so far.
+#[derive(Default)]
+struct Findings {
+    grave: Vec<ListDifference>,
+    slight: Vec<ListDifference>,
+    /// The sheet that is being compared, if the list has several.
+    sheet: Option<String>,
+}
+
+impl Findings {
+    fn hold(&mut self, reason: impl Into<String>, evidence: &[String]) {
+        self.grave.push(self.difference(reason.into(), evidence));
+    }
+
+    fn tell(&mut self, reason: impl Into<String>, evidence: &[String]) {
+        self.slight.push(self.difference(reason.into(), evidence));
+    }
+
+    fn difference(&self, reason: String, evidence: &[String]) -> ListDifference {
+        let place = self.sheet.as_ref().map(|name| format!("on the sheet {name:?}, ")).unwrap_or_default();
+        ListDifference { reason: place + &reason, evidence: evidence.to_vec() }
+    }
+}
+
+/// Compares the titles, columns and prices of each sheet that is read.
+fn compare_sheets(
+    list: &PriceList,
+    last: &ListReading,
+    next: &ListReading,
+    items: &ItemComparison,
+    findings: &mut Findings,
+) {
+    let mut vanished = last.sheets().filter(|before| next.sheets().all(|now| now.sheet != before.sheet));
+    for (place, now) in next.sheets().enumerate() {
+        findings.sheet = now.sheet.clone().filter(|_| !next.further_sheets.is_empty());
+        let same = last.sheets().find(|before| before.sheet == now.sheet);
+        // A sheet with a new name follows one that has vanished, unless all of its goods are new.
+        let has_known_goods = items.sample.unchanged_prices.get(place).is_some_and(|count| *count > 0)
+            || items.pairs().any(|(row, _)| row.sheet == place);
+        let may_be_renamed = has_known_goods || next.further_sheets.is_empty();
+        let before = same.or_else(|| may_be_renamed.then(|| vanished.next()).flatten()).unwrap_or(now);
+
+        let pair = SheetPair { list, before, now, moves: items.price_moves(place) };
+        let known = findings.grave.len();
+        columns::compare(&pair, findings);
+        if now.heading(ColumnRole::Price).is_none() {
+            continue;
+        }
+        if let Some((before, now)) = before.outline.as_ref().zip(now.outline.as_ref()) {
+            titles::compare(&pair, &before.terms, &now.terms, findings);
+            rivals::compare_columns(before, now, &pair.moves, findings);
+        }
+        // Another column or title explains a jump better.
+        if pair.moves.do_most_jump() && findings.grave.len() == known {
+            findings.hold("most prices jump", &pair.moves.jumps);
+        }
+    }
+    findings.sheet = None;
+}

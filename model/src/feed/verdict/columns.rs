@@ -1,0 +1,89 @@
+//! Finds fields that come from other columns than in the last list, or are written in another way.
+//!
+//! A setting settles what it names by its heading. Behind a letter, there may be another column now.
+
+use super::{Findings, SheetPair};
+use crate::{
+    feed::{ColumnRole, KeyColumn, ListKey, ListReading, outline::is_same_name},
+    text::fold,
+};
+
+pub(super) fn compare(pair: &SheetPair<'_>, findings: &mut Findings) {
+    let SheetPair { list, before, now, moves } = pair;
+    compare_roles(pair, findings);
+
+    let is_named = |column: &KeyColumn| list.settings.key.iter().any(|named| is_same_name(named, &column.heading));
+    if !now.key.columns.iter().all(is_named) && !is_same_key(&before.key, &now.key) {
+        findings.hold(format!("items are known by {}, and no longer by {}", names(&now.key), names(&before.key)), &[]);
+    }
+    if let (None, Some(former), Some(decimal)) = (&list.settings.decimal, &before.decimal, &now.decimal)
+        && former != decimal
+    {
+        findings.hold(format!("the decimal separator is {decimal:?}, and no longer {former:?}"), &moves.changes);
+    }
+    if now.heading(ColumnRole::Price).is_some() {
+        compare_units(pair, findings);
+    }
+}
+
+fn compare_roles(SheetPair { list, before, now, moves }: &SheetPair<'_>, findings: &mut Findings) {
+    for (role, heading) in &now.headings {
+        let is_set =
+            list.settings.columns.iter().any(|(set, named)| set.name() == role && is_same_name(named, heading));
+        let Some(former) = before.headings.get(role).filter(|former| !is_set && !is_same_name(former, heading)) else {
+            continue;
+        };
+
+        // The report has the columns of the first sheet.
+        let is_first = list.report.reading.as_ref().is_some_and(|first| first.sheet == now.sheet);
+        let is_displaced = stem(now, former).is_some()
+            || (is_first && list.report.columns.iter().any(|column| is_same_name(&column.heading, former)));
+        // "Price June" follows "Price May". Any other heading is the same column if its prices have stayed.
+        let is_successor = letters(former) == letters(heading)
+            || stem(before, former).is_some_and(|former| Some(former) == stem(now, heading));
+        let is_other_price = role == ColumnRole::Price.name() && !is_successor && !moves.are_mostly_same();
+        if is_displaced || is_other_price {
+            let reason = format!("`{role}` comes from the column {heading:?}, and no longer from {former:?}");
+            findings.hold(reason, &moves.changes);
+        }
+    }
+}
+
+fn compare_units(SheetPair { before, now, moves, .. }: &SheetPair<'_>, findings: &mut Findings) {
+    let former = before.divisor.unwrap_or(1);
+    let divisor = now.divisor.unwrap_or(1);
+    if former != divisor && !moves.are_mostly_same() {
+        findings.hold(format!("the prices are divided by {divisor}, and no longer by {former}"), &moves.changes);
+    }
+
+    let reason = match (before.heading(ColumnRole::PriceUnit), now.heading(ColumnRole::PriceUnit)) {
+        (Some(former), None) => format!("the prices are no longer divided by the column {former:?}"),
+        (None, Some(unit)) => format!("the prices are now divided by the column {unit:?}"),
+        (Some(_), Some(_)) | (None, None) => return,
+    };
+    // Often only some prices are for 100 pieces, so most would stay.
+    if !moves.jumps.is_empty() {
+        findings.hold(reason, &moves.jumps);
+    }
+}
+
+/// Returns the stem of a heading, if the list has such a column of prices.
+fn stem<'r>(reading: &'r ListReading, heading: &str) -> Option<&'r str> {
+    let column = reading.outline.as_ref()?.columns.iter().find(|column| is_same_name(&column.name, heading))?;
+    Some(&column.stem)
+}
+
+fn is_same_key(one: &ListKey, other: &ListKey) -> bool {
+    let is_same_column = |(one, other): (&KeyColumn, &KeyColumn)| {
+        (one.role.is_some() && one.role == other.role) || is_same_name(&one.heading, &other.heading)
+    };
+    one.columns.len() == other.columns.len() && one.columns.iter().zip(&other.columns).all(is_same_column)
+}
+
+fn names(key: &ListKey) -> String {
+    key.columns.iter().map(|column| format!("{:?}", column.heading)).collect::<Vec<_>>().join(" and ")
+}
+
+fn letters(heading: &str) -> String {
+    fold(heading).replace(|char: char| !char.is_alphabetic(), "")
+}

@@ -1,0 +1,182 @@
+//! Reads each line of a list, counts it in the report, and records its key and whether it has changed.
+
+use std::{collections::BTreeMap, ops::ControlFlow};
+
+use symphony_model::{
+    feed::{ListReport, RowProblem, ShownRow},
+    item::Item,
+    stock::Stock,
+};
+
+use super::{CheckedList, sheet::Sheet};
+use crate::{
+    columns::{
+        key::ItemId,
+        layout::skipped_rows::NOTE,
+        lines::{self, Position},
+    },
+    outline::end::EndFinder,
+    refusal::Refusal,
+    remarks::Doubt,
+    rows::{
+        duplicates::{Duplicate, LineKind},
+        keyless,
+        parse::Outcome,
+        totals::Sums,
+    },
+};
+
+/// Most bad rows that a report lists.
+const LISTED_ROWS_MAX: usize = 1000;
+
+/// A line in one of the first rows, and what became of it.
+struct ShownLine {
+    position: Position,
+    outcome: Outcome<(ItemId, Item)>,
+}
+
+impl CheckedList {
+    /// Reads up to `row_limit` lines of each sheet.
+    pub(super) fn check_rows(&mut self, row_limit: usize, report: &mut ListReport) -> Result<(), Refusal> {
+        let mut shown = Vec::new();
+        let mut sheets = std::mem::take(&mut self.sheets);
+        for sheet in &mut sheets {
+            shown.extend(self.check_sheet(sheet, row_limit, report)?);
+        }
+        self.sheets = sheets;
+
+        self.report_duplicates(report);
+        for line in shown {
+            if let Some(shown) = report.first_rows.iter_mut().find(|shown| shown.row == line.position.row) {
+                self.explain(line, shown);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the lines that the report shows.
+    fn check_sheet(
+        &mut self,
+        sheet: &mut Sheet,
+        row_limit: usize,
+        report: &mut ListReport,
+    ) -> Result<Vec<ShownLine>, Refusal> {
+        let Self { table, export_times, keys, keyless, diff, .. } = self;
+        let mut remarks = std::mem::take(&mut sheet.remarks);
+        let layout = &sheet.layout;
+        let last_shown = report.first_rows.last().map_or(0, |shown| shown.row);
+        let mut shown = Vec::new();
+        let mut sums = Sums::default();
+        let mut end = EndFinder::default();
+        let mut rows = 0;
+        lines::visit(table, &sheet.view, &layout.headings, |line| {
+            let place = sheet.place(line);
+            let position = place.position;
+            let outcome = sums.add(layout, line.row, layout.read(line));
+            match &outcome {
+                Outcome::Item(article, doubts) => {
+                    report.items += 1;
+                    doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
+                    let kind = if article.price().is_some() { LineKind::Priced } else { LineKind::Unpriced };
+                    let fingerprint = article.fingerprint(export_times);
+                    keys.add(&article.id, position, kind, fingerprint.clone().finish(""));
+                    diff.add(place, line.row, article, fingerprint.finish(article.title));
+                }
+                Outcome::Skipped(what) => {
+                    report.skipped_rows += 1;
+                    let is_charge = *what == NOTE && matches!(layout.price(line.row), Ok(Some(_)));
+                    let doubt = layout.doubt_of_note(line.row).or(is_charge.then_some(Doubt::Charge));
+                    doubt.into_iter().for_each(|doubt| remarks.count(line.row.number, doubt));
+                }
+                Outcome::Bad { problem, is_key_lost } => {
+                    if *is_key_lost {
+                        keyless::add(layout, line.row, problem, keyless);
+                    }
+                    report.bad_rows += 1;
+                    if report.problems.len() < LISTED_ROWS_MAX {
+                        report.problems.push(RowProblem { sheet: sheet.label.clone(), ..problem.clone() });
+                    }
+                }
+            }
+
+            if !matches!(outcome, Outcome::Item(..))
+                && let Ok(Some(id)) = layout.id(line.row)
+            {
+                keys.add(&id, position, LineKind::NoItem, 0);
+            }
+            end.add(line.row, &outcome, line.row.number == layout.last_row);
+            if position.row <= last_shown {
+                shown.push(ShownLine { position, outcome: outcome.into_owned(&layout.feed) });
+            }
+            rows += 1;
+            if rows < row_limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })?;
+
+        sheet.remarks = remarks;
+        sheet.outline.end = end.finish();
+        Ok(shown)
+    }
+
+    /// Counts the rows with a duplicate key as bad or skipped, instead of as items.
+    fn report_duplicates(&mut self, report: &mut ListReport) {
+        let mut conflicts = BTreeMap::new();
+        self.keys.compare(|kind, row, other| {
+            report.items -= 1;
+            if kind == LineKind::Conflict {
+                report.bad_rows += 1;
+                conflicts.insert(row, other);
+            } else {
+                report.skipped_rows += 1;
+            }
+            if conflicts.len() > LISTED_ROWS_MAX {
+                conflicts.pop_last();
+            }
+        });
+        report.problems.extend(conflicts.into_iter().filter_map(|(row, other)| self.conflict(row, other)));
+        report.problems.sort_by_key(|it| (self.sheets.iter().position(|sheet| sheet.label == it.sheet), it.row));
+        report.problems.truncate(LISTED_ROWS_MAX);
+    }
+
+    /// Returns the problem of two rows with one key. Their numbers count through all sheets.
+    fn conflict(&self, row: u32, other: u32) -> Option<RowProblem> {
+        let sheet_of = |row| self.sheets.iter().rfind(|sheet| sheet.rows_before < row);
+        let Sheet { layout, label, rows_before, .. } = sheet_of(row)?;
+        let other_sheet = sheet_of(other)?;
+        let other = other - other_sheet.rows_before;
+        let text = match other_sheet.label.as_ref().filter(|_| other_sheet.label != *label) {
+            Some(name) => format!(
+                "row {other} of the sheet {name:?} has the same key, but other values: remove one, or set `sheet` to one sheet"
+            ),
+            None => {
+                format!("row {other} has the same key, but other values: remove one, or {}", layout.advice_on_key())
+            }
+        };
+        let column = Some(layout.headings.name_of(layout.key.first()));
+        Some(RowProblem { sheet: label.clone(), row: row - rows_before, column, text })
+    }
+
+    /// Notes what became of a line in one of the first rows.
+    fn explain(&self, ShownLine { position, outcome }: ShownLine, shown: &mut ShownRow) {
+        let text = match outcome {
+            Outcome::Skipped(what) => what.to_owned(),
+            Outcome::Bad { problem, .. } => {
+                shown.is_bad = true;
+                problem.text
+            }
+            Outcome::Item((id, item), _) => match self.keys.duplicate(&id, position) {
+                Some(Duplicate { kind: LineKind::Conflict, other_row }) => {
+                    shown.is_bad = true;
+                    self.conflict(position.row, other_row).map(|problem| problem.text).unwrap_or_default()
+                }
+                Some(_) => "a repetition".to_owned(),
+                None => {
+                    let price = item.price().map_or_else(|| "no price".to_owned(), |(_, price)| price.to_string());
+                    let stock = Stock::from_item(&item).map(|stock| format!(", {}", stock.words())).unwrap_or_default();
+                    shown.item_id.get_or_insert(item.id);
+                    price + &stock
+                }
+            },
+        };
+        shown.outcome = if shown.outcome.is_empty() { text } else { format!("{}; {text}", shown.outcome) };
+    }
+}

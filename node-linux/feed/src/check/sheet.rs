@@ -1,0 +1,206 @@
+//! Finds the sheets of a file that are read, each with its own headings and layout.
+
+use std::collections::{BTreeSet, HashSet};
+
+use symphony_model::feed::{
+    ALL_SHEETS, ColumnRole, FeedSettings, ListReading, ListReport, ShownRow, outline::ListOutline,
+};
+
+use crate::{
+    cell::Row,
+    columns::{
+        layout::{Context, LIST_ROWS_MAX, Layout},
+        lines::{Line, Position},
+        sheets::{self, ExaminedView},
+    },
+    formats::table::{Table, View},
+    outline,
+    refusal::{Refusal, excerpt, quoted},
+    remarks::{Doubt, Remarks, on_sheet},
+    rows::{diff::Place, parse::UNIT_FIELD},
+};
+
+/// Rows that a report shows.
+const FIRST_ROWS: usize = 20;
+
+/// Rows at the end of a sheet that are compared with their items, however many rows have changed.
+const END_ROWS: u32 = 4;
+
+/// A sheet that is read, or a whole file without sheets.
+pub(super) struct Sheet {
+    pub(super) view: View,
+    pub(super) layout: Layout,
+    pub(super) outline: ListOutline,
+    pub(super) remarks: Remarks,
+    /// Its name in messages, if all sheets are read.
+    pub(super) label: Option<String>,
+    /// Its place among the sheets that are read.
+    index: usize,
+    /// The rows of those before it.
+    pub(super) rows_before: u32,
+    /// See [`ListReading::other_sheets`].
+    left_out: Vec<String>,
+}
+
+/// Returns at least one sheet. The report gets the columns and the first rows of the first.
+pub(super) fn find(
+    table: &mut Table,
+    context: Context<'_>,
+    row_limit: usize,
+    report: &mut ListReport,
+    remarks: &mut Remarks,
+) -> Result<Vec<Sheet>, Refusal> {
+    let Context { settings, memory, .. } = context;
+    let views = table.views(settings)?;
+    let reads_all = settings.sheet.as_deref() == Some(ALL_SHEETS) && views.iter().all(|view| view.sheet().is_some());
+    let mut finder = Finder { table, report, row_limit, sheets: Vec::new(), first_goods: HashSet::new() };
+    if reads_all {
+        finder.add_all(views.clone(), context, remarks)?;
+    }
+    // Without a readable sheet, the best one gives the refusal.
+    if finder.sheets.is_empty() {
+        let memory = settings.named_sheet().map_or_else(|| memory.clone(), |name| memory.for_sheet(name));
+        let found = sheets::choose(finder.table, views, settings, &memory, remarks)?;
+        finder.add(found, None, Context { memory: &memory, ..context })?;
+    }
+
+    let Finder { table, mut sheets, first_goods, .. } = finder;
+    let names: Vec<_> = sheets.iter().filter_map(|sheet| sheet.view.sheet()).collect();
+    if names.len() > 1 {
+        remarks.note(format!("{} sheets are read, and the first is shown: {}", names.len(), quoted(&names)));
+    }
+    let sources = outline::sheets::describe(table, &names, &first_goods, context);
+    if let Some(first) = sheets.first_mut() {
+        first.outline.sheets = sources;
+    }
+    Ok(sheets)
+}
+
+impl Sheet {
+    pub(super) fn place(&self, line: &Line<'_>) -> Place {
+        Place {
+            sheet: self.index,
+            position: Position { row: self.rows_before + line.row.number, offset: line.offset },
+            complete_row: self.rows_before + line.complete_row(),
+            is_near_end: line.offset == 0 && self.layout.last_row.abs_diff(line.row.number) < END_ROWS,
+        }
+    }
+
+    /// Returns the names of the fields that it has columns for.
+    pub(super) fn fields(&self) -> BTreeSet<String> {
+        let roles = &self.layout.roles;
+        let details = [(ColumnRole::Availability, "stock"), (ColumnRole::Price, UNIT_FIELD)];
+        let details = details.into_iter().filter(|(role, _)| roles.contains_key(role)).map(|(_, name)| name);
+        let names = roles.keys().map(|role| role.name()).chain(details).map(str::to_owned);
+        names.chain(self.layout.others.values().cloned()).collect()
+    }
+
+    pub(super) fn reading(&self) -> ListReading {
+        ListReading {
+            sheet: self.view.sheet().map(str::to_owned),
+            other_sheets: self.left_out.clone(),
+            outline: Some(self.outline.clone()),
+            ..self.layout.reading()
+        }
+    }
+}
+
+struct Finder<'a> {
+    table: &'a mut Table,
+    report: &'a mut ListReport,
+    row_limit: usize,
+    sheets: Vec<Sheet>,
+    /// The labels in the first rows of the first sheet.
+    first_goods: HashSet<String>,
+}
+
+impl Finder<'_> {
+    /// Adds each sheet with goods. One whose columns are not found causes a warning.
+    fn add_all(&mut self, views: Vec<View>, context: Context<'_>, remarks: &mut Remarks) -> Result<(), Refusal> {
+        for view in views {
+            let name = view.sheet().unwrap_or_default().to_owned();
+            let memory = context.memory.for_sheet(&name);
+            let named = |refusal: Refusal| Refusal(on_sheet(Some(&name), &refusal.0));
+            match sheets::examine(self.table, view, context.settings, &memory, remarks).map_err(named)? {
+                None => {}
+                Some(ExaminedView { headings: Err(refusal), .. }) => {
+                    remarks.warn(format!("the sheet {name:?} is left out, because {refusal}"));
+                }
+                Some(found) => {
+                    self.add(found, Some(name.clone()), Context { memory: &memory, ..context }).map_err(named)?
+                }
+            }
+        }
+
+        // An empty cell in a list of changes removes a value, and so would a column that only another sheet has.
+        let fields: HashSet<_> = self.sheets.iter().map(Sheet::fields).collect();
+        if context.settings.changes_only && fields.len() > 1 {
+            let text = "with `changes_only`, all sheets need the same columns: leave the others out with `ignore`";
+            return Err(Refusal(text.to_owned()));
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, found: ExaminedView, label: Option<String>, context: Context<'_>) -> Result<(), Refusal> {
+        let ExaminedView { view, rows, headings, left_out, .. } = found;
+        let index = self.sheets.len();
+        if index == 0 {
+            self.report.format = self.table.describe(&view);
+            self.report.first_rows = rows.iter().take(FIRST_ROWS).map(shown).collect();
+            self.first_goods = outline::sheets::labels(&rows);
+        }
+
+        let mut remarks = Remarks::default();
+        let layout = Layout::detect(self.table, &view, headings?, &rows, context, self.row_limit, &mut remarks)?;
+        let rows_before = self.sheets.last().map_or(0, |sheet| sheet.rows_before + sheet.layout.last_row);
+        let lines: usize = self.sheets.iter().map(|sheet| sheet.layout.lines).sum();
+        if lines + layout.lines > LIST_ROWS_MAX || rows_before.checked_add(layout.last_row).is_none() {
+            return Err(Refusal(
+                "the list has more than the limit of 2,000,000 rows: split it into several feeds".to_owned(),
+            ));
+        }
+        if index == 0 {
+            self.report.columns = layout.columns();
+            label_titles(&layout, self.report);
+        }
+
+        warn_of_titles(&rows, &layout, context.settings, &mut remarks);
+        if layout.sample.shapes.are_all_short() {
+            remarks
+                .warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
+        }
+        let used_columns = (0..layout.headings.width).rfind(|column| layout.sample.counts(*column).filled > 0);
+        let outline = ListOutline {
+            terms: layout.terms.list.clone(),
+            columns: outline::price_columns::describe(&layout, &rows, context.settings, &mut remarks),
+            unnamed_columns: used_columns.map(|last| last + 1).filter(|_| layout.headings.parts.is_empty()),
+            ..ListOutline::default()
+        };
+        self.sheets.push(Sheet { view, layout, outline, remarks, label, index, rows_before, left_out });
+        Ok(())
+    }
+}
+
+/// Labels the headings and the titles above them in the report.
+fn label_titles(Layout { headings, .. }: &Layout, report: &mut ListReport) {
+    for shown in report.first_rows.iter_mut().take_while(|shown| shown.row <= headings.row.number) {
+        shown.outcome = if shown.row < headings.first_row() { "a title" } else { "the headings" }.to_owned();
+    }
+}
+
+/// Warns of prices and scales among the titles.
+fn warn_of_titles(rows: &[Row], layout: &Layout, settings: &FeedSettings, remarks: &mut Remarks) {
+    for row in rows.iter().take_while(|row| row.number < layout.headings.first_row()) {
+        if settings.heading_rows.is_none() && layout.has_loose_price(row) {
+            remarks.count(row.number, Doubt::AboveHeadings);
+        }
+        if let Some(doubt) = layout.doubt_of_note(row) {
+            remarks.count(row.number, doubt);
+        }
+    }
+}
+
+fn shown(row: &Row) -> ShownRow {
+    let cells = row.cells.iter().map(|cell| excerpt(&cell.text)).collect();
+    ShownRow { row: row.number, cells, outcome: String::new(), item_id: None, is_bad: false }
+}

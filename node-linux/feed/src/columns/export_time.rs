@@ -1,0 +1,117 @@
+//! Finds the columns with the time at which the supplier has written the file: all rows have the same day in them.
+
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use time::{Date, OffsetDateTime};
+
+use super::{dates, layout::Layout};
+use crate::{
+    cell::Row,
+    values::date::{self, Calendar},
+};
+
+/// Fewest rows that show such a column. Two goods may well share a date.
+const ROWS_MIN: usize = 3;
+
+/// Watches the columns in which the first item has a time.
+#[derive(Default)]
+pub(super) struct ExportTimes {
+    columns: Vec<Candidate>,
+    rows: usize,
+}
+
+struct Candidate {
+    column: usize,
+    moment: Moment,
+    /// The latest cell, which saves the parsing of equal ones.
+    text: String,
+    rows: usize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Moment {
+    Day(Date),
+    /// A time of day without a date.
+    Clock,
+}
+
+impl ExportTimes {
+    /// Takes the row of an item.
+    pub(super) fn add(&mut self, row: &Row, calendar: &Calendar) {
+        if self.rows == 0 {
+            for (column, cell) in row.filled() {
+                let moment = Moment::parse(&cell.text, calendar);
+                self.columns.extend(moment.map(|moment| Candidate {
+                    column,
+                    moment,
+                    text: cell.text.clone(),
+                    rows: 0,
+                }));
+            }
+        }
+
+        self.rows += 1;
+        self.columns.retain_mut(|candidate| {
+            let Some(cell) = row.cell(candidate.column) else { return true };
+            if cell.text != candidate.text {
+                let Some(moment) = Moment::parse(&cell.text, calendar) else { return true };
+                if moment != candidate.moment {
+                    return false;
+                }
+                candidate.text.clone_from(&cell.text);
+            }
+            candidate.rows += 1;
+            true
+        });
+    }
+
+    /// Returns the columns, among those that become text fields.
+    pub(super) fn finish(mut self, layout: &Layout, settings: &FeedSettings) -> Vec<usize> {
+        if settings.columns.contains_key(&ColumnRole::ExportTime) {
+            return layout.headings.candidates.for_role(ColumnRole::ExportTime).to_vec();
+        }
+        // The time of a measurement is a value, and so is that of a change.
+        let has_offers = layout.price.is_some() || layout.roles.contains_key(&ColumnRole::Availability);
+        if !has_offers || settings.changes_only || self.rows < ROWS_MIN {
+            return Vec::new();
+        }
+
+        self.columns.retain(|Candidate { column, moment, text, rows }| {
+            // A later day without a time is that of a delivery.
+            let has_time = text.contains(':') && !text.contains(" 00:00") && !text.contains("T00:00");
+            let is_ahead = matches!(moment, Moment::Day(day) if !has_time && layout.calendar.days_until(*day) > 0);
+            10 * rows >= 9 * self.rows
+                && !is_ahead
+                && layout.others.contains_key(column)
+                && !dates::names_period(layout.headings.text(*column))
+        });
+        let has_day = |column| self.columns.iter().any(|it| it.column + 1 == column && it.moment != Moment::Clock);
+        self.columns.iter().filter(|it| it.moment != Moment::Clock || has_day(it.column)).map(|it| it.column).collect()
+    }
+}
+
+impl Moment {
+    fn parse(text: &str, calendar: &Calendar) -> Option<Self> {
+        if text.contains(':') && text.split(':').all(|part| part.len() <= 2 && part.parse::<u8>().is_ok()) {
+            return Some(Self::Clock);
+        }
+        // A sentence with a date says more than the time. The longest word in a time is the name of a month.
+        if text.matches(char::is_alphabetic).count() > "Wed September GMT".len() {
+            return None;
+        }
+
+        let written = date::in_column(text).first().and_then(|date| date.meanings().min());
+        written.or_else(|| from_number(text).filter(|day| calendar.is_near(*day))).map(Self::Day)
+    }
+}
+
+/// Returns the day of a Unix time, of `20260504060000`, or of a spreadsheet's serial number with a time.
+fn from_number(text: &str) -> Option<Date> {
+    let Ok(number) = text.parse::<i64>() else { return date::from_serial(text) };
+    let seconds = match text.len() {
+        10 => number,
+        13 => number / 1000,
+        12 | 14 => return date::in_column(text.get(..8)?).first()?.day_first,
+        _ => return None,
+    };
+    Some(OffsetDateTime::from_unix_timestamp(seconds).ok()?.date())
+}

@@ -1,0 +1,68 @@
+//! Describes the end of a list, by which a file that has broken off is recognised.
+
+use std::collections::VecDeque;
+
+use symphony_model::feed::outline::ListEnd;
+
+use super::quote;
+use crate::{
+    cell::Row,
+    columns::key::ItemId,
+    rows::{article::Article, parse::Outcome},
+    values::price::has_digit,
+};
+
+/// The number of last items that are remembered.
+const LAST_ITEMS: usize = 5;
+
+/// Follows the lines of a sheet to its end.
+#[derive(Default)]
+pub(crate) struct EndFinder {
+    last_items: VecDeque<ItemId>,
+    /// The fewest cells of an item so far.
+    width_min: Option<usize>,
+    /// The fewest decimal places in the last cell of an item so far. Empty cells and words do not count.
+    places_min: Option<usize>,
+    end: ListEnd,
+}
+
+impl EndFinder {
+    /// Takes a line. It `is_last` in the last row of the sheet.
+    pub(crate) fn add(&mut self, row: &Row, outcome: &Outcome<Article<'_>>, is_last: bool) {
+        let last_cell = row.cell(row.width.saturating_sub(1));
+        let places = last_cell.and_then(|cell| decimal_places(&cell.text));
+        if is_last {
+            let lacks_places =
+                (last_cell.is_none() || places.is_some()) && Some(places.unwrap_or_default()) < self.places_min;
+            // A file may end right after an article number.
+            let is_number = matches!(row.cells.as_slice(), [cell] if has_digit(cell) && !cell.text.contains(' '));
+            self.end = ListEnd {
+                item_ids: Vec::new(),
+                has_footer: matches!(outcome, Outcome::Skipped(_)) && !is_number,
+                has_line_end: row.has_line_end,
+                is_short: Some(row.width) < self.width_min || lacks_places || row.fault.is_some(),
+                row: row.number,
+                quote: quote(row),
+            };
+        }
+
+        if let Outcome::Item(article, _) = outcome {
+            if self.last_items.len() == LAST_ITEMS {
+                self.last_items.pop_front();
+            }
+            self.last_items.push_back(article.id);
+            self.width_min = self.width_min.into_iter().chain([row.width]).min();
+            self.places_min = self.places_min.into_iter().chain(places).min();
+        }
+    }
+
+    pub(crate) fn finish(self) -> ListEnd {
+        ListEnd { item_ids: self.last_items.iter().map(hex::encode).collect(), ..self.end }
+    }
+}
+
+/// Returns the number of digits after the last separator in a text; none if it has no digit.
+fn decimal_places(text: &str) -> Option<usize> {
+    let fraction = text.rsplit_once(['.', ',']).map_or("", |(_, fraction)| fraction);
+    text.bytes().any(|byte| byte.is_ascii_digit()).then(|| fraction.bytes().take_while(u8::is_ascii_digit).count())
+}

@@ -1,0 +1,124 @@
+//! Reads what titles and notes say about all prices, as in "Prices in EUR, excl. VAT".
+
+use symphony_extract::locale::Sign;
+use symphony_model::feed::outline::{PriceTerm, TermSubject};
+
+use crate::{
+    cell::Row,
+    columns::headings::Headings,
+    formats::table::View,
+    vocabulary::price_heading::{
+        PriceKind, Scale, Tax, currency_in, is_about_prices, is_about_tax, kind_in, tax_of_sentence, words,
+    },
+};
+
+/// Most characters of a row that are read, and that are quoted.
+const SENTENCE_LEN_MAX: usize = 300;
+const QUOTE_LEN_MAX: usize = 120;
+
+/// Most statements of a sheet.
+const TERMS_MAX: usize = 12;
+
+/// Most cells of a note. A wider row is about a product.
+const NOTE_CELLS_MAX: usize = 3;
+
+/// Most words of a note that is about the prices without naming them, such as "Currency: EUR".
+const LABEL_WORDS_MAX: usize = 4;
+
+/// The statements of a sheet, each once.
+#[derive(Debug, Default)]
+pub(crate) struct Terms {
+    pub(crate) list: Vec<PriceTerm>,
+    currencies: Vec<Sign>,
+}
+
+impl Terms {
+    /// Reads the rows above the headings, and the name of the sheet.
+    pub(crate) fn from_titles(first_rows: &[Row], headings: &Headings, view: &View) -> Self {
+        let mut terms = Self::default();
+        let titles = first_rows.iter().take_while(|row| row.number < headings.first_row()).map(sentence);
+        for title in titles.chain(view.sheet().map(str::to_owned)) {
+            terms.add(&title, &words(&title));
+        }
+        terms
+    }
+
+    /// Reads a row between or below the items. "Net curtains" is the title of a section, and says nothing.
+    pub(crate) fn add_note(&mut self, row: &Row) {
+        if row.filled().count() > NOTE_CELLS_MAX {
+            return;
+        }
+        let text = sentence(row);
+        let words = words(&text);
+        let is_label = words.len() <= LABEL_WORDS_MAX && text.contains([':', ' ']) && stated_currency(&text).is_some();
+        if is_about_prices(&words) || is_about_tax(&words) || is_label {
+            self.add(&text, &words);
+        }
+    }
+
+    /// Returns the currency, unless the statements name none or several.
+    pub(crate) fn currency(&self) -> Option<Sign> {
+        self.currencies.first().copied().filter(|_| self.currencies.len() == 1)
+    }
+
+    fn add(&mut self, text: &str, words: &[String]) {
+        if let Some(sign) = stated_currency(text)
+            && self.insert(TermSubject::Currency, &format!("in {}", sign.usual_currency()), text)
+        {
+            self.currencies.push(sign);
+        }
+        // "acme.net" is an address.
+        if let Some(tax) = tax_of_sentence(words).filter(|_| is_about_prices(words) || !text.contains(".net")) {
+            self.insert(TermSubject::Tax, if tax == Tax::Net { "net" } else { "gross" }, text);
+        }
+        // "Prices per 15 May" names a day.
+        match Scale::from_sentence(text) {
+            Some(Scale { is_in_cents: true, .. }) => _ = self.insert(TermSubject::Scale, "in cents", text),
+            Some(Scale { per: Some(per @ 32..), .. }) => {
+                _ = self.insert(TermSubject::Scale, &format!("per {per}"), text)
+            }
+            _ => {}
+        }
+
+        let audience = match kind_in(words).filter(|_| is_about_prices(words)) {
+            Some(PriceKind::Recommended) => "for consumers",
+            Some(PriceKind::Trade | PriceKind::Purchase) => "for dealers",
+            _ => return,
+        };
+        self.insert(TermSubject::Audience, audience, text);
+    }
+
+    /// Returns whether the statement is new.
+    fn insert(&mut self, subject: TermSubject, meaning: &str, text: &str) -> bool {
+        let is_new = self.list.len() < TERMS_MAX && self.list.iter().all(|term| term.meaning != meaning);
+        if is_new {
+            self.list.push(PriceTerm {
+                subject,
+                meaning: meaning.to_owned(),
+                quote: format!("{text:.QUOTE_LEN_MAX$}"),
+            });
+        }
+        is_new
+    }
+}
+
+/// Returns the first currency that is no part of an amount, as it is in "Free delivery from 100 EUR".
+fn stated_currency(text: &str) -> Option<Sign> {
+    let parts: Vec<_> = text.split(' ').collect();
+    let is_amount = |at: usize| {
+        let number = parts.get(at).and_then(|part| part.trim_end_matches(",-").replace(',', ".").parse::<f64>().ok());
+        let ends_clause = parts.get(at).is_some_and(|part| part.ends_with([',', '.']));
+        !ends_clause && number.is_some_and(|number| !(2001.0..2100.0).contains(&number))
+    };
+    let currencies = || parts.iter().enumerate().filter_map(|(at, part)| Some((at, currency_in(part)?)));
+    let alone = currencies().find(|(at, _)| !is_amount(at.wrapping_sub(1)) && !is_amount(at + 1));
+    // In "Price list 12 EUR", the number is that of the issue.
+    let in_title =
+        || currencies().next().filter(|_| parts.len() <= 2 * LABEL_WORDS_MAX && is_about_prices(&words(text)));
+    alone.or_else(in_title).map(|(_, sign)| sign)
+}
+
+fn sentence(row: &Row) -> String {
+    let chars = row.filled().flat_map(|(_, cell)| [' '].into_iter().chain(cell.text.chars()));
+    chars.skip(1).take(SENTENCE_LEN_MAX).collect()
+}

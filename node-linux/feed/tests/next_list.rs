@@ -1,0 +1,226 @@
+//! A list is stored, stored with a notice, or held, by how it differs from the last one.
+
+use serde_json::{Value, json};
+
+use crate::buyer::{
+    Buyer,
+    Fate::{self, Held, Stored, Told},
+    name, workbook,
+};
+
+/// Returns a list with a `row` for each of some goods. `POS` counts the rows, and `MORE` is above `COST`.
+fn rows(head: &str, row: &str, goods: impl IntoIterator<Item = usize>) -> String {
+    let line = |(place, number): (usize, usize)| {
+        let cost = 40 + number % 50;
+        let row = row.replace("POS", &(place + 1).to_string()).replace("NO", &(100 + number).to_string());
+        row.replace("NAME", &name(number))
+            .replace("COST", &format!("{cost}.25"))
+            .replace("MORE", &format!("{}.75", cost + 9))
+            + "\n"
+    };
+    format!("{head}\n{}", goods.into_iter().enumerate().map(line).collect::<String>())
+}
+
+fn plain(goods: impl IntoIterator<Item = usize>) -> String {
+    rows("SKU;Name;Price", "KNO;NAME;COST", goods)
+}
+
+#[track_caller]
+fn assert_fate(settings: &Value, first: &str, next: &str, expected: Fate) -> Buyer {
+    let mut buyer = Buyer::new(settings.clone(), first);
+    assert_eq!(buyer.receive(next), expected, "{:?}\n{next:.900}", buyer.list.report.differences);
+    assert_eq!(buyer.list.evidence().is_empty(), expected == Stored);
+    buyer
+}
+
+#[test]
+fn a_row_without_its_key_protects_only_its_own_item() {
+    for bad in [
+        ";Folding bucket;50.00",
+        "#REF!;FOLDING BUCKET;",
+        "Folding bucket;42.25",
+        "\"K102;Folding bucket;42.25\"",
+        ";;42.25",
+    ] {
+        let next = plain(1..20).replace("K102;Folding bucket;42.25", bad);
+        let prices = assert_fate(&json!({}), &plain(0..20), &next, Stored).prices();
+        assert_eq!((prices.len(), &*prices["Folding bucket"]), (19, "42.25 EUR"), "{bad}");
+    }
+}
+
+#[test]
+fn a_row_with_neither_key_nor_name_protects_the_only_missing_item() {
+    let next = plain(0..20).replace("K102;Folding bucket;42.25", ";;7.00");
+    assert_eq!(assert_fate(&json!({}), &plain(0..20), &next, Stored).items.len(), 20);
+}
+
+#[test]
+fn a_rounded_key_protects_the_items_with_its_digits() {
+    let first = "EAN;Price\n4006381333931;1.50\n5901234123457;2.50\n9780201379624;3.50\n";
+    let prices = assert_fate(&json!({}), first, "EAN;Price\n4,00638E+12;1.60\n9780201379624;3.50\n", Stored).prices();
+    assert!(prices.keys().eq(["4006381333931", "9780201379624"]), "{prices:?}");
+}
+
+#[test]
+fn a_row_without_its_key_does_not_lift_the_hold_for_missing_items() {
+    assert_eq!(Buyer::new(json!({}), &plain(0..20)).receive(&(plain(15..20) + ";Wrapping;2.00\n")), Held);
+}
+
+#[test]
+fn rows_that_are_numbered_anew_are_held() {
+    let numbered = |goods: Vec<usize>, price| rows("Item No.;Name;Price", &format!("POS;NAME;{price}"), goods);
+    for (len, at, price) in [(20, 0, "COST"), (20, 18, "COST"), (3000, 2997, "MORE")] {
+        let first = numbered((0..len).collect(), "COST");
+        assert_fate(&json!({}), &first, &numbered((0..at).chain([len]).chain(at..len).collect(), price), Held);
+        assert_fate(&json!({}), &first, &numbered((0..at).chain(at + 1..len).collect(), price), Held);
+    }
+    assert_fate(&json!({}), &numbered((0..20).collect(), "COST"), &numbered((0..22).collect(), "MORE"), Stored);
+}
+
+#[test]
+fn another_name_under_a_number_is_told_unless_it_is_reworded() {
+    for (row, fate) in [
+        ("Folding buckets;43.00", Stored),
+        ("Folding bucket, 10 l;43.00", Stored),
+        ("Tin pail;42.25", Stored),
+        ("Vice;90.00", Told),
+    ] {
+        assert_fate(&json!({}), &plain(0..20), &plain(0..20).replace("Folding bucket;42.25", row), fate);
+    }
+}
+
+#[test]
+fn goods_under_new_numbers_are_held_unless_they_are_few() {
+    let first = plain(0..30).replace("K10", "0010");
+    assert_fate(&json!({}), &first, &first.replace("00101", "101"), Held);
+    assert_fate(&json!({}), &first, &first.replace("K11", "X11"), Held);
+    assert_fate(&json!({}), &first, &first.replace("K111", "X111"), Told);
+}
+
+#[test]
+fn a_price_that_appears_beside_the_chosen_one_is_held_or_told() {
+    let first = rows("SKU;Name;Price 2026", "KNO;NAME;COST", 0..20);
+    for (heading, fate) in [
+        ("Price 2027", Held),
+        ("Sale price", Held),
+        ("New price", Held),
+        ("2027", Told),
+        ("RRP", Stored),
+        ("Old price", Stored),
+        ("Weight", Stored),
+    ] {
+        let next = rows(&format!("SKU;Name;Price 2026;{heading}"), "KNO;NAME;COST;MORE", 0..20);
+        let mut buyer = assert_fate(&json!({"columns": {"price": "Price 2026"}}), &first, &next, fate);
+        buyer.accept(&next);
+        assert_eq!(buyer.receive(&next), Stored, "{heading} is known now");
+    }
+}
+
+#[test]
+fn a_new_month_in_the_headings_is_ordinary() {
+    let first = rows("SKU;Name;Price May;List price May", "KNO;NAME;COST;99.00", 0..20);
+    assert_fate(&json!({}), &first, &first.replace("May", "June").replace(".25", ".50"), Stored);
+}
+
+#[test]
+fn columns_without_headings_that_move_are_held() {
+    let settings = json!({"columns": {"sku": "A", "price": "C"}});
+    let next = rows("", "KNO;NAME;MORE;COST", 0..20);
+    assert_fate(&settings, &rows("", "KNO;NAME;COST", 0..20), &next, Held);
+    assert_fate(&settings, &rows("", "KNO;NAME;COST;MORE", 0..20), &next, Held);
+}
+
+#[test]
+fn a_title_or_note_that_changes_the_meaning_of_the_prices_is_held() {
+    for (before, now, fate) in [
+        ("Prices in EUR", "Prices in USD", Held),
+        ("Price list", "Prices in USD", Held),
+        ("Gross prices", "Net prices", Held),
+        ("Preise inkl. 19 % MwSt., zzgl. Versand", "Preise zzgl. 19 % MwSt., zzgl. Versand", Held),
+        ("Prices include VAT", "Prices do not include VAT", Held),
+        ("Dealer prices", "Retail prices", Held),
+        ("Price list", "Net prices", Told),
+        ("Net prices in EUR, May 2026", "Prices excl. VAT in €, June 2026", Stored),
+        ("Free delivery", "Free delivery from 500 CHF", Stored),
+    ] {
+        let dearer = plain(0..20).replace(".25", ".50");
+        assert_fate(&json!({}), &format!("{before}\n{}", plain(0..20)), &format!("{now}\n{dearer}"), fate);
+        assert_fate(&json!({}), &format!("{}\n{before}\n", plain(0..20)), &format!("{dearer}\n{now}\n"), fate);
+    }
+}
+
+#[test]
+fn an_accepted_list_has_the_currency_of_its_new_title() {
+    let titled = |currency| format!("Prices in {currency}\n{}", plain(0..5));
+    let mut buyer = assert_fate(&json!({}), &titled("EUR"), &titled("USD"), Held);
+    buyer.accept(&titled("USD"));
+    assert_eq!((buyer.receive(&titled("USD")), &*buyer.prices()["Garden saw"]), (Stored, "40.25 USD"));
+
+    let overruled = assert_fate(&json!({}), &titled("USD"), &titled("USD"), Stored);
+    assert_eq!(overruled.prices()["Garden saw"], "40.25 EUR");
+}
+
+#[test]
+fn a_file_that_ends_within_a_row_is_held() {
+    let whole = plain(0..20);
+    for end in (whole.len() - 60..whole.len() - 1).filter(|end| !whole[..*end].ends_with('\n')) {
+        assert_fate(&json!({}), &whole, &whole[..end], Held);
+    }
+    assert_fate(&json!({}), whole.trim_end(), &whole[..whole.len() - 5], Held);
+    assert_fate(&json!({}), &whole, plain(2..20).trim_end(), Stored);
+    assert_fate(&json!({}), &whole, &plain(0..15), Told);
+}
+
+#[test]
+fn a_sheet_that_appears_beside_the_chosen_one_is_held_if_it_has_the_same_goods() {
+    let may = plain(0..20);
+    for (other, fate) in [(may.replace(".25", ".50"), Held), (plain(20..40), Told), ("Terms of sale".into(), Stored)] {
+        assert_fate(
+            &json!({"sheet": "May"}),
+            &workbook(&[("May", &may)]),
+            &workbook(&[("May", &may), ("June", &other)]),
+            fate,
+        );
+    }
+    assert_fate(&json!({}), &workbook(&[("May", &may)]), &workbook(&[("June", &may.replace(".25", ".50"))]), Stored);
+}
+
+#[test]
+fn each_of_all_sheets_has_its_own_columns_and_is_judged_by_itself() {
+    let all = json!({"sheet": "*"});
+    let garden = rows("Net prices\nPrice;Name;SKU", "COST;NAME;KNO", 20..25);
+    let book =
+        |garden: &str| workbook(&[("Cover", "Price list\nCustomer;123"), ("Tools", &plain(0..20)), ("Garden", garden)]);
+    assert_fate(&all, &book(&garden), &book(&garden.replace("Net", "Gross")), Held);
+    assert_fate(&all, &book(&garden), &book(&garden.replace(".25", "25.00")), Held);
+
+    let buyer =
+        assert_fate(&all, &book(&garden), &book(&garden.replace("K121", "K101").replace("62.25", "61.00")), Stored);
+    let problems = buyer.list.report.problems.iter().map(|it| (it.sheet.as_deref().unwrap(), it.row));
+    assert!(problems.eq([("Tools", 3), ("Garden", 4)]));
+    assert_eq!((buyer.items.len(), &*buyer.prices()[&name(22)]), (24, "61.00 EUR"));
+
+    let regrouped = workbook(&[("Tools", &plain(0..5)), ("More", &plain(5..20)), ("Garden", &garden)]);
+    assert_eq!(assert_fate(&all, &book(&garden), &regrouped, Stored).list.effect.changed, 0);
+}
+
+#[test]
+fn the_time_of_export_alone_changes_no_item() {
+    for (settings, heading, before, now, changed) in [
+        (json!({}), "Exported at", "2026-05-04 06:00:0POS", "2026-05-05 06:00:0POS", 0),
+        (json!({}), "Stand;Zeit", "04.05.2026;06:00", "05.05.2026;06:10", 0),
+        (json!({}), "ts", "1781400000", "1781480000", 0),
+        (json!({"columns": {"export_time": "Run"}}), "Run", "a", "b", 0),
+        (json!({"columns": {"export_time": ""}}), "Stand", "04.05.2026", "05.05.2026", 5),
+        (json!({}), "Valid from", "2026-05-04", "2026-05-05", 5),
+        (json!({}), "Delivery", "2026-09-04", "2026-09-05", 5),
+        (json!({}), "Harvest", "2026-04-0POS", "2026-05-0POS", 5),
+    ] {
+        let stamped = |time| rows(&format!("SKU;Name;Price;{heading}"), &format!("KNO;NAME;COST;{time}"), 0..5);
+        assert_eq!(
+            assert_fate(&settings, &stamped(before), &stamped(now), Stored).list.effect.changed,
+            changed,
+            "{heading}"
+        );
+    }
+}
