@@ -2,7 +2,10 @@
 
 pub(crate) mod roles;
 
-use std::{collections::HashSet, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use axum::{
     Extension,
@@ -30,7 +33,7 @@ use crate::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        widgets::{list, value},
+        widgets::{list, time, value},
     },
 };
 
@@ -38,6 +41,14 @@ const PATH: &str = "/app/compare";
 
 /// Most columns that fit on a desktop. With more, each row also names its cheapest offer.
 const COLUMNS_IN_VIEW: usize = 6;
+
+const DAY_MS: i64 = 24 * 3600 * 1000;
+
+/// The age from which the prices of an uploaded list are marked, in days. A weekly list stays below it.
+const OLD_LIST_DAYS: i64 = 8;
+
+/// The age of each feed's list in days, if it is old.
+type ListAges = HashMap<String, i64>;
 
 /// `GET /app/compare`.
 pub(crate) async fn page(
@@ -59,7 +70,8 @@ pub(crate) async fn page(
         };
         let (count, result) = match outcome {
             Ok(Some(comparison)) => {
-                (Some(count(&columns, &comparison)), result(&columns, &comparison, cursor.is_none()))
+                let ages = old_lists(web.database.uploaded_list_times().await?);
+                (Some(count(&columns, &comparison)), result(&columns, &comparison, &ages, cursor.is_none()))
             }
             Ok(None) => (None, too_few(has_choice)),
             Err(DatabaseError::Invalid(reason)) => {
@@ -95,6 +107,11 @@ fn columns(
     selection.by = Grouping::Shop;
     selection.undercut &= selection.mine.is_some() || listed.iter().any(|source| source.role == SourceRole::Mine);
     Columns::new(selection, sources)
+}
+
+fn old_lists(times: HashMap<String, i64>) -> ListAges {
+    let ages = times.into_iter().map(|(feed, at_ms)| (feed, time::now_ms().saturating_sub(at_ms) / DAY_MS));
+    ages.filter(|(_, days)| *days >= OLD_LIST_DAYS).collect()
 }
 
 fn count(columns: &Columns, comparison: &Comparison) -> String {
@@ -161,7 +178,7 @@ fn form(columns: &Columns, listed: &[ListedSource]) -> Markup {
     }
 }
 
-fn result(columns: &Columns, comparison: &Comparison, is_first: bool) -> Markup {
+fn result(columns: &Columns, comparison: &Comparison, ages: &ListAges, is_first: bool) -> Markup {
     let Comparison { rows, next, .. } = comparison;
     let with_offers: HashSet<_> = rows.iter().flat_map(|row| &row.offers).map(|offer| &offer.source).collect();
     let all_fit = columns.list.len() <= COLUMNS_IN_VIEW;
@@ -186,7 +203,7 @@ fn result(columns: &Columns, comparison: &Comparison, is_first: bool) -> Markup 
                             @for column in &shown { th scope="col" { (heading(column)) } }
                         }
                     }
-                    tbody { @for product in rows { (row(product, &shown, columns.has_mine())) } }
+                    tbody { @for product in rows { (row(product, &shown, ages, columns.has_mine())) } }
                 }
             }
             div.remarks { p { "Only a current offer in stock can be the cheapest. Currencies are never compared." } (list::exports("comparison", &parameters)) }
@@ -205,6 +222,7 @@ fn heading(Column { name, role }: &Column) -> String {
 fn row(
     ComparedProduct { title, offers, difference, difference_percent, .. }: &ComparedProduct,
     columns: &[&Column],
+    ages: &ListAges,
     has_mine: bool,
 ) -> Markup {
     let hundredths = difference_percent.map_or(0, |percent| (percent * 100.0).round() as i64);
@@ -231,6 +249,7 @@ fn row(
                 @if own.is_empty() { td {} } @else {
                     td.cheapest[own.iter().any(|offer| offer.cheapest)] data-source=(heading(column)) {
                         @for offer in own { (cell(offer)) }
+                        @if let Some(days) = ages.get(&column.name) { small.stale { "list is " (days) " days old" } }
                     }
                 }
             }
