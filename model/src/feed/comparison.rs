@@ -15,6 +15,8 @@ pub struct ItemSummary {
     pub id: String,
     /// The start of its title.
     pub title: String,
+    /// What tells it from others with that title, such as a size.
+    pub details: String,
     /// The start of its article number.
     pub sku: Option<String>,
     /// Its EAN.
@@ -41,6 +43,8 @@ pub struct ListSample {
     pub rows: Vec<SampledRow>,
     /// For each sheet, the number of unchanged rows with a price, reduced to the same part.
     pub unchanged_prices: Vec<u64>,
+    /// The fields that tell the variants of an article apart.
+    pub detail_fields: Vec<String>,
     /// The bad rows that have lost their keys.
     pub keyless: KeylessRows,
 }
@@ -58,7 +62,7 @@ pub struct ItemComparison {
     pub(super) sample: ListSample,
     /// The present items of the sampled rows, by their ids.
     pub(super) stored: HashMap<String, ItemSummary>,
-    /// The places of the sampled rows without a present item, by their plain names and by their plain numbers.
+    /// The places of the sampled rows without a present item, by their full names and by their plain numbers.
     new_by_name: HashMap<String, usize>,
     new_by_number: HashMap<String, usize>,
     /// The plain name of each sampled row, with whether a missing item has it.
@@ -76,10 +80,29 @@ pub struct ItemComparison {
 }
 
 impl ItemSummary {
-    /// Returns a summary with as much of the texts as is compared.
-    pub fn new(id: String, title: &str, sku: Option<&str>, gtin: Option<&str>, price: Option<Money>) -> Self {
+    /// Returns the summary of an item. `text` gives its fields, of which `details` are [`ListSample::detail_fields`].
+    pub fn new<'t>(
+        id: String,
+        title: &str,
+        price: Option<Money>,
+        details: &[String],
+        text: impl Fn(&str) -> Option<&'t str>,
+    ) -> Self {
         let start = |text: &str| text.chars().take(LABEL_LEN_MAX).collect();
-        Self { id, title: start(title), sku: sku.map(start), gtin: gtin.map(start), price }
+        let details: Vec<_> = details.iter().filter_map(|name| text(name)).collect();
+        Self {
+            id,
+            title: start(title),
+            details: start(&details.join(", ")),
+            sku: text("sku").map(start),
+            gtin: text("gtin").map(start),
+            price,
+        }
+    }
+
+    /// Returns the plain title with the details.
+    pub(super) fn full_name(&self) -> String {
+        format!("{} {}", plain(&self.title), plain(&self.details))
     }
 
     pub(super) fn has_price_of(&self, other: &Self) -> bool {
@@ -97,6 +120,9 @@ impl ItemSummary {
 impl fmt::Display for ItemSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "\"{:.60}\"", self.title)?;
+        if !self.details.is_empty() {
+            write!(f, ", {:.40}", self.details)?;
+        }
         if let Some(sku) = self.sku.as_ref().filter(|sku| **sku != self.title) {
             write!(f, " (no. {sku:.30})")?;
         }
@@ -127,7 +153,7 @@ impl ItemComparison {
         let new = || sample.rows.iter().enumerate().filter(|(_, row)| !stored.contains_key(&row.item.id));
         let end = last.and_then(|last| last.reading.outline.as_ref()).map(|outline| &outline.end.item_ids);
         Self {
-            new_by_name: new().map(|(place, row)| (plain(&row.item.title), place)).collect(),
+            new_by_name: new().map(|(place, row)| (row.item.full_name(), place)).collect(),
             new_by_number: new().filter_map(|(place, row)| Some((row.item.plain_number()?, place))).collect(),
             names_of_missing: sample.rows.iter().map(|row| (plain(&row.item.title), false)).collect(),
             former_end: end.into_iter().flatten().map(|id| (id.clone(), false)).collect(),
@@ -198,7 +224,7 @@ impl ItemComparison {
         let by_number = by_number.and_then(row_at).filter(|row| is_respelling(&row.item, item));
         if let Some(row) = by_number {
             self.respelled.add(|| format!("{row}, was {item}"));
-        } else if let Some(row) = self.new_by_name.remove(&plain(&item.title)).and_then(row_at) {
+        } else if let Some(row) = self.new_by_name.remove(&item.full_name()).and_then(row_at) {
             self.renumbered.add(|| format!("{row}, was {item}"));
         }
     }
@@ -214,6 +240,7 @@ fn is_respelling(one: &ItemSummary, other: &ItemSummary) -> bool {
 /// Returns the words of a name or a number, without case, accents, punctuation and leading zeros.
 pub(super) fn plain(label: &str) -> String {
     let folded = fold(&label.chars().take(LABEL_LEN_MAX).collect::<String>());
-    let words: Vec<_> = folded.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let words: Vec<_> =
+        folded.split(|char: char| !char.is_alphanumeric() && char != '+').filter(|word| !word.is_empty()).collect();
     words.join(" ").trim_start_matches('0').to_owned()
 }

@@ -51,7 +51,7 @@ pub enum TermSubject {
 pub struct PriceSource {
     /// Its heading, letter or name.
     pub name: String,
-    /// The words of the name without numbers and months, which "Price May 2026" and "Price June 2026" share.
+    /// The words of the name without its dates, which "Price May 2026" and "Price June 2026" share.
     pub stem: String,
     /// How it relates to the prices that are read.
     pub standing: Standing,
@@ -75,6 +75,8 @@ pub enum Standing {
     Unclear,
     /// It is not read, and plainly not what the buyer pays: a recommended price, or freight.
     Minor,
+    /// It is not read, and its first amounts are those that are read.
+    Copy,
     /// It has no amounts.
     Empty,
 }
@@ -91,6 +93,8 @@ pub struct ListEnd {
     pub has_line_end: Option<bool>,
     /// Whether that row has fewer cells, or its last cell fewer decimal places, than all items above.
     pub is_short: bool,
+    /// Whether its last cell has at least two decimal places, and so has lost none.
+    pub has_cents: bool,
     /// The number of that row.
     pub row: u32,
     /// The start of that row.

@@ -48,7 +48,7 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
         compare_sheets(list, &last.reading, now, items, &mut findings);
         keys::compare(list, &last.reading, now, items, &mut findings);
         if let Some((before, now)) = last.reading.outline.as_ref().zip(now.outline.as_ref()) {
-            rivals::compare_sheets(&before.sheets, &now.sheets, &mut findings);
+            rivals::compare_sheets(&before.sheets, &now.sheets, &items.price_moves(0), &mut findings);
             end::compare(&before.end, &now.end, items, &mut findings);
         }
     }
@@ -118,7 +118,10 @@ fn compare_sheets(
         let has_known_goods = items.sample.unchanged_prices.get(place).is_some_and(|count| *count > 0)
             || items.pairs().any(|(row, _)| row.sheet == place);
         let may_be_renamed = has_known_goods || next.further_sheets.is_empty();
-        let before = same.or_else(|| may_be_renamed.then(|| vanished.next()).flatten()).unwrap_or(now);
+        let before = same.or_else(|| may_be_renamed.then(|| vanished.next()).flatten());
+        // Goods that move to a further sheet have had the terms of the others.
+        let former_terms = before.or(has_known_goods.then_some(last)).and_then(|it| it.outline.as_ref());
+        let before = before.unwrap_or(now);
 
         let pair = SheetPair { list, before, now, moves: items.price_moves(place) };
         let known = findings.grave.len();
@@ -127,12 +130,12 @@ fn compare_sheets(
             continue;
         }
         if let Some((before, now)) = before.outline.as_ref().zip(now.outline.as_ref()) {
-            titles::compare(&pair, &before.terms, &now.terms, findings);
+            titles::compare(&pair, &former_terms.unwrap_or(now).terms, &now.terms, findings);
             rivals::compare_columns(before, now, &pair.moves, findings);
         }
         // Another column or title explains a jump better.
         if pair.moves.do_most_jump() && findings.grave.len() == known {
-            findings.hold("most prices jump", &pair.moves.jumps);
+            findings.hold("most prices jump, vanish or change their currency", &pair.moves.jumps);
         }
     }
     findings.sheet = None;

@@ -109,7 +109,9 @@ fn read(
     let mut export_times = Vec::new();
     add_new(&mut export_times, sheets.iter().flat_map(|sheet| &sheet.layout.export_times).cloned());
     let keys = Keys::with_capacity(sheets.iter().map(|sheet| sheet.layout.lines).sum());
-    let diff = stored().map(Diff::new).unwrap_or_default();
+    let mut detail_fields = Vec::new();
+    add_new(&mut detail_fields, sheets.iter().flat_map(|sheet| sheet.layout.detail_fields()));
+    let diff = stored().map(|stored| Diff::new(stored, detail_fields)).unwrap_or_default();
     let mut list = CheckedList { table, sheets, export_times, keys, keyless: KeylessRows::default(), diff };
     list.check_rows(row_limit, report)?;
 

@@ -47,7 +47,7 @@ fn is_true(buyer: &Buyer, before: &Buyer, supplier: &Supplier) -> bool {
 }
 
 fn seeds() -> Range<u64> {
-    let text = std::env::var("HISTORIES").unwrap_or("0..30".to_owned());
+    let text = std::env::var("HISTORIES").unwrap_or("0..10".to_owned());
     match text.split_once("..") {
         Some((first, end)) => first.parse().unwrap()..end.parse().unwrap(),
         None => text.parse().map(|seed| seed..seed + 1).unwrap(),

@@ -104,7 +104,8 @@ fn a_price_that_appears_beside_the_chosen_one_is_held_or_told() {
         ("Price 2027", Held),
         ("Sale price", Held),
         ("New price", Held),
-        ("2027", Told),
+        ("Jan 2027", Told),
+        ("List price 2027", Told),
         ("RRP", Stored),
         ("Old price", Stored),
         ("Weight", Stored),
@@ -138,6 +139,9 @@ fn a_title_or_note_that_changes_the_meaning_of_the_prices_is_held() {
         ("Gross prices", "Net prices", Held),
         ("Preise inkl. 19 % MwSt., zzgl. Versand", "Preise zzgl. 19 % MwSt., zzgl. Versand", Held),
         ("Prices include VAT", "Prices do not include VAT", Held),
+        ("Priser inkl. moms", "Priser exkl. moms", Held),
+        ("Gross prices\nPayment 30 days net", "Net prices\nPayment 30 days net", Held),
+        ("Price list 2026/100", "Price list 2026/101", Stored),
         ("Dealer prices", "Retail prices", Held),
         ("Price list", "Net prices", Told),
         ("Net prices in EUR, May 2026", "Prices excl. VAT in €, June 2026", Stored),
@@ -163,12 +167,15 @@ fn an_accepted_list_has_the_currency_of_its_new_title() {
 #[test]
 fn a_file_that_ends_within_a_row_is_held() {
     let whole = plain(0..20);
-    for end in (whole.len() - 60..whole.len() - 1).filter(|end| !whole[..*end].ends_with('\n')) {
+    for end in (whole.len() - 60..whole.len() - 1).filter(|end| !whole[*end - 1..=*end].contains('\n')) {
         assert_fate(&json!({}), &whole, &whole[..end], Held);
     }
     assert_fate(&json!({}), whole.trim_end(), &whole[..whole.len() - 5], Held);
     assert_fate(&json!({}), &whole, plain(2..20).trim_end(), Stored);
     assert_fate(&json!({}), &whole, &plain(0..15), Told);
+    assert_fate(&json!({}), &whole, plain(0..19).trim_end(), Told);
+    assert_fate(&json!({}), &whole, &whole.replace("59.25", "5"), Held);
+    assert_fate(&json!({}), whole.trim_end(), whole.replace("59.25", "50.00").trim_end(), Stored);
 }
 
 #[test]
@@ -213,7 +220,7 @@ fn the_time_of_export_alone_changes_no_item() {
         (json!({"columns": {"export_time": "Run"}}), "Run", "a", "b", 0),
         (json!({"columns": {"export_time": ""}}), "Stand", "04.05.2026", "05.05.2026", 5),
         (json!({}), "Valid from", "2026-05-04", "2026-05-05", 5),
-        (json!({}), "Delivery", "2026-09-04", "2026-09-05", 5),
+        (json!({}), "Delivery", "2026-09-04 08:00", "2026-09-05 08:00", 5),
         (json!({}), "Harvest", "2026-04-0POS", "2026-05-0POS", 5),
     ] {
         let stamped = |time| rows(&format!("SKU;Name;Price;{heading}"), &format!("KNO;NAME;COST;{time}"), 0..5);
@@ -222,5 +229,33 @@ fn the_time_of_export_alone_changes_no_item() {
             changed,
             "{heading}"
         );
+    }
+}
+
+#[test]
+fn variants_with_one_name_are_told_apart_by_their_sizes() {
+    let bolts = |key: &str, goods| rows("Item No.;Name;Size;Price", &format!("{key};Hex bolt;M8xNO;COST"), goods);
+    assert_fate(&json!({}), &bolts("POS", 0..20), &bolts("POS", 1..21), Held);
+    assert_fate(&json!({}), &bolts("KNO", 0..20), &bolts("KNO", 6..26), Stored);
+}
+
+#[test]
+fn the_heading_of_the_price_may_change_its_date_but_not_its_meaning() {
+    for (before, now, price, fate) in [
+        ("Price autumn 2026", "Price spring 2027", "MORE", Stored),
+        ("Price 1st Dec", "Price 2nd Jan", "MORE", Stored),
+        ("Price from 1 pcs", "Price from 100 pcs", "MORE", Held),
+        ("Price incl. VAT", "Price excl. VAT", "COST", Held),
+    ] {
+        let list = |heading, price| rows(&format!("SKU;Name;{heading}"), &format!("KNO;NAME;{price}"), 0..9);
+        assert_fate(&json!({}), &list(before, "COST"), &list(now, price), fate);
+    }
+}
+
+#[test]
+fn a_prepared_column_is_told_when_it_gets_its_own_prices() {
+    let list = |next| rows("SKU;Name;Price;Price 2027", &format!("KNO;NAME;COST;{next}"), 0..9);
+    for prepared in ["", "0.00", "COST"] {
+        assert_fate(&json!({}), &list(prepared), &list("MORE"), Told);
     }
 }

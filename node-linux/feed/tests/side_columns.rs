@@ -11,7 +11,7 @@ fn any_column_but_the_key_can_be_left_out() {
     assert_eq!((&*it.prices(), it.ids(), &*it.doubts()), ("9.00 7.00", read(list).ids(), ""));
     assert!(it.items[0].fields.keys().eq(["name", "note_2", "price", "sku"]), "{it:?}");
 
-    assert!(read_with(list, json!({"ignore": ["Colour"]})).doubts().contains("`ignore`"));
+    assert!(read_with(list, json!({"ignore": ["C"]})).doubts().contains("`ignore`"));
     assert!(read_with(list, json!({"ignore": ["SKU"], "key": ["SKU"]})).report.refusal.unwrap().contains("`ignore`"));
 }
 

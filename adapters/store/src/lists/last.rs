@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use serde::Deserialize;
+use serde_json::Value;
 use symphony_model::{
     feed::{ItemSummary, LastList, PriceList, link},
     item::Money,
@@ -25,9 +26,11 @@ const LAST_STORED: &str = r"
     AND CAST(replace(report, '\u0000', '\ufffd') AS JSON) ->> 'refusal' IS NULL
     ORDER BY started_at_ms DESC LIMIT 1";
 
+/// Items that one query reads with their fields, which may have 64 KiB each.
+const SUMMARIES_PAGE_LEN: usize = 100;
+
 const SUMMARIES: &str = "
-    SELECT id, substr(title, 1, 200) AS title, substr(fields ->> 'sku', 1, 200) AS sku,
-        substr(fields ->> 'gtin', 1, 200) AS gtin, price_currency, price_micros
+    SELECT id, title, CAST(fields AS TEXT) AS fields, price_currency, price_micros
     FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND gone_at_ms IS NULL";
 
 const NEWEST_LISTS: &str = "
@@ -40,8 +43,7 @@ const NEWEST_LISTS: &str = "
 struct SummaryRow {
     id: String,
     title: String,
-    sku: Option<String>,
-    gtin: Option<String>,
+    fields: HashMap<String, Value>,
     price_currency: Option<String>,
     price_micros: Option<i64>,
 }
@@ -78,13 +80,21 @@ impl Store {
     }
 
     /// Returns those of some items that are not gone.
-    pub async fn present_summaries(&self, ids: &[String]) -> Result<Vec<ItemSummary>, DatabaseError> {
-        let rows: Vec<SummaryRow> = self.read(SUMMARIES, &[&value::keys(ids.iter())?]).await?.all()?;
-        let summary = |row: SummaryRow| {
-            let price = row.price_micros.zip(row.price_currency).map(|(micros, code)| Money::of_micros(micros, code));
-            ItemSummary::new(row.id, &row.title, row.sku.as_deref(), row.gtin.as_deref(), price)
+    pub async fn present_summaries(
+        &self,
+        ids: &[String],
+        detail_fields: &[String],
+    ) -> Result<Vec<ItemSummary>, DatabaseError> {
+        let summary = |SummaryRow { id, title, fields, price_currency, price_micros }| {
+            let price = price_micros.zip(price_currency).map(|(micros, code)| Money::of_micros(micros, code));
+            ItemSummary::new(id, &title, price, detail_fields, |name| fields.get(name)?.as_str())
         };
-        Ok(rows.into_iter().map(summary).collect())
+        let mut summaries = Vec::new();
+        for page in ids.chunks(SUMMARIES_PAGE_LEN) {
+            let rows = self.read(SUMMARIES, &[&value::keys(page.iter())?]).await?.all()?;
+            summaries.extend(rows.into_iter().map(summary));
+        }
+        Ok(summaries)
     }
 
     /// Returns the time of each feed's newest stored list, unless it came from a link, which each request confirms.

@@ -39,8 +39,10 @@ fn compare_roles(SheetPair { list, before, now, moves }: &SheetPair<'_>, finding
         let is_displaced = stem(now, former).is_some()
             || (is_first && list.report.columns.iter().any(|column| is_same_name(&column.heading, former)));
         // "Price June" follows "Price May". Any other heading is the same column if its prices have stayed.
-        let is_successor = letters(former) == letters(heading)
-            || stem(before, former).is_some_and(|former| Some(former) == stem(now, heading));
+        let is_successor = match stem(before, former).zip(stem(now, heading)) {
+            Some((former, stem)) => former == stem,
+            None => letters(former) == letters(heading),
+        };
         let is_other_price = role == ColumnRole::Price.name() && !is_successor && !moves.are_mostly_same();
         if is_displaced || is_other_price {
             let reason = format!("`{role}` comes from the column {heading:?}, and no longer from {former:?}");

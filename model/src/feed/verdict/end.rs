@@ -17,19 +17,24 @@ pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, f
     let has_lost_footer = before.has_footer && !now.has_footer;
     let is_open = now.has_line_end == Some(false);
     let has_lost_line_end = is_open && before.has_line_end == Some(true);
-    let is_newly_short = is_open && now.is_short && !before.is_short;
 
     let last_row = items.sample.rows.iter().find(|row| row.sheet == 0 && row.row == now.row);
     let price = last_row.and_then(|row| row.item.price.as_ref());
     let stored = last_row.and_then(|row| items.stored.get(&row.item.id)?.price.as_ref());
-    let has_lost_digits = is_open && stored.is_some_and(|stored| price.is_some_and(|price| is_start_of(price, stored)));
-    let has_jumped =
-        is_open && stored.is_some_and(|stored| is_jump(stored, price)) && (has_lost_digits || is_newly_short);
+    // A transfer may add a line end to a file that has broken off.
+    let may_lack_digits = now.has_line_end.is_some() && !now.has_cents;
+    let prices = price.zip(stored).filter(|(price, stored)| may_lack_digits && price.micros() < stored.micros());
+    let has_collapsed = prices.is_some_and(|(price, stored)| is_jump(stored, Some(price)));
+    let has_lost_digits = is_open && prices.is_some_and(|(price, stored)| is_start_of(price, stored));
 
-    let lacks_end = lost_items > 0 || has_lost_footer;
     // A short last row that is a note says little.
-    let is_row_cut = has_lost_digits || (is_newly_short && (!now.has_footer || lost_items >= LOST_END_MIN));
-    let signs = [has_lost_line_end, lacks_end, is_row_cut, has_jumped, has_lost_footer && lost_items >= LOST_END_MIN];
+    let is_short = now.is_short && !before.is_short && (!now.has_footer || lost_items >= LOST_END_MIN);
+    let is_row_cut = has_lost_digits || (is_short && (is_open || has_collapsed));
+    // A file rarely breaks off exactly at the end of a row.
+    let is_row_whole = now.has_cents && !now.is_short;
+    let lacks_end = has_lost_footer || lost_items >= if is_row_whole { LOST_END_MIN } else { 1 };
+    let signs =
+        [has_lost_line_end, lacks_end, is_row_cut, has_collapsed, has_lost_footer && lost_items >= LOST_END_MIN];
 
     let was = stored.filter(|stored| price.is_none_or(|price| !price.is_same(stored))).map(|it| format!(" (was {it})"));
     let evidence = [
@@ -38,9 +43,9 @@ pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, f
     ];
     if signs.into_iter().filter(|sign| *sign).count() >= 2 {
         findings.hold("the file seems to be cut off, so ask for it again", &evidence);
-    } else if is_row_cut || (has_lost_line_end && last_row.is_some()) {
+    } else if is_row_cut || has_collapsed || (has_lost_line_end && !is_row_whole && last_row.is_some()) {
         findings.tell("its last row may be cut off", &evidence);
-    } else if lost_items >= LOST_END_MIN && now.row < before.row {
+    } else if (lost_items >= LOST_END_MIN && now.row < before.row) || (has_lost_line_end && lost_items > 0) {
         findings.tell("the goods at its end are gone, so the file may be incomplete", &evidence);
     }
 }
@@ -48,5 +53,5 @@ pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, f
 /// Returns whether a price has only the first digits of another, as 4 and 49.2 have of 49.25.
 fn is_start_of(price: &Money, whole: &Money) -> bool {
     let digits = |price: &Money| price.micros().unwrap_or_default().to_string();
-    price.micros() < whole.micros() && digits(whole).starts_with(digits(price).trim_end_matches('0'))
+    digits(whole).starts_with(digits(price).trim_end_matches('0'))
 }

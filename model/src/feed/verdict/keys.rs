@@ -4,12 +4,15 @@ use std::collections::HashSet;
 
 use super::Findings;
 use crate::feed::{
-    ColumnRole, ItemComparison, ListReading, PriceList,
+    ColumnRole, ItemComparison, ItemSummary, ListReading, PriceList,
     comparison::{Cases, plain},
 };
 
 /// Fewest items that show a change of the whole list. Suppliers give single goods a successor or another name.
 const ITEMS_MIN: u64 = 5;
+
+/// Fewest goods under each other's numbers that hold a list, unless the numbers count its rows.
+const MOVED_MIN: u64 = 2;
 
 /// The Sørensen-Dice similarity below which a name is another one. "Oak table" has 0.9 with "Oak tables", and 0.3 with
 /// "Oak lamp".
@@ -45,43 +48,42 @@ pub(super) fn compare(
 }
 
 fn compare_names(items: &ItemComparison, findings: &mut Findings) {
-    // The names that a key has lost, and those that a key has got.
-    let mut lost = HashSet::new();
-    let mut gained = HashSet::new();
-    for row in &items.sample.rows {
-        let new = plain(&row.item.title);
-        let old = items.stored.get(&row.item.id).map(|stored| plain(&stored.title));
-        if old.as_ref() != Some(&new) {
-            lost.extend(old);
-            gained.insert(new);
-        }
-    }
-
+    let titles = NameChanges::new(items, |item| plain(&item.title));
+    let full_names = NameChanges::new(items, ItemSummary::full_name);
     let mut moved = Cases::default();
     let mut replaced = Cases::default();
-    for (row, stored) in items.pairs() {
+    let mut has_moved_position = false;
+    for (row, stored) in items.pairs().filter(|(row, stored)| !row.item.has_price_of(stored)) {
         let old = plain(&stored.title);
         let new = plain(&row.item.title);
-        if old == new {
-            continue;
-        }
-
         // "Lamp" may become "Lamp, old model" when a new "Lamp" arrives.
         let is_reworded = has_words_of(&old, &new) || has_words_of(&new, &old);
-        let has_arrived = lost.contains(&new) || items.names_of_missing.get(&new) == Some(&true);
-        let has_left = gained.contains(&old);
+        let is_position = row.item.sku.as_ref().and_then(|sku| sku.parse().ok()).is_some_and(|sku: u32| sku <= row.row);
+        let has_moved = if old == new {
+            let has_arrived = full_names.lost.contains(&row.item.full_name());
+            let has_left = full_names.gained.contains(&stored.full_name());
+            stored.details != row.item.details
+                && ((has_arrived && has_left) || (is_position && (has_arrived || has_left)))
+        } else {
+            let has_arrived = titles.lost.contains(&new) || items.names_of_missing.get(&new) == Some(&true);
+            let has_left = titles.gained.contains(&old);
+            (has_arrived && has_left) || (!is_reworded && (has_arrived || has_left))
+        };
+
         let describe = || format!("{row}, was {stored}");
-        if (has_arrived && has_left) || ((has_arrived || has_left) && !is_reworded) {
+        if has_moved {
             moved.add(describe);
-        } else if !is_reworded && !row.item.has_price_of(stored) && is_other_name(&old, &new) {
+            has_moved_position |= is_position;
+        }
+        if has_moved || (!is_reworded && is_other_name(&old, &new)) {
             replaced.add(describe);
         }
     }
 
     let compared = items.stored.len() as u64 + items.sample.unchanged_prices.iter().sum::<u64>();
-    if moved.count > 0 {
+    if has_moved_position || moved.count >= MOVED_MIN {
         let reason = "goods have moved to each other's numbers, and would take each other's prices (if the numbers only \
-                      count the rows, set `key` to the column of the names)";
+                      count the rows, set `key` to the columns that name the goods)";
         findings.hold(reason, &moved.examples);
     } else if replaced.count >= ITEMS_MIN && 2 * replaced.count > compared {
         findings.hold("most numbers have another name and another price", &replaced.examples);
@@ -90,12 +92,37 @@ fn compare_names(items: &ItemComparison, findings: &mut Findings) {
     }
 }
 
+/// The names that a key has lost, and those that a key has got.
+#[derive(Default)]
+struct NameChanges {
+    lost: HashSet<String>,
+    gained: HashSet<String>,
+}
+
+impl NameChanges {
+    fn new(items: &ItemComparison, name: impl Fn(&ItemSummary) -> String) -> Self {
+        let mut changes = Self::default();
+        for row in &items.sample.rows {
+            let new = name(&row.item);
+            let old = items.stored.get(&row.item.id).map(&name);
+            if old.as_ref() != Some(&new) {
+                changes.lost.extend(old);
+                changes.gained.insert(new);
+            }
+        }
+        changes
+    }
+}
+
 fn has_words_of(name: &str, other: &str) -> bool {
     other.split(' ').all(|word| name.split(' ').any(|own| own == word))
 }
 
-/// Returns whether two names differ by more than spelling. "Hose 10 m" and "Hose 20 m" do.
+/// Returns whether two names differ by more than spelling or a year. "Hose 10 m" and "Hose 20 m" do.
 fn is_other_name(one: &str, other: &str) -> bool {
-    !one.matches(char::is_numeric).eq(other.matches(char::is_numeric))
-        || strsim::sorensen_dice(one, other) < SIMILARITY_MIN
+    let digits = |name: &str| -> String {
+        let words = name.split(' ').filter(|word| !matches!(word.parse::<u32>(), Ok(2001..2100)));
+        words.flat_map(|word| word.matches(char::is_numeric)).collect()
+    };
+    digits(one) != digits(other) || strsim::sorensen_dice(one, other) < SIMILARITY_MIN
 }

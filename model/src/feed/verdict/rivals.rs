@@ -20,53 +20,52 @@ pub(super) fn compare_columns(before: &ListOutline, now: &ListOutline, moves: &P
         }
     }
 
-    for column in newcomers(&before.columns, &now.columns) {
-        let reason = describe("column", column, &now.columns);
-        // Prices that the supplier keeps up to date are not replaced. A column for sales is filled now and then.
-        let is_new = find(&before.columns, column).is_none();
-        if column.standing == Standing::Rival && is_new && moves.are_mostly_same() {
-            findings.hold(reason, &column.examples);
-        } else {
-            findings.tell(reason, &column.examples);
-        }
-    }
+    report_new_prices("column", &before.columns, &now.columns, moves, findings);
 }
 
-pub(super) fn compare_sheets(before: &[PriceSource], now: &[PriceSource], findings: &mut Findings) {
-    // The last list was no workbook.
-    if before.is_empty() {
+pub(super) fn compare_sheets(before: &[PriceSource], now: &[PriceSource], moves: &PriceMoves, findings: &mut Findings) {
+    // One of the lists is no workbook.
+    if before.is_empty() || now.is_empty() {
         return;
     }
 
-    for sheet in newcomers(before, now) {
-        let reason = describe("sheet", sheet, now);
-        if sheet.standing == Standing::Rival {
-            findings.hold(reason, &sheet.examples);
-        } else {
-            findings.tell(reason, &sheet.examples);
-        }
-    }
+    report_new_prices("sheet", before, now, moves, findings);
     for sheet in read(before).filter_map(|sheet| find(now, sheet)).filter(|sheet| sheet.standing != Standing::Read) {
         findings.hold(format!("the sheet {:?} is still there, but no longer read", sheet.name), &sheet.examples);
     }
-    if read(now).count() < read(before).count() && !now.is_empty() {
+    if read(now).count() < read(before).count() {
         for sheet in read(before).filter(|sheet| find(now, sheet).is_none()) {
             findings.tell(format!("it has no goods on a sheet {:?} any more", sheet.name), &[]);
         }
     }
 }
 
-/// Returns the columns or sheets that are not read, may have the buyer's prices, and had none in the last list.
-fn newcomers<'s>(before: &'s [PriceSource], now: &'s [PriceSource]) -> impl Iterator<Item = &'s PriceSource> {
-    let is_renamed = move |source: &PriceSource| {
-        let has_predecessor = before.iter().any(|former| former.stem == source.stem && find(now, former).is_none());
-        // If "Price 2025" gives way to "Price 2027" while "Price 2026" is read, the read column falls behind.
-        let overtakes = read(now).any(|own| own.stem == source.stem && find(before, own).is_some());
-        has_predecessor && !overtakes
-    };
-    now.iter().filter(|source| matches!(source.standing, Standing::Rival | Standing::Unclear)).filter(move |source| {
-        find(before, source).map_or_else(|| !is_renamed(source), |former| former.standing == Standing::Empty)
-    })
+/// Reports the columns or sheets that are not read, may have the buyer's prices, and had none in the last list.
+fn report_new_prices(
+    noun: &str,
+    before: &[PriceSource],
+    now: &[PriceSource],
+    moves: &PriceMoves,
+    findings: &mut Findings,
+) {
+    let own = read(now).next().map_or("", |own| &own.name);
+    // The date in the name that is read has not moved on with the others.
+    let is_own_name_old = read(now).any(|own| find(before, own).is_some());
+    for source in now.iter().filter(|it| matches!(it.standing, Standing::Rival | Standing::Unclear | Standing::Copy)) {
+        let reason = format!("the {noun} {:?} may have newer prices than {own:?}, which the feed reads", source.name);
+        let is_rival = source.standing == Standing::Rival;
+        let is_renamed = before.iter().any(|former| former.stem == source.stem && find(now, former).is_none());
+        match find(before, source).map(|former| former.standing) {
+            Some(former @ (Standing::Empty | Standing::Copy)) if former != source.standing => {
+                findings.tell(reason, &source.examples)
+            }
+            Some(_) => {}
+            None if is_renamed && !(is_rival && is_own_name_old) => {}
+            // Prices that the supplier keeps up to date are hardly replaced.
+            None if is_rival && !is_renamed && moves.are_mostly_same() => findings.hold(reason, &source.examples),
+            None => findings.tell(reason, &source.examples),
+        }
+    }
 }
 
 /// Returns whether a column was above the price and is now below it, or the reverse. Last year's price may do that.
@@ -74,11 +73,6 @@ fn has_changed_sides(column: &PriceSource, before: &ListOutline) -> bool {
     let has_fixed_side = column.standing == Standing::Minor || before.unnamed_columns.is_some();
     let was_higher = find(&before.columns, column).and_then(|former| former.is_higher);
     has_fixed_side && was_higher.zip(column.is_higher).is_some_and(|(was, is)| was != is)
-}
-
-fn describe(noun: &str, source: &PriceSource, all: &[PriceSource]) -> String {
-    let own = read(all).next().map_or("", |own| &own.name);
-    format!("the {noun} {:?} seems to have new prices, but the feed reads {own:?}", source.name)
 }
 
 fn read(sources: &[PriceSource]) -> impl Iterator<Item = &PriceSource> {

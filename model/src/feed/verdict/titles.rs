@@ -24,7 +24,7 @@ pub(super) fn compare(pair: &SheetPair<'_>, before: &[PriceTerm], now: &[PriceTe
                 findings.hold(format!("it now says that prices are {new}{remedy}"), &evidence);
             }
             (None, Some(new)) => {
-                findings.tell(format!("it now says that prices are {new}, and most differ"), &evidence)
+                findings.tell(format!("it now says that prices are {new}, and most differ"), &evidence);
             }
             (Some(old), None) => {
                 findings.tell(format!("it no longer says that prices are {old}, and most differ"), &evidence);

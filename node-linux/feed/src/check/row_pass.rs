@@ -79,7 +79,10 @@ impl CheckedList {
                     doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
                     let kind = if article.price().is_some() { LineKind::Priced } else { LineKind::Unpriced };
                     let fingerprint = article.fingerprint(export_times);
-                    keys.add(&article.id, position, kind, fingerprint.clone().finish(""));
+                    // A sheet of bestsellers repeats goods with fewer columns.
+                    let values =
+                        if sheet.label.is_some() { article.offer_hash() } else { fingerprint.clone().finish("") };
+                    keys.add(&article.id, position, kind, values);
                     diff.add(place, line.row, article, fingerprint.finish(article.title));
                 }
                 Outcome::Skipped(what) => {
@@ -145,7 +148,7 @@ impl CheckedList {
         let other = other - other_sheet.rows_before;
         let text = match other_sheet.label.as_ref().filter(|_| other_sheet.label != *label) {
             Some(name) => format!(
-                "row {other} of the sheet {name:?} has the same key, but other values: remove one, or set `sheet` to one sheet"
+                "row {other} of the sheet {name:?} has the same key, but other values: remove one, or set `key` or `sheet`"
             ),
             None => {
                 format!("row {other} has the same key, but other values: remove one, or {}", layout.advice_on_key())

@@ -54,7 +54,8 @@ impl ExportTimes {
             let Some(cell) = row.cell(candidate.column) else { return true };
             if cell.text != candidate.text {
                 let Some(moment) = Moment::parse(&cell.text, calendar) else { return true };
-                if moment != candidate.moment {
+                let is_past_midnight = matches!((candidate.moment, moment), (Moment::Day(first), Moment::Day(day)) if first.next_day() == Some(day));
+                if moment != candidate.moment && !(is_past_midnight && cell.text.contains(':')) {
                     return false;
                 }
                 candidate.text.clone_from(&cell.text);
@@ -75,10 +76,9 @@ impl ExportTimes {
             return Vec::new();
         }
 
-        self.columns.retain(|Candidate { column, moment, text, rows }| {
-            // A later day without a time is that of a delivery.
-            let has_time = text.contains(':') && !text.contains(" 00:00") && !text.contains("T00:00");
-            let is_ahead = matches!(moment, Moment::Day(day) if !has_time && layout.calendar.days_until(*day) > 0);
+        self.columns.retain(|Candidate { column, moment, rows, .. }| {
+            // Time zones put an export up to a day ahead. A later day is that of a delivery.
+            let is_ahead = matches!(moment, Moment::Day(day) if layout.calendar.days_until(*day) > 0);
             10 * rows >= 9 * self.rows
                 && !is_ahead
                 && layout.others.contains_key(column)
@@ -94,12 +94,16 @@ impl Moment {
         if text.contains(':') && text.split(':').all(|part| part.len() <= 2 && part.parse::<u8>().is_ok()) {
             return Some(Self::Clock);
         }
-        // A sentence with a date says more than the time. The longest word in a time is the name of a month.
-        if text.matches(char::is_alphabetic).count() > "Wed September GMT".len() {
+        // A sentence with a date says more than the time.
+        if text.matches(char::is_alphabetic).count() > "Wednesday September AM".len() {
             return None;
         }
 
-        let written = date::in_column(text).first().and_then(|date| date.meanings().min());
+        let compact_day = text
+            .split(['T', '_', '-', ' '])
+            .next()
+            .filter(|day| day.len() == "20260504".len() && day.parse::<u32>().is_ok());
+        let written = date::in_column(compact_day.unwrap_or(text)).first().and_then(|date| date.meanings().min());
         written.or_else(|| from_number(text).filter(|day| calendar.is_near(*day))).map(Self::Day)
     }
 }

@@ -33,7 +33,7 @@ use crate::{
         date::Calendar,
         price::{PriceColumn, PriceStatistics, amount_of},
     },
-    vocabulary::price_heading::currency_of_sentence,
+    vocabulary::price_heading::{PriceHeading, currency_of_sentence},
 };
 
 /// Most rows of a list. Empty ones do not count.
@@ -158,6 +158,13 @@ impl Layout {
         columns.into_iter().flatten().flatten().filter_map(|column| Some((column, row.cell(column)?)))
     }
 
+    /// Returns the names of the fields that may tell the variants of an article apart, such as a size.
+    pub(crate) fn detail_fields(&self) -> impl Iterator<Item = String> {
+        let is_steady = |column: &usize| self.sample.counts(*column).dates + self.sample.counts(*column).cents == 0;
+        let columns = self.headings.variants.iter().copied().chain(self.headings.attributes().filter(is_steady));
+        columns.filter_map(|column| self.others.get(&column).cloned())
+    }
+
     /// Returns the columns for the report.
     pub(crate) fn columns(&self) -> Vec<ListColumn> {
         let roles = self.roles.iter().map(|(role, column)| (*column, role.name()));
@@ -189,17 +196,26 @@ impl Layout {
         }
     }
 
-    /// Refuses to leave out a column that is needed, and warns of a heading in `ignore` that the list lacks.
+    /// Refuses to leave out a column that is needed, and reports entries of `ignore` that may miss their column.
     fn check_ignored(&self, settings: &FeedSettings, remarks: &mut Remarks) -> Result<(), Refusal> {
         for heading in &settings.ignore {
             match self.headings.column(heading) {
-                None => remarks.warn(format!("no column is called {heading:?}: correct it in `ignore`")),
+                None => remarks.note(format!("`ignore` names {heading:?}, but there is no such column")),
                 Some(column)
                     if self.key.columns().any(|it| it == column) || self.headings.candidates.contains(column) =>
                 {
                     return Err(Refusal(format!(
                         "the column {heading:?} identifies the items or is named in `columns`: remove it from `ignore`"
                     )));
+                }
+                // The supplier may have inserted a column at this letter.
+                Some(column) if letter(column) == *heading => {
+                    if let Some(own) = self.headings.ignored.get(&column).filter(|it| PriceHeading::parse(it).is_some())
+                    {
+                        remarks.warn(format!(
+                            "the prices under {own:?} are left out: confirm that with this heading in `ignore`"
+                        ));
+                    }
                 }
                 Some(_) => {}
             }
@@ -217,6 +233,9 @@ impl Layout {
         remarks: &mut Remarks,
     ) -> Result<(), Refusal> {
         let mut terms = std::mem::take(&mut self.terms);
+        if let Some(price) = &self.price {
+            terms.add_heading(self.headings.text(price.column));
+        }
         let mut export_times = ExportTimes::default();
         let mut last_row = 0;
         let mut statistics = PriceStatistics::default();

@@ -54,8 +54,13 @@ struct PricedSheet {
 pub(crate) fn rows_with_prices(table: &mut Table, name: &str) -> Option<Vec<Row>> {
     let found = read(table, View::Sheet(name.to_owned()), &FeedSettings::default(), Evidence::KnownHeadings);
     PricedSheet::from_view(&found)?;
-    let headings = found.headings.map_or(0, |it| it.row.number);
-    let rows: Vec<_> = found.rows.into_iter().filter(|row| row.number > headings && has_amount(row)).collect();
+    // Next month's sheet may be prepared with prices of 0.
+    let has_price = |row: &Row| {
+        let Ok(headings) = &found.headings else { return has_amount(row) };
+        let mut amounts = headings.candidates.prices.iter().filter_map(|it| amount_of(row.cell(it.column)?));
+        row.number > headings.row.number && amounts.any(|it| it.amount.approximate() > 0.0)
+    };
+    let rows: Vec<_> = found.rows.into_iter().filter(has_price).collect();
     (!rows.is_empty()).then_some(rows)
 }
 

@@ -41,6 +41,7 @@ impl EndFinder {
                 has_footer: matches!(outcome, Outcome::Skipped(_)) && !is_number,
                 has_line_end: row.has_line_end,
                 is_short: Some(row.width) < self.width_min || lacks_places || row.fault.is_some(),
+                has_cents: places >= Some(2),
                 row: row.number,
                 quote: quote(row),
             };

@@ -24,6 +24,9 @@ use crate::{
 /// The ratios to the price at which whole numbers under an unknown heading are taken for prices.
 const NEAR: RangeInclusive<f64> = 0.5..=2.0;
 
+/// The ratio to the price below which amounts are something else, such as a volume of 0.11 beside a price of 25.50.
+const RATIO_MIN: f64 = 0.1;
+
 /// Fewest rows that show how a column relates to the price.
 const RATIOS_MIN: usize = 3;
 
@@ -102,7 +105,13 @@ impl PriceColumns<'_> {
             None if self.looks_like_prices(column) => Standing::Unclear,
             None => return None,
         };
-        Some(if counts.has_prices() { standing } else { Standing::Empty })
+        let ratios = self.ratios(column);
+        let is_copy = !ratios.is_empty() && ratios.iter().all(|ratio| (ratio - 1.0).abs() < f64::EPSILON);
+        Some(match standing {
+            _ if !counts.has_prices() => Standing::Empty,
+            Standing::Rival | Standing::Unclear if is_copy => Standing::Copy,
+            _ => standing,
+        })
     }
 
     /// Returns whether a column that the choice has not considered has prices like those of the chosen one.
@@ -120,13 +129,16 @@ impl PriceColumns<'_> {
         let ratios = self.ratios(column);
         let near = ratios.iter().filter(|ratio| NEAR.contains(ratio)).count();
         let is_near = near >= RATIOS_MIN && 10 * near >= 9 * ratios.len();
-        let has_money = 2 * counts.cents.max(counts.with_currency) > counts.filled;
+        let is_tiny = 2 * ratios.iter().filter(|ratio| **ratio < RATIO_MIN).count() > ratios.len();
+        let has_money = 2 * counts.cents.max(counts.with_currency) > counts.filled && !is_tiny;
         self.is_unknown(column) && counts.has_prices() && (has_money || is_near)
     }
 
     fn is_unknown(&self, column: usize) -> bool {
         let heading = self.layout.headings.text(column);
-        matches!(Hint::from_heading(heading), Hint::Amount | Hint::Unknown) && roles::role_of(heading).is_none()
+        // "Jan" is also a kind of barcode.
+        let undated = stem(heading);
+        matches!(Hint::from_heading(&undated), Hint::Amount | Hint::Unknown) && roles::role_of(heading).is_none()
     }
 
     fn has_code(&self, column: usize) -> bool {
@@ -160,6 +172,9 @@ fn by_meaning(other: &PriceHeading, chosen: Option<PriceHeading>) -> Standing {
     let adds_tax = other.kind >= chosen.kind && other.tax == Tax::Gross && chosen.tax != Tax::Gross;
     if other.kind == PriceKind::Sale || (other.is_new && !is_for_others) {
         Standing::Rival
+    } else if other.kind == PriceKind::List && is_for_others && (other.is_new || other.step > 0) {
+        // "List price 2027" may follow "Price".
+        Standing::Unclear
     } else if is_for_others || adds_tax {
         Standing::Minor
     } else if other.is_vague || other.kind > chosen.kind || (other.sign.is_some() && other.sign != chosen.sign) {

@@ -7,8 +7,13 @@ use crate::{
     cell::Row,
     columns::headings::Headings,
     formats::table::View,
-    vocabulary::price_heading::{
-        PriceKind, Scale, Tax, currency_in, is_about_prices, is_about_tax, kind_in, tax_of_sentence, words,
+    values::date,
+    vocabulary::{
+        hint::translated,
+        price_heading::{
+            PriceHeading, PriceKind, Scale, Tax, currency_in, is_about_prices, is_about_tax, kind_in, tax_of_sentence,
+            words,
+        },
     },
 };
 
@@ -38,7 +43,7 @@ impl Terms {
         let mut terms = Self::default();
         let titles = first_rows.iter().take_while(|row| row.number < headings.first_row()).map(sentence);
         for title in titles.chain(view.sheet().map(str::to_owned)) {
-            terms.add(&title, &words(&title));
+            terms.add(&title, &words(&translated(&title)));
         }
         terms
     }
@@ -49,11 +54,16 @@ impl Terms {
             return;
         }
         let text = sentence(row);
-        let words = words(&text);
+        let words = words(&translated(&text));
         let is_label = words.len() <= LABEL_WORDS_MAX && text.contains([':', ' ']) && stated_currency(&text).is_some();
         if is_about_prices(&words) || is_about_tax(&words) || is_label {
             self.add(&text, &words);
         }
+    }
+
+    /// Reads the heading of the price.
+    pub(crate) fn add_heading(&mut self, heading: &str) {
+        self.add_tax(PriceHeading::parse(heading).map(|it| it.tax), heading);
     }
 
     /// Returns the currency, unless the statements name none or several.
@@ -67,17 +77,24 @@ impl Terms {
         {
             self.currencies.push(sign);
         }
-        // "acme.net" is an address.
-        if let Some(tax) = tax_of_sentence(words).filter(|_| is_about_prices(words) || !text.contains(".net")) {
-            self.insert(TermSubject::Tax, if tax == Tax::Net { "net" } else { "gross" }, text);
+
+        // Neither "acme.net" nor "Payment 30 days net" is about tax.
+        let counts_days = words.iter().any(|word| word.parse::<u8>().is_ok()) && date::find_all(text).is_empty();
+        if is_about_prices(words) || is_about_tax(words) || !(counts_days || text.contains(".net")) {
+            self.add_tax(tax_of_sentence(words), text);
         }
-        // "Prices per 15 May" names a day.
-        match Scale::from_sentence(text) {
-            Some(Scale { is_in_cents: true, .. }) => _ = self.insert(TermSubject::Scale, "in cents", text),
-            Some(Scale { per: Some(per @ 32..), .. }) => {
-                _ = self.insert(TermSubject::Scale, &format!("per {per}"), text)
-            }
-            _ => {}
+
+        // "Prices per 15 May" names a day, and "Price list 2026/100" an issue.
+        let is_issue = words
+            .windows(2)
+            .any(|pair| matches!(pair, [number, slash] if slash == "/" && number.parse::<u32>().is_ok()));
+        let scale = match Scale::from_sentence(text) {
+            Some(Scale { is_in_cents: true, .. }) => Some("in cents".to_owned()),
+            Some(Scale { per: Some(per @ 32..), .. }) if !is_issue => Some(format!("per {per}")),
+            _ => None,
+        };
+        if let Some(meaning) = scale {
+            self.insert(TermSubject::Scale, &meaning, text);
         }
 
         let audience = match kind_in(words).filter(|_| is_about_prices(words)) {
@@ -86,6 +103,15 @@ impl Terms {
             _ => return,
         };
         self.insert(TermSubject::Audience, audience, text);
+    }
+
+    fn add_tax(&mut self, tax: Option<Tax>, text: &str) {
+        let meaning = match tax {
+            Some(Tax::Net) => "net",
+            Some(Tax::Gross) => "gross",
+            Some(Tax::Unstated) | None => return,
+        };
+        self.insert(TermSubject::Tax, meaning, text);
     }
 
     /// Returns whether the statement is new.

@@ -42,9 +42,22 @@ impl Article<'_> {
         })
     }
 
-    pub(crate) fn summary(&self) -> ItemSummary {
-        let text = |name| if let Some(Field::Text(text)) = self.fields.get(name) { Some(&**text) } else { None };
-        ItemSummary::new(hex::encode(self.id), self.title, text("sku"), text("gtin"), self.price().cloned())
+    pub(crate) fn summary(&self, detail_fields: &[String]) -> ItemSummary {
+        let text = |name: &str| match self.fields.get(name)? {
+            Field::Text(text) => Some(&**text),
+            Field::Other(value) => value.as_str(),
+            Field::Money(_) => None,
+        };
+        ItemSummary::new(hex::encode(self.id), self.title, self.price().cloned(), detail_fields, text)
+    }
+
+    /// Returns a hash of its title and its price.
+    pub(crate) fn offer_hash(&self) -> i64 {
+        let hash = Fingerprint::new("");
+        self.price()
+            .into_iter()
+            .fold(hash, |hash, price| hash.money("", &price.amount, &price.currency))
+            .finish(self.title)
     }
 
     /// Returns its item, without a time.

@@ -42,6 +42,8 @@ pub(crate) struct Diff {
     changed_sample: Sampler<SampledLine>,
     /// Some of the other lines that differ. They have their own sample, so that a few show among many changed prices.
     new_sample: Sampler<SampledLine>,
+    /// See [`ListSample::detail_fields`].
+    detail_fields: Vec<String>,
     /// For each sheet, the number of unchanged lines with a price.
     unchanged_prices: BTreeMap<usize, usize>,
 }
@@ -83,9 +85,9 @@ impl StoredItems {
 
 impl Diff {
     /// Returns an empty diff.
-    pub(crate) fn new(mut stored: StoredItems) -> Self {
+    pub(crate) fn new(mut stored: StoredItems, detail_fields: Vec<String>) -> Self {
         stored.entries.sort_unstable();
-        Self { stored, changed: Some(Vec::new()), ..Self::default() }
+        Self { stored, detail_fields, changed: Some(Vec::new()), ..Self::default() }
     }
 
     /// Returns whether an item is stored as it is.
@@ -111,7 +113,7 @@ impl Diff {
         let sample = if is_known { &mut self.changed_sample } else { &mut self.new_sample };
         // A cut and a new numbering both show at the end.
         sample.add(place.is_near_end, || {
-            let row = SampledRow { sheet: place.sheet, row: row.number, item: article.summary() };
+            let row = SampledRow { sheet: place.sheet, row: row.number, item: article.summary(&self.detail_fields) };
             SampledLine { id, position: place.position, row }
         });
 
@@ -132,7 +134,7 @@ impl Diff {
         let lines = changed.into_values().chain(std::mem::take(&mut self.new_sample).into_values());
         let rows =
             lines.filter(|line| keys.duplicate(&line.id, line.position).is_none()).map(|line| line.row).collect();
-        ListSample { rows, unchanged_prices, ..ListSample::default() }
+        ListSample { rows, unchanged_prices, detail_fields: self.detail_fields.clone(), ..ListSample::default() }
     }
 }
 

@@ -398,7 +398,8 @@ impl Layout {
         if has_counts || counts.serial_days == 0 || !(has_words || names_availability(self.headings.text(column))) {
             return None;
         }
-        let day = date::from_serial(&cell.text).filter(|day| self.calendar.is_near(*day))?;
+        let is_round = cell.text.ends_with("000") || cell.text.ends_with("500");
+        let day = date::from_serial(&cell.text).filter(|day| self.calendar.is_near(*day) && !is_round)?;
         Some(Cell::from_text(&day.to_string()))
     }
 

@@ -40,6 +40,9 @@ const MONTHS: [&str; 12] = [
     "dec decem* dez dezem* dic dicembre diciembre grudnia grudzien дек декабр* грудня грудень",
 ];
 
+const SEASONS_AND_WEEKDAYS: &str =
+    "spring summer autumn fall winter fruhjahr sommer herbst mon tue wed thu fri sat sun *day *tag mittwoch";
+
 /// A date as a cell has it. `03/04/2027` has two meanings, and `13/04/2027` only one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WrittenDate {
@@ -133,6 +136,16 @@ pub(crate) fn from_serial(text: &str) -> Option<Date> {
 pub(crate) fn month_named(word: &str) -> Option<u8> {
     let word = Some(word).filter(|word| word.starts_with(char::is_alphabetic))?;
     MONTHS.iter().zip(1..).find(|(names, _)| matches_any(word, names)).map(|(_, number)| number)
+}
+
+/// Returns whether a folded word is a month, a season or a day of the week.
+pub(crate) fn is_calendar_word(word: &str) -> bool {
+    month_named(word).is_some() || matches_any(word, SEASONS_AND_WEEKDAYS)
+}
+
+/// Returns the parts of a folded text, without the endings of "1st" and "2nd".
+pub(crate) fn words_and_numbers(text: &str) -> impl Iterator<Item = &str> {
+    tokens(text).into_iter().map(|token| token.text)
 }
 
 /// A number or a word, and the character after it.

@@ -180,7 +180,7 @@ pub(crate) fn matches_any(word: &str, patterns: &str) -> bool {
 }
 
 /// Returns the heading of a price in words that [`PriceHeading`] knows. A compound stays, because it says more.
-fn translated(heading: &str) -> String {
+pub(crate) fn translated(heading: &str) -> String {
     const PLAIN_PRICE: &str = "prc pris hinta hind kaina ar ara pret fiyat fiyati harga gia cijena τιμη 价格 单价 價格 単価 価格 \
                                가격 단가 ราคา السعر سعر قیمت מחיר";
     let english = |word: String| {

@@ -67,6 +67,11 @@ impl Buyer {
         let Some(mut checked) = checked else { return Fate::Refused };
 
         let sample = checked.take_sample();
+        let details = sample.detail_fields.clone();
+        let summary = |item: &Item| {
+            let price = item.price().map(|(_, price)| price);
+            ItemSummary::new(item.id.clone(), &item.title, price, &details, |name| item.fields.get(name)?.as_str())
+        };
         let known = sample.rows.iter().filter_map(|row| items.get(&row.item.id)).map(summary).collect();
         let mut comparison = ItemComparison::new(sample, known, last.as_ref());
         let unlisted = items.values().filter(|item| !checked.mentions(&item.id)).map(summary);
@@ -119,9 +124,4 @@ pub(crate) fn name(number: usize) -> String {
     let thing = ["saw", "ladder", "bucket", "knife", "brush", "clamp", "torch", "funnel", "scale", "rack", "pump"];
     let model = if number < 77 { String::new() } else { format!(" {}", number / 77) };
     format!("{kind} {}{model}", thing[number % 11])
-}
-
-fn summary(item: &Item) -> ItemSummary {
-    let text = |name| item.fields.get(name).and_then(Value::as_str);
-    ItemSummary::new(item.id.clone(), &item.title, text("sku"), text("gtin"), item.price().map(|(_, price)| price))
 }

@@ -35,7 +35,10 @@ const BULLETS: [char; 13] = ['-', '*', '+', '–', '—', '•', '·', '◦', '�
 const MEDIA_ENDINGS: [&str; 10] = [".jpg", ".jpeg", ".png", ".webp", ".gif", ".avif", ".svg", ".tif", ".pdf", ".mp4"];
 
 /// Parts of the headings and hosts of pictures, whose URLs may have no ending.
-const MEDIA_WORDS: [&str; 8] = ["imag", "img", "picture", "photo", "foto", "bild", "thumb", "cdn"];
+const MEDIA_WORDS: [&str; 10] = ["afbeeld", "video", "imag", "img", "picture", "photo", "foto", "bild", "thumb", "cdn"];
+
+/// Parts of the headings of the pages that sell the products.
+const PAGE_WORDS: [&str; 4] = ["produ", "item", "arti", "shop"];
 
 /// The sites in a file, and the parts of the file that are not imported.
 pub(super) struct Found {
@@ -169,7 +172,12 @@ fn lines(text: &str) -> Vec<Row> {
             return Row { line, address: url.to_string(), title: String::new(), tags: String::new() };
         }
         let (address, tags) = split.unwrap_or((text, ""));
-        Row { line, address: address.to_owned(), title: String::new(), tags: tags.to_owned() }
+        Row {
+            line,
+            address: address.to_owned(),
+            title: String::new(),
+            tags: tags.trim_start().trim_start_matches(BULLETS).to_owned(),
+        }
     };
     let is_heading = |text: &str| URL_HEADINGS.iter().any(|it| it.eq_ignore_ascii_case(text.trim_matches('"')));
     filled.skip_while(|(_, text)| is_heading(text)).map(row).collect()
@@ -262,7 +270,7 @@ fn page_column(headings: Option<&StringRecord>, rows: &[StringRecord], named: Op
         let is_media = 2 * urls.iter().filter(is_file).count() > urls.len() || names_media(&heading);
         let has_media_host = urls.iter().filter_map(Url::host_str).any(names_media);
         let is_named = named == Some(place);
-        let is_about_product = TITLE_HEADINGS.iter().any(|word| heading.contains(word));
+        let is_about_product = PAGE_WORDS.iter().any(|word| heading.contains(word));
         // The products of a brand share its page.
         let is_shared = 2 * urls.len() <= rows.len().min(COMPARED_ROWS_MAX);
         (is_named || !urls.is_empty()).then_some((

@@ -52,7 +52,8 @@ pub(super) async fn items(
 ) -> Result<Compared, DatabaseError> {
     let sample = checked.take_sample();
     let ids: Vec<_> = sample.rows.iter().map(|row| row.item.id.clone()).collect();
-    let mut items = ItemComparison::new(sample, database.present_summaries(&ids).await?, last);
+    let details = sample.detail_fields.clone();
+    let mut items = ItemComparison::new(sample, database.present_summaries(&ids, &details).await?, last);
 
     let (present, mut unlisted) = unlisted_items(database, list, checked).await?;
     // Under another key, all items would look like leftovers.
@@ -60,7 +61,7 @@ pub(super) async fn items(
     let former = former.filter(|former| has_same_ids && !matches!(former, FormerList::UnknownWithLeftovers));
     let mut gone = Missing::default();
     while !unlisted.is_empty() {
-        for item in database.present_summaries(&unlisted.take(BATCH_ITEMS)).await? {
+        for item in database.present_summaries(&unlisted.take(BATCH_ITEMS), &details).await? {
             let is_leftover = former.is_some_and(|former| former.cause_of_absence(&item.id) == Some(Cause::Reader));
             if items.add_unlisted(&item, is_leftover) {
                 gone.add(item.id);
