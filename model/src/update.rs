@@ -417,7 +417,7 @@ mod tests {
     #[test]
     fn a_row_without_a_column_keeps_its_value_only_in_a_list_of_changes() {
         let rules = Rules::default();
-        let update = stored(&rules, &[]);
+        let mut update = stored(&rules, &[]);
         assert!(!update.complete_row(&mut lamp(None, 200), Some(&["name".into()])));
         assert!(update.complete_row(&mut lamp(None, 200), None));
     }

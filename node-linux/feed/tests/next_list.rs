@@ -259,3 +259,15 @@ fn a_prepared_column_is_told_when_it_gets_its_own_prices() {
         assert_fate(&json!({}), &list(prepared), &list("MORE"), Told);
     }
 }
+
+#[test]
+fn a_column_of_prices_that_was_sorted_alone_is_told() {
+    let first = rows("SKU;Price", "KPOS;COST", 0..9);
+    assert_fate(&json!({}), &first, &rows("SKU;Price", "KPOS;COST", (0..9).rev()), Told);
+}
+
+#[test]
+fn a_note_below_many_sections_is_compared() {
+    let list = |tax| format!("{}{}{tax} prices\n", plain(0..9), "Tools\n".repeat(200));
+    assert_fate(&json!({}), &list("Gross"), &list("Net"), Held);
+}

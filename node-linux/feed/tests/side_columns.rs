@@ -44,6 +44,7 @@ fn a_serial_number_is_a_date_of_availability() {
         ("Stock;Available from|a;1.50;yes;46461|b;2.50;yes;46023", ["preorder", "in_stock"]),
         ("availability;availability_date|a;1.50;in stock;46461.5|b;2.50;in stock;", ["preorder", "in_stock"]),
         ("Availability|a;1.50;46461|b;2.50;in stock", ["preorder", "in_stock"]),
+        ("Stock;Availability|a;1.50;5;46461|b;2.50;7;", ["preorder", "in_stock"]),
         ("Available|a;1.50;46461|b;2.50;46470", ["preorder", "preorder"]),
         ("Available|a;1.50;46461|b;2.50;1200", ["in_stock", "in_stock"]),
     ] {

@@ -30,6 +30,11 @@ pub(super) fn compare(
         compare_names(items, findings);
     }
 
+    if findings.grave.is_empty() && are_prices_shuffled(items) {
+        let reason = "it has the same prices for other goods, as if one column was sorted alone";
+        findings.tell(reason, &items.price_moves(0).changes);
+    }
+
     let ItemComparison { respelled, renumbered, sample, stored, .. } = items;
     if respelled.count > 0 {
         let reason = "article numbers are written differently, as without their leading zeros, so goods would start new histories";
@@ -112,6 +117,14 @@ impl NameChanges {
         }
         changes
     }
+}
+
+fn are_prices_shuffled(items: &ItemComparison) -> bool {
+    let micros = |item: &ItemSummary| item.price.as_ref()?.micros();
+    let changed = || items.pairs().filter(|(row, stored)| !row.item.has_price_of(stored));
+    let old: HashSet<_> = changed().map(|(_, stored)| micros(stored)).collect();
+    let new: HashSet<_> = changed().map(|(row, _)| micros(&row.item)).collect();
+    old.len() as u64 >= ITEMS_MIN && old == new
 }
 
 fn has_words_of(name: &str, other: &str) -> bool {

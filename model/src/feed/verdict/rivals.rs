@@ -57,7 +57,7 @@ fn report_new_prices(
         let is_renamed = before.iter().any(|former| former.stem == source.stem && find(now, former).is_none());
         match find(before, source).map(|former| former.standing) {
             Some(former @ (Standing::Empty | Standing::Copy)) if former != source.standing => {
-                findings.tell(reason, &source.examples)
+                findings.tell(reason, &source.examples);
             }
             Some(_) => {}
             None if is_renamed && !(is_rival && is_own_name_old) => {}

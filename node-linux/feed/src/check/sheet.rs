@@ -127,7 +127,7 @@ impl Finder<'_> {
                     remarks.warn(format!("the sheet {name:?} is left out, because {refusal}"));
                 }
                 Some(found) => {
-                    self.add(found, Some(name.clone()), Context { memory: &memory, ..context }).map_err(named)?
+                    self.add(found, Some(name.clone()), Context { memory: &memory, ..context }).map_err(named)?;
                 }
             }
         }

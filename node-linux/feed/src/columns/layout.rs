@@ -272,6 +272,8 @@ impl Layout {
             if lines > LIST_ROWS_MAX.min(row_limit) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
 
+        terms.read_notes();
+
         // The setting tells which dollars "Price ($)" means, but does not make euros of them.
         let heading_sign = self.price.as_ref().and_then(|it| it.sign);
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());

@@ -2,7 +2,7 @@
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
-use super::{headings::Headings, key::Roles, roles, sample::Sample};
+use super::{dates::names_availability, headings::Headings, key::Roles, roles, sample::Sample};
 use crate::{
     remarks::Remarks,
     values::stock::is_question,
@@ -24,7 +24,8 @@ pub(crate) fn choose(
     let quantities: Vec<_> = roles::find_all(&headings.row, QUANTITY).collect();
     let is_flag = |column: &usize| {
         let counts = sample.counts(*column);
-        !quantities.contains(column) && counts.filled > 0 && counts.amounts == counts.zeros + counts.ones
+        let days = if names_availability(headings.text(*column)) { counts.serial_days } else { 0 };
+        !quantities.contains(column) && counts.filled > 0 && counts.amounts == counts.zeros + counts.ones + days
     };
     // A column of counts may hold only 0 and 1 by chance, so the heading decides between two.
     let flag = all.iter().copied().filter(is_flag).min_by_key(|column| {

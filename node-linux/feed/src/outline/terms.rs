@@ -24,6 +24,9 @@ const QUOTE_LEN_MAX: usize = 120;
 /// Most statements of a sheet.
 const TERMS_MAX: usize = 12;
 
+/// Most notes of a sheet that are read. A shop's export has a short row for each picture.
+const NOTES_MAX: usize = 100;
+
 /// Most cells of a note. A wider row is about a product.
 const NOTE_CELLS_MAX: usize = 3;
 
@@ -35,6 +38,8 @@ const LABEL_WORDS_MAX: usize = 4;
 pub(crate) struct Terms {
     pub(crate) list: Vec<PriceTerm>,
     currencies: Vec<Sign>,
+    /// The first and the latest notes, until they are read.
+    notes: Vec<String>,
 }
 
 impl Terms {
@@ -48,16 +53,26 @@ impl Terms {
         terms
     }
 
-    /// Reads a row between or below the items. "Net curtains" is the title of a section, and says nothing.
+    /// Takes a row between or below the items.
     pub(crate) fn add_note(&mut self, row: &Row) {
         if row.filled().count() > NOTE_CELLS_MAX {
             return;
         }
-        let text = sentence(row);
-        let words = words(&translated(&text));
-        let is_label = words.len() <= LABEL_WORDS_MAX && text.contains([':', ' ']) && stated_currency(&text).is_some();
-        if is_about_prices(&words) || is_about_tax(&words) || is_label {
-            self.add(&text, &words);
+        if self.notes.len() == NOTES_MAX {
+            self.notes.remove(NOTES_MAX / 2);
+        }
+        self.notes.push(sentence(row));
+    }
+
+    /// Reads the notes. "Net curtains" is the title of a section, and says nothing.
+    pub(crate) fn read_notes(&mut self) {
+        for text in std::mem::take(&mut self.notes) {
+            let words = words(&translated(&text));
+            let is_label =
+                words.len() <= LABEL_WORDS_MAX && text.contains([':', ' ']) && stated_currency(&text).is_some();
+            if is_about_prices(&words) || is_about_tax(&words) || is_label {
+                self.add(&text, &words);
+            }
         }
     }
 
