@@ -93,6 +93,8 @@ pub struct ListEnd {
     pub has_line_end: Option<bool>,
     /// Whether that row has fewer cells, or its last cell fewer decimal places, than all items above.
     pub is_short: bool,
+    /// Whether its last cell is a price.
+    pub ends_in_price: bool,
     /// Whether its last cell has at least two decimal places, and so has lost none.
     pub has_cents: bool,
     /// The number of that row.

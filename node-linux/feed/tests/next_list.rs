@@ -271,3 +271,18 @@ fn a_note_below_many_sections_is_compared() {
     let list = |tax| format!("{}{}{tax} prices\n", plain(0..9), "Tools\n".repeat(200));
     assert_fate(&json!({}), &list("Gross"), &list("Net"), Held);
 }
+
+#[test]
+fn choosing_the_new_sheet_settles_a_held_list() {
+    let may = plain(0..9);
+    let both = workbook(&[("May", &may), ("June", &may.replace(".25", ".50"))]);
+    let mut buyer = assert_fate(&json!({"sheet": "May"}), &workbook(&[("May", &may)]), &both, Held);
+    buyer.list.settings.sheet = Some("June".to_owned());
+    assert_eq!((buyer.receive(&both), &*buyer.prices()["Garden saw"]), (Stored, "40.50 EUR"));
+}
+
+#[test]
+fn a_price_before_another_cell_is_not_cut_off() {
+    let list = |goods| rows("SKU;Name;Price;Stock", "KNO;NAME;COST;7", goods);
+    assert_fate(&json!({}), list(0..9).trim_end(), list(0..8).replace("47.25", "4.00").trim_end(), Stored);
+}

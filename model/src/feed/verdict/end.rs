@@ -22,7 +22,7 @@ pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, f
     let price = last_row.and_then(|row| row.item.price.as_ref());
     let stored = last_row.and_then(|row| items.stored.get(&row.item.id)?.price.as_ref());
     // A transfer may add a line end to a file that has broken off.
-    let may_lack_digits = now.has_line_end.is_some() && !now.has_cents;
+    let may_lack_digits = now.ends_in_price && !now.has_cents;
     let prices = price.zip(stored).filter(|(price, stored)| may_lack_digits && price.micros() < stored.micros());
     let has_collapsed = prices.is_some_and(|(price, stored)| is_jump(stored, Some(price)));
     let has_lost_digits = is_open && prices.is_some_and(|(price, stored)| is_start_of(price, stored));
@@ -31,7 +31,7 @@ pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, f
     let is_short = now.is_short && !before.is_short && (!now.has_footer || lost_items >= LOST_END_MIN);
     let is_row_cut = has_lost_digits || (is_short && (is_open || has_collapsed));
     // A file rarely breaks off exactly at the end of a row.
-    let is_row_whole = now.has_cents && !now.is_short;
+    let is_row_whole = !now.is_short && (now.has_cents || (last_row.is_none() && !now.has_footer));
     let lacks_end = has_lost_footer || lost_items >= if is_row_whole { LOST_END_MIN } else { 1 };
     let signs =
         [has_lost_line_end, lacks_end, is_row_cut, has_collapsed, has_lost_footer && lost_items >= LOST_END_MIN];

@@ -2,6 +2,7 @@
 
 use super::Findings;
 use crate::feed::{
+    FeedSettings,
     outline::{ListOutline, PriceSource, Standing, is_same_name},
     price_moves::PriceMoves,
 };
@@ -23,13 +24,24 @@ pub(super) fn compare_columns(before: &ListOutline, now: &ListOutline, moves: &P
     report_new_prices("column", &before.columns, &now.columns, moves, findings);
 }
 
-pub(super) fn compare_sheets(before: &[PriceSource], now: &[PriceSource], moves: &PriceMoves, findings: &mut Findings) {
+pub(super) fn compare_sheets(
+    settings: &FeedSettings,
+    before: &[PriceSource],
+    now: &[PriceSource],
+    moves: &PriceMoves,
+    findings: &mut Findings,
+) {
     // One of the lists is no workbook.
     if before.is_empty() || now.is_empty() {
         return;
     }
 
     report_new_prices("sheet", before, now, moves, findings);
+    // The user may have turned to the new sheet.
+    if settings.named_sheet().is_some() {
+        return;
+    }
+
     for sheet in read(before).filter_map(|sheet| find(now, sheet)).filter(|sheet| sheet.standing != Standing::Read) {
         findings.hold(format!("the sheet {:?} is still there, but no longer read", sheet.name), &sheet.examples);
     }

@@ -107,7 +107,7 @@ impl CheckedList {
             {
                 keys.add(&id, position, LineKind::NoItem, 0);
             }
-            end.add(line.row, &outcome, line.row.number == layout.last_row);
+            end.add(layout, line.row, &outcome);
             if position.row <= last_shown {
                 shown.push(ShownLine { position, outcome: outcome.into_owned(&layout.feed) });
             }

@@ -7,7 +7,7 @@ use symphony_model::feed::outline::ListEnd;
 use super::quote;
 use crate::{
     cell::Row,
-    columns::key::ItemId,
+    columns::{key::ItemId, layout::Layout},
     rows::{article::Article, parse::Outcome},
     values::price::has_digit,
 };
@@ -27,11 +27,11 @@ pub(crate) struct EndFinder {
 }
 
 impl EndFinder {
-    /// Takes a line. It `is_last` in the last row of the sheet.
-    pub(crate) fn add(&mut self, row: &Row, outcome: &Outcome<Article<'_>>, is_last: bool) {
+    /// Takes the next line.
+    pub(crate) fn add(&mut self, layout: &Layout, row: &Row, outcome: &Outcome<Article<'_>>) {
         let last_cell = row.cell(row.width.saturating_sub(1));
         let places = last_cell.and_then(|cell| decimal_places(&cell.text));
-        if is_last {
+        if row.number == layout.last_row {
             let lacks_places =
                 (last_cell.is_none() || places.is_some()) && Some(places.unwrap_or_default()) < self.places_min;
             // A file may end right after an article number.
@@ -41,6 +41,7 @@ impl EndFinder {
                 has_footer: matches!(outcome, Outcome::Skipped(_)) && !is_number,
                 has_line_end: row.has_line_end,
                 is_short: Some(row.width) < self.width_min || lacks_places || row.fault.is_some(),
+                ends_in_price: layout.price_cells(row).any(|(column, _)| column + 1 == row.width),
                 has_cents: places >= Some(2),
                 row: row.number,
                 quote: quote(row),
