@@ -331,11 +331,12 @@ fn side_columns_change_no_item(url: &str) {
 fn leftovers_leave_as_corrections(url: &str) {
     with_node(url, async |database| {
         let with_keyless_row = |first| rows(first..=30) + ";Wrapping;2,00 €\n";
-        let first = read(database, "/full.csv", 1, with_keyless_row(1)).await;
+        let first = read(database, "/full.csv", 1, rows(1..=30)).await;
         // Release 0.2.2 has stored a list without the first 20 items, and kept them.
         let second = upload(database, "/other.csv", 2, with_keyless_row(21)).await;
         let mut last = database.last_list(&first.settings.name).await.unwrap().unwrap();
         last.sha256 = Some(second);
+        last.bad_rows = 1;
         last.reader = Some(1);
         last.reading.outline = None;
         let token = database.leader().await.unwrap().unwrap().token;

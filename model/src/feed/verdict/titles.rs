@@ -1,7 +1,10 @@
 //! Finds titles and notes that give the prices another meaning than in the last list.
 
 use super::{Findings, SheetPair};
-use crate::feed::outline::{PriceTerm, TermSubject};
+use crate::feed::{
+    ColumnRole,
+    outline::{PriceTerm, TermSubject},
+};
 
 pub(super) fn compare(pair: &SheetPair<'_>, before: &[PriceTerm], now: &[PriceTerm], findings: &mut Findings) {
     for subject in [TermSubject::Currency, TermSubject::Tax, TermSubject::Scale, TermSubject::Audience] {
@@ -14,10 +17,14 @@ pub(super) fn compare(pair: &SheetPair<'_>, before: &[PriceTerm], now: &[PriceTe
         // The reader does not follow every title, so accepting the list may not be enough.
         let remedy = added.map(|term| remedy(pair, term)).unwrap_or_default();
         let is_first = before.iter().all(|term| term.subject != subject);
+        // The comparison of the columns judges a heading that gains or loses a word.
+        let headings = [pair.before, pair.now].map(|reading| reading.heading(ColumnRole::Price));
+        let is_in_heading = dropped.or(added).is_some_and(|term| headings.contains(&Some(&term.quote)));
         match (dropped.map(|term| &term.meaning), added.map(|term| &term.meaning)) {
             (Some(old), Some(new)) => {
                 findings.hold(format!("it says that prices are {new}, and no longer {old}{remedy}"), &evidence);
             }
+            _ if is_in_heading => {}
             // A supplier who only spells out or drops the usual terms leaves the prices alone.
             _ if pair.moves.are_mostly_same() => {}
             (None, Some(new)) if is_first && !remedy.is_empty() => {
