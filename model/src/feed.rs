@@ -181,6 +181,10 @@ pub struct ListReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub differences: Vec<ListDifference>,
+    /// A few of the items that it lacks, while it is held for lacking most.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub missing_examples: Vec<String>,
     /// The first rows that are not empty.
     pub first_rows: Vec<ShownRow>,
     /// What the feed remembers of the list; none if its columns were not found.
@@ -329,7 +333,7 @@ impl PriceList {
     pub fn evidence(&self) -> Vec<String> {
         let mut seen = HashSet::new();
         let rows = self.report.differences.iter().flat_map(|difference| &difference.evidence);
-        rows.filter(|row| seen.insert(*row)).cloned().collect()
+        rows.chain(&self.report.missing_examples).filter(|row| seen.insert(*row)).cloned().collect()
     }
 
     /// Returns the name of the file.

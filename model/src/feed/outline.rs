@@ -23,7 +23,7 @@ pub struct ListOutline {
 /// A statement about all prices, such as "Prices in EUR".
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PriceTerm {
-    /// What it is about.
+    /// The aspect of the prices, such as their currency.
     pub subject: TermSubject,
     /// Its meaning, in words that follow "prices are": `in EUR`, `net`, `per 100`.
     pub meaning: String,

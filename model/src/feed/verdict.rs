@@ -18,8 +18,8 @@ use super::{ColumnRole, ItemComparison, LastList, ListReading, ListState, PriceL
 /// Most rows that are shown for one difference.
 pub(super) const EVIDENCE_MAX: usize = 3;
 
-/// Most differences of a verdict. Each of 100 sheets may have the same.
-const DIFFERENCES_MAX: usize = 5;
+/// Most grave differences that a verdict names, and most slight ones. Each of 100 sheets may have the same.
+const DIFFERENCES_MAX: usize = 8;
 
 /// What becomes of a list.
 #[derive(Debug, PartialEq, Eq)]
@@ -28,8 +28,29 @@ pub enum ListVerdict {
     Store,
     /// It is stored, and the user gets a notice.
     Tell(Vec<ListDifference>),
-    /// It waits for the user. Without a difference, it [lacks most items](PriceList::lacks_most_items).
-    Hold(Vec<ListDifference>),
+    /// It waits for the user.
+    Hold {
+        /// The differences that hold it. Without any, it [lacks most items](PriceList::lacks_most_items).
+        grave: Vec<ListDifference>,
+        /// Its other differences. An accepted list is not compared again, so the user must see them now.
+        slight: Vec<ListDifference>,
+        /// A few of the items that it lacks, if it lacks most.
+        missing: Vec<String>,
+    },
+}
+
+impl ListVerdict {
+    /// Writes the reasons and their evidence into a list, for its page and its mail.
+    pub fn record(self, list: &mut PriceList) {
+        let (grave, slight, missing) = match self {
+            Self::Store => (Vec::new(), Vec::new(), Vec::new()),
+            Self::Tell(slight) => (Vec::new(), slight, Vec::new()),
+            Self::Hold { grave, slight, missing } => (grave, slight, missing),
+        };
+        list.doubts = grave.iter().map(|difference| difference.reason.clone()).collect();
+        list.report.differences = [grave, slight].concat();
+        list.report.missing_examples = missing;
+    }
 }
 
 /// A way in which a list differs from the last one.
@@ -53,21 +74,31 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
         }
     }
 
-    let Findings { mut grave, mut slight, .. } = findings;
+    let grave = shortened(findings.grave);
+    let mut slight = shortened(findings.slight);
     if list.state == ListState::Waiting && (list.lacks_most_items() || !grave.is_empty()) {
-        // An accepted list is not compared again, so the user must see all differences now.
-        grave.extend(slight.into_iter().filter(|_| !list.lacks_most_items()));
-        grave.truncate(DIFFERENCES_MAX);
-        return ListVerdict::Hold(grave);
+        let missing = if list.lacks_most_items() { items.missing.examples.clone() } else { Vec::new() };
+        return ListVerdict::Hold { grave, slight, missing };
     }
 
-    slight.truncate(DIFFERENCES_MAX);
     if items.leftovers > 0 {
         let reason =
             format!("items that earlier lists have dropped are now gone, without alerts ({})", items.leftovers);
         slight.push(ListDifference { reason, evidence: Vec::new() });
     }
     if slight.is_empty() { ListVerdict::Store } else { ListVerdict::Tell(slight) }
+}
+
+/// Replaces the end of too many differences by their number.
+fn shortened(mut differences: Vec<ListDifference>) -> Vec<ListDifference> {
+    if differences.len() > DIFFERENCES_MAX {
+        let rest = differences.split_off(DIFFERENCES_MAX - 1);
+        differences.push(ListDifference {
+            reason: format!("there are {} more differences", rest.len()),
+            evidence: Vec::new(),
+        });
+    }
+    differences
 }
 
 /// One sheet of a list beside the same sheet of the last list.

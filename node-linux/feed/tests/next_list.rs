@@ -67,6 +67,33 @@ fn a_row_without_its_key_does_not_lift_the_hold_for_missing_items() {
 }
 
 #[test]
+fn a_list_that_lacks_most_items_shows_some_and_its_other_differences() {
+    let next = rows("SKU;Name;Price;Jan 2027", "KNO;NAME;COST;MORE", 15..20);
+    let list = assert_fate(&json!({}), &plain(0..20), &next, Held).list;
+    assert!(list.doubts.is_empty(), "{:?}", list.doubts);
+    assert!(list.report.differences.iter().any(|it| it.reason.contains("Jan 2027")), "{list:?}");
+    assert!(list.evidence().iter().any(|row| row.starts_with("Missing: ")), "{list:?}");
+}
+
+#[test]
+fn differences_that_are_too_many_to_name_are_counted() {
+    let years: Vec<_> = (2027..2039).map(|year| format!("Jan {year}")).collect();
+    let head = format!("SKU;Name;Price;{}", years.join(";"));
+    let next = rows(&head, &format!("KNO;NAME;COST{}", ";MORE".repeat(years.len())), 0..20);
+    let differences = assert_fate(&json!({}), &plain(0..20), &next, Told).list.report.differences;
+    assert_eq!((differences.len(), &*differences[7].reason), (8, "there are 5 more differences"));
+}
+
+#[test]
+fn a_copy_of_the_price_is_told_when_it_differs_far_down() {
+    let first = rows("SKU;Name;Price 2026;Price 2027", "KNO;NAME;COST;COST", 0..300);
+    let next = format!("{}99.00\n", first.strip_suffix("89.25\n").unwrap());
+    let mut buyer = Buyer::new(json!({"columns": {"price": "Price 2026"}}), &first);
+    assert_eq!(buyer.receive(&next), Told);
+    assert!(buyer.list.report.differences[0].reason.contains("Price 2027"));
+}
+
+#[test]
 fn rows_that_are_numbered_anew_are_held() {
     let numbered = |goods: Vec<usize>, price| rows("Item No.;Name;Price", &format!("POS;NAME;{price}"), goods);
     for (len, at, price) in [(20, 0, "COST"), (20, 18, "COST"), (3000, 2997, "MORE")] {

@@ -29,14 +29,9 @@ pub fn describe_list_state(list: &PriceList) -> String {
         ListState::Stored => {
             let items = many(list.report.items, "item");
             let stored = format!("The list is stored, with {items}: {new} new, {changed} changed, {gone} gone.");
-            let reasons: Vec<_> = list.report.differences.iter().map(|difference| difference.reason.as_str()).collect();
-            if reasons.is_empty() {
-                stored
-            } else {
-                format!("{stored} It differs from the last one: {}.", reasons.join("; "))
-            }
+            stored + &slight_differences(list, "It differs from the last one")
         }
-        ListState::Held => why_held(list),
+        ListState::Held => why_held(list) + &slight_differences(list, "Before you accept it, also note"),
         ListState::Refused => {
             format!(
                 "The list cannot be read: {}. Nothing has changed.",
@@ -46,6 +41,13 @@ pub fn describe_list_state(list: &PriceList) -> String {
         ListState::Outdated => "A newer list of the feed has replaced this one, so it has changed nothing.".to_owned(),
         ListState::Dismissed => "An operator has dismissed the list. Nothing has changed.".to_owned(),
     }
+}
+
+/// Returns a further sentence with the differences that do not hold a list, or nothing.
+fn slight_differences(list: &PriceList, opening: &str) -> String {
+    let reasons = list.report.differences.iter().map(|difference| &difference.reason);
+    let slight: Vec<_> = reasons.filter(|reason| !list.doubts.contains(reason)).map(String::as_str).collect();
+    if slight.is_empty() { String::new() } else { format!(" {opening}: {}.", slight.join("; ")) }
 }
 
 fn why_held(list: &PriceList) -> String {

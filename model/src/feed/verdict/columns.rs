@@ -1,6 +1,6 @@
 //! Finds fields that come from other columns than in the last list, or are written in another way.
 //!
-//! A setting settles what it names by its heading. Behind a letter, there may be another column now.
+//! A column that a setting names by its heading is trusted. One named by its letter is not, because columns move.
 
 use super::{Findings, SheetPair};
 use crate::{

@@ -151,7 +151,7 @@ impl Finder<'_> {
         }
 
         let mut remarks = Remarks::default();
-        let layout = Layout::detect(self.table, &view, headings?, &rows, context, self.row_limit, &mut remarks)?;
+        let mut layout = Layout::detect(self.table, &view, headings?, &rows, context, self.row_limit, &mut remarks)?;
         let rows_before = self.sheets.last().map_or(0, |sheet| sheet.rows_before + sheet.layout.last_row);
         let lines: usize = self.sheets.iter().map(|sheet| sheet.layout.lines).sum();
         if lines + layout.lines > LIST_ROWS_MAX || rows_before.checked_add(layout.last_row).is_none() {
@@ -176,6 +176,7 @@ impl Finder<'_> {
             unnamed_columns: used_columns.map(|last| last + 1).filter(|_| layout.headings.parts.is_empty()),
             ..ListOutline::default()
         };
+        layout.sample.forget_cells();
         self.sheets.push(Sheet { view, layout, outline, remarks, label, index, rows_before, left_out });
         Ok(())
     }

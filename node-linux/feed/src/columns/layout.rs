@@ -140,7 +140,6 @@ impl Layout {
             key,
             price,
         };
-        layout.sample.forget_cells();
         layout.check_ignored(settings, remarks)?;
         layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));

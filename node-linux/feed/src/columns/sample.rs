@@ -131,7 +131,7 @@ impl Sample {
         amounts(column).zip(amounts(other)).filter_map(|(own, other)| Some((*own)? / (*other)?)).collect()
     }
 
-    /// Frees the hashes and amounts once the key and the price are chosen. A workbook may have a sample for each sheet.
+    /// Frees the hashes and amounts once the columns are described. A workbook may have a sample for each sheet.
     pub(crate) fn forget_cells(&mut self) {
         self.hashes.clear();
         self.amounts.clear();

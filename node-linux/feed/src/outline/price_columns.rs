@@ -43,7 +43,8 @@ pub(crate) fn describe(
     let Some(choice) = &layout.price else { return Vec::new() };
     let headings = &layout.headings;
     let rows = first_rows.iter().filter(|row| row.number > headings.row.number).collect();
-    let columns = PriceColumns { layout, choice, rows };
+    let discounts = roles::find_all(&headings.row, DISCOUNT).collect();
+    let columns = PriceColumns { layout, choice, rows, discounts };
     let width = lines::blocks(headings).get(1).copied().unwrap_or(headings.width);
     let others: Vec<_> = headings.columns().filter(|column| *column < width && *column != choice.column).collect();
 
@@ -65,6 +66,8 @@ struct PriceColumns<'a> {
     choice: &'a PriceChoice,
     /// The first rows below the headings.
     rows: Vec<&'a Row>,
+    /// The columns whose heading names a discount.
+    discounts: Vec<usize>,
 }
 
 impl PriceColumns<'_> {
@@ -94,7 +97,7 @@ impl PriceColumns<'_> {
         let heading = headings.text(column);
         let own_heading = headings.text(choice.column);
         let counts = sample.counts(column);
-        if roles::find_all(&headings.row, DISCOUNT).any(|it| it == column) {
+        if self.discounts.contains(&column) {
             return Some(if counts.with_digit > counts.zeros { Standing::Unclear } else { Standing::Empty });
         }
         let standing = match PriceHeading::parse(heading) {
@@ -105,7 +108,8 @@ impl PriceColumns<'_> {
             None if self.looks_like_prices(column) => Standing::Unclear,
             None => return None,
         };
-        let ratios = self.ratios(column);
+        // The sample reaches further down, but has only the columns that may be the price.
+        let ratios = [self.ratios(column), sample.ratios(column, choice.column)].concat();
         let is_copy = !ratios.is_empty() && ratios.iter().all(|ratio| (ratio - 1.0).abs() < f64::EPSILON);
         Some(match standing {
             _ if !counts.has_prices() => Standing::Empty,

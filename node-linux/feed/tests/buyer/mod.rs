@@ -78,13 +78,13 @@ impl Buyer {
         let gone: Vec<_> = unlisted.filter(|item| comparison.add_unlisted(item, false)).collect();
         list.effect = comparison.effect(items.len() as u64);
 
-        let (fate, differences) = match judge(list, last.as_ref().filter(|_| state == ListState::Waiting), &comparison)
-        {
-            ListVerdict::Store => (Fate::Stored, Vec::new()),
-            ListVerdict::Tell(differences) => (Fate::Told, differences),
-            ListVerdict::Hold(differences) => (Fate::Held, differences),
+        let verdict = judge(list, last.as_ref().filter(|_| state == ListState::Waiting), &comparison);
+        let fate = match verdict {
+            ListVerdict::Store => Fate::Stored,
+            ListVerdict::Tell(_) => Fate::Told,
+            ListVerdict::Hold { .. } => Fate::Held,
         };
-        list.report.differences = differences;
+        verdict.record(list);
         if fate == Fate::Held {
             return fate;
         }

@@ -66,14 +66,11 @@ pub(super) async fn import(
     } else {
         list.effect = effect;
         list.stored_row = 0;
-        match judge(&list, last.filter(|_| needs_comparison), &items) {
-            ListVerdict::Store => {}
-            ListVerdict::Tell(differences) => list.report.differences = differences,
-            ListVerdict::Hold(differences) => {
-                list.doubts = differences.iter().map(|difference| difference.reason.clone()).collect();
-                list.report.differences = differences;
-                return import.set_aside(list, ListState::Held).await;
-            }
+        let verdict = judge(&list, last.filter(|_| needs_comparison), &items);
+        let is_held = matches!(verdict, ListVerdict::Hold { .. });
+        verdict.record(&mut list);
+        if is_held {
+            return import.set_aside(list, ListState::Held).await;
         }
     }
     drop(items);
