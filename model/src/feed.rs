@@ -177,7 +177,7 @@ pub struct ListReport {
     /// Choices that leave little doubt, such as that of a net price beside a gross one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// How it differs from the last list of its feed.
+    /// How it differs from the last list of its feed. Those that are its [doubts](PriceList::doubts) come first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub differences: Vec<ListDifference>,
@@ -329,11 +329,13 @@ pub struct ListEffect {
 }
 
 impl PriceList {
-    /// Returns the rows that show how it differs from the last list, each once.
+    /// Returns the first rows that show how it differs from the last list, each once.
     pub fn evidence(&self) -> Vec<String> {
+        const ROWS_MAX: usize = 12;
+
         let mut seen = HashSet::new();
         let rows = self.report.differences.iter().flat_map(|difference| &difference.evidence);
-        rows.chain(&self.report.missing_examples).filter(|row| seen.insert(*row)).cloned().collect()
+        rows.filter(|row| seen.insert(*row)).take(ROWS_MAX).chain(&self.report.missing_examples).cloned().collect()
     }
 
     /// Returns the name of the file.

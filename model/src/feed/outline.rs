@@ -55,6 +55,8 @@ pub struct PriceSource {
     pub stem: String,
     /// How it relates to the prices that are read.
     pub standing: Standing,
+    /// Whether a [copy](Standing::Copy) has other amounts than the price below the first rows.
+    pub differs_further_down: bool,
     /// Whether the first amounts of a column are all above the prices that are read, or all below.
     pub is_higher: Option<bool>,
     /// A few of its rows, in words. Only a verdict needs them.

@@ -89,14 +89,15 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
     if slight.is_empty() { ListVerdict::Store } else { ListVerdict::Tell(slight) }
 }
 
-/// Replaces the end of too many differences by their number.
+/// Replaces the middle of too many differences by their number. Those of columns come first, and must not crowd out the
+/// few of the keys and of the end.
 fn shortened(mut differences: Vec<ListDifference>) -> Vec<ListDifference> {
     if differences.len() > DIFFERENCES_MAX {
-        let rest = differences.split_off(DIFFERENCES_MAX - 1);
-        differences.push(ListDifference {
-            reason: format!("there are {} more differences", rest.len()),
-            evidence: Vec::new(),
-        });
+        let unnamed = differences.len() + 1 - DIFFERENCES_MAX;
+        let first = DIFFERENCES_MAX / 2;
+        differences.drain(first..first + unnamed);
+        differences
+            .push(ListDifference { reason: format!("there are {unnamed} more differences"), evidence: Vec::new() });
     }
     differences
 }

@@ -79,18 +79,21 @@ fn a_list_that_lacks_most_items_shows_some_and_its_other_differences() {
 fn differences_that_are_too_many_to_name_are_counted() {
     let years: Vec<_> = (2027..2039).map(|year| format!("Jan {year}")).collect();
     let head = format!("SKU;Name;Price;{}", years.join(";"));
-    let next = rows(&head, &format!("KNO;NAME;COST{}", ";MORE".repeat(years.len())), 0..20);
-    let differences = assert_fate(&json!({}), &plain(0..20), &next, Told).list.report.differences;
-    assert_eq!((differences.len(), &*differences[7].reason), (8, "there are 5 more differences"));
+    let next = rows(&head, &format!("KNO;NAME;COST{}", ";MORE".repeat(years.len())), 0..17);
+    let list = assert_fate(&json!({}), &plain(0..20), &next, Told).list;
+    assert_eq!(list.evidence().len(), 12);
+    let differences = list.report.differences;
+    assert_eq!((differences.len(), &*differences[7].reason), (8, "there are 6 more differences"));
+    assert!(differences[6].reason.contains("incomplete"), "{differences:?}");
 }
 
 #[test]
 fn a_copy_of_the_price_is_told_when_it_differs_far_down() {
     let first = rows("SKU;Name;Price 2026;Price 2027", "KNO;NAME;COST;COST", 0..300);
     let next = format!("{}99.00\n", first.strip_suffix("89.25\n").unwrap());
-    let mut buyer = Buyer::new(json!({"columns": {"price": "Price 2026"}}), &first);
-    assert_eq!(buyer.receive(&next), Told);
-    assert!(buyer.list.report.differences[0].reason.contains("Price 2027"));
+    let mut buyer = assert_fate(&json!({"columns": {"price": "Price 2026"}}), &first, &next, Told);
+    assert_eq!(buyer.receive(&next), Stored);
+    assert_eq!(buyer.receive(&rows("SKU;Name;Price 2026;Price 2027", "KNO;NAME;COST;MORE", 0..300)), Told);
 }
 
 #[test]

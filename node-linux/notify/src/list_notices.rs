@@ -45,8 +45,8 @@ pub fn describe_list_state(list: &PriceList) -> String {
 
 /// Returns a further sentence with the differences that do not hold a list, or nothing.
 fn slight_differences(list: &PriceList, opening: &str) -> String {
-    let reasons = list.report.differences.iter().map(|difference| &difference.reason);
-    let slight: Vec<_> = reasons.filter(|reason| !list.doubts.contains(reason)).map(String::as_str).collect();
+    let differences = list.report.differences.iter().skip(list.doubts.len());
+    let slight: Vec<_> = differences.map(|difference| difference.reason.as_str()).collect();
     if slight.is_empty() { String::new() } else { format!(" {opening}: {}.", slight.join("; ")) }
 }
 

@@ -151,9 +151,10 @@ fn only_a_list_in_order_changes_items(url: &str) {
         let (_, count, held) = outcome(13, rows(1..=4)).await;
         assert_eq!((held.state, count, database.problem_count(9).await.unwrap()), (ListState::Held, 0, 1));
         let problems = page("/app/problems").await;
-        for text in ["lacks 5 of", "Missing: ", "also note: the goods at its end are gone"] {
+        for text in ["lacks 5 of", "also note: the goods at its end are gone"] {
             assert!(problems.contains(text), "{text}: {problems}");
         }
+        assert!(page(&format!("/app/files/{}/rows", held.sha256)).await.contains("Missing: "));
         let accept = |csrf: &str| {
             let post = visitor.client().post(format!("{base}/app/problems/lists"));
             post.header("content-type", "application/x-www-form-urlencoded")

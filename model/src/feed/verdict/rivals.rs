@@ -67,10 +67,8 @@ fn report_new_prices(
         let reason = format!("the {noun} {:?} may have newer prices than {own:?}, which the feed reads", source.name);
         let is_rival = source.standing == Standing::Rival;
         let is_renamed = before.iter().any(|former| former.stem == source.stem && find(now, former).is_none());
-        match find(before, source).map(|former| former.standing) {
-            Some(former @ (Standing::Empty | Standing::Copy)) if former != source.standing => {
-                findings.tell(reason, &source.examples);
-            }
+        match find(before, source) {
+            Some(former) if has_gained_prices(former, source) => findings.tell(reason, &source.examples),
             Some(_) => {}
             None if is_renamed && !(is_rival && is_own_name_old) => {}
             // Prices that the supplier keeps up to date are hardly replaced.
@@ -78,6 +76,12 @@ fn report_new_prices(
             None => findings.tell(reason, &source.examples),
         }
     }
+}
+
+/// Returns whether a column or sheet that was empty or a copy has got prices of its own.
+fn has_gained_prices(before: &PriceSource, now: &PriceSource) -> bool {
+    let begins_to_differ = now.differs_further_down && !before.differs_further_down;
+    matches!(before.standing, Standing::Empty | Standing::Copy) && (before.standing != now.standing || begins_to_differ)
 }
 
 /// Returns whether a column was above the price and is now below it, or the reverse. Last year's price may do that.

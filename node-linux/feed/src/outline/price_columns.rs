@@ -80,8 +80,17 @@ impl PriceColumns<'_> {
             RATIOS_MIN.. if ratios.iter().all(|ratio| *ratio < 1.0) => Some(false),
             _ => None,
         };
-        let examples = self.rows.iter().filter_map(|row| self.example(row, column)).take(EXAMPLES_MAX).collect();
-        Some(PriceSource { stem: stem(&name), name, standing, is_higher, examples })
+        let mut examples: Vec<_> =
+            self.rows.iter().filter_map(|row| self.example(row, column)).take(EXAMPLES_MAX).collect();
+
+        // The sample has more rows, but only their amounts, and only in the columns that may be the price.
+        let unequal = count_unequal(&self.layout.sample.ratios(column, self.choice.column));
+        let differs_further_down = standing == Standing::Copy && unequal > 0;
+        if differs_further_down {
+            examples =
+                vec![format!("The first rows have the same price under {name:?}. Later rows with another: {unequal}")];
+        }
+        Some(PriceSource { stem: stem(&name), name, standing, differs_further_down, is_higher, examples })
     }
 
     /// Returns none for a column that is not about prices.
@@ -108,9 +117,8 @@ impl PriceColumns<'_> {
             None if self.looks_like_prices(column) => Standing::Unclear,
             None => return None,
         };
-        // The sample reaches further down, but has only the columns that may be the price.
-        let ratios = [self.ratios(column), sample.ratios(column, choice.column)].concat();
-        let is_copy = !ratios.is_empty() && ratios.iter().all(|ratio| (ratio - 1.0).abs() < f64::EPSILON);
+        let ratios = self.ratios(column);
+        let is_copy = !ratios.is_empty() && count_unequal(&ratios) == 0;
         Some(match standing {
             _ if !counts.has_prices() => Standing::Empty,
             Standing::Rival | Standing::Unclear if is_copy => Standing::Copy,
@@ -165,6 +173,10 @@ impl PriceColumns<'_> {
         (own != other)
             .then(|| format!("Row {}: {label:?} is read at {own}, and has {other} under {heading:?}", row.number))
     }
+}
+
+fn count_unequal(ratios: &[f64]) -> usize {
+    ratios.iter().filter(|ratio| (*ratio - 1.0).abs() >= f64::EPSILON).count()
 }
 
 /// Returns how a column with a known heading relates to the chosen one.
