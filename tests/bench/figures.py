@@ -1,7 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Measures this checkout beside the peers that are installed, and prints the tables of docs/performance.md.
 
-It builds what it needs, and then takes about half an hour on two cores. Run nothing else meanwhile.
+It builds what it needs, and then takes about an hour on two cores. Run nothing else meanwhile.
 """
 
 import argparse
@@ -47,7 +47,7 @@ def parse_options() -> argparse.Namespace:
 def main() -> None:
     options = parse_options()
     names = options.sections or list(SECTIONS)
-    # A missing mark must not show only after half an hour.
+    # A missing mark must not show only after an hour.
     for name in names:
         with_section(PAGE.read_text(), name, "")
     setup = Setup(options.quick, options.program, options.pages)
