@@ -3,6 +3,7 @@
 pub mod bearer;
 pub mod client;
 mod connections;
+mod drain;
 pub mod events;
 pub mod health;
 mod hosts;

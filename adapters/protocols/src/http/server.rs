@@ -39,6 +39,7 @@ use tracing::{debug, warn};
 
 use super::{
     connections::{Activity, Connections, RequestBody, TrackedStream, descriptors_share},
+    drain::Drain,
     events::EventStream,
     health::Health,
     hosts::{self, Hosts},
@@ -72,6 +73,9 @@ const HEADERS_MAX: usize = 64;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for running requests when the server stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time that a stopping server allows from the start of a connection to its first request. It is short, because browsers
+/// open connections that they never use.
+const FIRST_REQUEST_GRACE: Duration = Duration::from_secs(1);
 /// Pause after a connection could not be accepted, because there was no file descriptor or memory left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 
@@ -178,14 +182,15 @@ async fn serve_client(
     // Responses are small, so waiting for more data would only delay them.
     let _ = stream.set_nodelay(true);
     let stream = TrackedStream::new(stream, activity.clone());
+    let drain = Drain::new(shutdown, FIRST_REQUEST_GRACE);
     let serving = async {
         match tls {
-            None => serve_connection(stream, remote, &activity, service, shutdown).await,
-            Some(tls) => match shake_hands(&tls, stream, remote, &shutdown).await {
-                Some(Accepted::Tls(stream)) => serve_connection(stream, remote, &activity, service, shutdown).await,
+            None => serve_connection(stream, remote, &activity, service, &drain).await,
+            Some(tls) => match shake_hands(&tls, stream, remote, &drain).await {
+                Some(Accepted::Tls(stream)) => serve_connection(stream, remote, &activity, service, &drain).await,
                 Some(Accepted::Plain(stream)) => {
                     let redirect = TowerToHyperService::new(to_https::router());
-                    serve_connection(stream, remote, &activity, redirect, shutdown).await;
+                    serve_connection(stream, remote, &activity, redirect, &drain).await;
                 }
                 None => {}
             },
@@ -202,21 +207,20 @@ enum Accepted {
     Plain(TrackedStream),
 }
 
-/// Performs the TLS handshake, unless the client sends plain HTTP. Returns none if it fails or takes too long, or on
-/// `shutdown`.
-async fn shake_hands(
-    tls: &TlsAcceptor,
-    stream: TrackedStream,
-    remote: SocketAddr,
-    shutdown: &CancellationToken,
-) -> Option<Accepted> {
+/// Performs the TLS handshake, unless the client sends plain HTTP. Returns none if it fails or takes too long, or if
+/// the server stops.
+async fn shake_hands(tls: &TlsAcceptor, stream: TrackedStream, remote: SocketAddr, drain: &Drain) -> Option<Accepted> {
     let handshake = timeout(HANDSHAKE_TIMEOUT, async {
         if stream.peek().await?.is_some_and(to_https::is_plain) {
             return Ok(Accepted::Plain(stream));
         }
         tls.accept(stream).await.map(|stream| Accepted::Tls(Box::new(stream)))
     });
-    match shutdown.run_until_cancelled(handshake).await? {
+    let outcome = tokio::select! {
+        outcome = handshake => outcome,
+        () = drain.due() => return None,
+    };
+    match outcome {
         Ok(Ok(stream)) => Some(stream),
         Ok(Err(error)) => {
             debug!(%remote, %error, "the TLS handshake failed");
@@ -234,12 +238,12 @@ async fn serve_connection(
     remote: SocketAddr,
     activity: &Arc<Activity>,
     service: TowerToHyperService<Router>,
-    shutdown: CancellationToken,
+    drain: &Drain,
 ) {
-    let stopping = shutdown.clone();
     let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+        drain.note_request();
         // A handler that waits can end when the server stops.
-        request.extensions_mut().insert(stopping.clone());
+        request.extensions_mut().insert(drain.shutdown.clone());
         request.extensions_mut().insert(ConnectInfo(remote));
         let answer = service.call(request.map(|body| RequestBody::new(body, activity.clone())));
         async move {
@@ -258,7 +262,7 @@ async fn serve_connection(
     let mut connection = pin!(connection);
     let result = tokio::select! {
         result = connection.as_mut() => result,
-        () = shutdown.cancelled() => {
+        () = drain.due() => {
             connection.as_mut().graceful_shutdown();
             connection.await
         }
@@ -300,7 +304,11 @@ fn method_label(method: &Method) -> &'static str {
 pub(super) mod tests {
     use axum::{Json, extract::DefaultBodyLimit, routing::post};
     use serde_json::Value;
-    use tokio::{net::TcpListener, sync::oneshot};
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex},
+        net::TcpListener,
+        sync::oneshot,
+    };
 
     use super::*;
 
@@ -394,5 +402,39 @@ pub(super) mod tests {
         release.send(()).unwrap();
         assert_eq!(answer.await.unwrap().unwrap().text().await.unwrap(), "done");
         server.ended.await.unwrap().unwrap();
+    }
+
+    /// Returns the client's end of a connection in memory, which the server has accepted just before it stops.
+    async fn connect_to_stopping_server(grace: Duration) -> DuplexStream {
+        let (client, server) = duplex(1024);
+        let remote = SocketAddr::from(([127, 0, 0, 1], 1));
+        let service = TowerToHyperService::new(Router::new().route("/", get(|| async { "done" })));
+        let drain = Drain::new(CancellationToken::new(), grace);
+        drain.shutdown.cancel();
+        tokio::spawn(async move { serve_connection(server, remote, &Activity::new(remote), service, &drain).await });
+        // The server sees the shutdown before the client writes.
+        tokio::task::yield_now().await;
+        client
+    }
+
+    async fn read_until_closed(mut client: DuplexStream) -> String {
+        let mut text = String::new();
+        timeout(HEAD_TIMEOUT / 2, client.read_to_string(&mut text)).await.expect("the connection stays open").unwrap();
+        text
+    }
+
+    #[tokio::test]
+    async fn a_stopping_server_answers_the_first_request_of_a_new_connection() {
+        let mut client = connect_to_stopping_server(HEAD_TIMEOUT).await;
+        client.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
+
+        let response = read_until_closed(client).await;
+        assert!(response.starts_with("HTTP/1.1 200") && response.ends_with("done"), "{response}");
+    }
+
+    #[tokio::test]
+    async fn a_stopping_server_closes_a_silent_connection_after_its_grace() {
+        let client = connect_to_stopping_server(Duration::ZERO).await;
+        assert_eq!(read_until_closed(client).await, "");
     }
 }
