@@ -79,7 +79,10 @@ pub async fn serve_routes_meanwhile<T>(
     let server = task::spawn(serve(preliminary, routes.fallback(answer_while_waiting), done.clone()));
     let result = shutdown.run_until_cancelled(work).await;
     done.cancel();
-    finish(server).await?;
+    // A role that goes on does not wait for slow clients. Their connections end in the background.
+    if result.is_none() {
+        finish(server).await?;
+    }
     Ok(result.map(|result| (result, listener)))
 }
 
@@ -104,4 +107,38 @@ async fn answer_while_waiting(uri: Uri) -> Problem {
         return Problem::not_found(DETAIL);
     }
     Problem::unavailable(DETAIL, RETRY_AFTER)
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::{Router, routing::get};
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpStream,
+    };
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_running_request_neither_delays_the_start_nor_is_lost() {
+        let [arrived, started, shutdown] = std::array::from_fn(|_| CancellationToken::new());
+        let work = arrived.clone().cancelled_owned();
+        let start = started.clone();
+        let answer_after_start = move || async move {
+            arrived.cancel();
+            started.cancelled().await;
+            "done"
+        };
+        let routes = Router::new().route("/", get(answer_after_start));
+        let socket = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+        let mut client = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
+        client.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
+
+        serve_routes_meanwhile(work, routes, socket.into(), &shutdown).await.unwrap().unwrap();
+        start.cancel();
+
+        let mut response = String::new();
+        client.read_to_string(&mut response).await.unwrap();
+        assert!(response.ends_with("done"), "{response}");
+    }
 }

@@ -1,6 +1,7 @@
 //! The HTTP server of all roles, with limits, metrics and graceful shutdown.
 
 use std::{
+    convert::Infallible,
     io,
     net::SocketAddr,
     pin::pin,
@@ -114,7 +115,17 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
     let mut stall_check = interval(STALL_CHECK_INTERVAL);
     loop {
         tokio::select! {
+            // Accept last: after `shutdown`, a new connection belongs to the next server on this socket.
+            biased;
             () = shutdown.cancelled() => break,
+            Some(ended) = tasks.join_next_with_id() => connections.remove(match ended {
+                Ok((task, ())) => task,
+                Err(error) => error.id(),
+            }),
+            _ = stall_check.tick() => {
+                connections.close_stalled(STALL_TIMEOUT);
+                connections.limit_unread(UNREAD_SIZE_MAX, UNREAD_AGE_MIN);
+            }
             accepted = listener.accept() => match accepted {
                 Ok((stream, remote)) => {
                     let remote = crate::dual_stack::canonical(remote);
@@ -135,14 +146,6 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
                     sleep(ACCEPT_PAUSE).await;
                 }
             },
-            Some(ended) = tasks.join_next_with_id() => connections.remove(match ended {
-                Ok((task, ())) => task,
-                Err(error) => error.id(),
-            }),
-            _ = stall_check.tick() => {
-                connections.close_stalled(STALL_TIMEOUT);
-                connections.limit_unread(UNREAD_SIZE_MAX, UNREAD_AGE_MIN);
-            }
         }
     }
     drop(listener);
@@ -247,10 +250,15 @@ async fn serve_connection(
         request.extensions_mut().insert(ConnectInfo(remote));
         let answer = service.call(request.map(|body| RequestBody::new(body, activity.clone())));
         async move {
-            answer.await.inspect(|answer| match answer.extensions().get::<EventStream>() {
+            let Ok(mut answer) = answer.await;
+            match answer.extensions().get::<EventStream>() {
                 Some(EventStream) => activity.streams_events(HEAD_SIZE_MAX as u64),
                 None => activity.responds(answer.body()),
-            })
+            }
+            if drain.shutdown.is_cancelled() {
+                answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+            }
+            Ok::<_, Infallible>(answer)
         }
     });
     let connection = http1::Builder::new()
@@ -430,6 +438,7 @@ pub(super) mod tests {
 
         let response = read_until_closed(client).await;
         assert!(response.starts_with("HTTP/1.1 200") && response.ends_with("done"), "{response}");
+        assert!(response.contains("connection: close"), "{response}");
     }
 
     #[tokio::test]
