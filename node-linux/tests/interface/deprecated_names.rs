@@ -141,3 +141,8 @@ async fn listen() -> (TcpListener, String) {
     let url = format!("http://{}", listener.local_addr().unwrap());
     (listener, url)
 }
+
+/// Compiles only while programs can match the steps of a rotation without a wildcard.
+const _: fn(Step) = |step| match step {
+    Step::Add { .. } | Step::Switch | Step::Drop => {}
+};

@@ -17,7 +17,6 @@ const HEAD: &str = "# Keys of the cluster. Whoever has them can speak for every 
 
 /// One step of a key rotation. All members must finish a step before any takes the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RotationStep {
     /// Also receive with a newer key, which is generated or taken from another member's file.
     Add {
