@@ -1,3 +1,4 @@
 # Adapts this release's tests of hidden modules and inner crates, which promise nothing.
 s/is_product_alert: true, per_product: true/scope: symphony_model::alert::Scope::Product/
 s/broken_or_overdue_sites(&\[&site\])/suspect_sites(\&[\&site], 0)/
+/ProductResult {/s/named_variant: None }/named_variant: None, ..ProductResult::default() }/
