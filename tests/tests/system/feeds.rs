@@ -85,7 +85,11 @@ fn the_next_leader_completes_a_list(url: &str) {
         nodes[usize::from(leader) - 1].kill();
         assert!(changes(&database).await < LONG, "the list was stored before its leader could be killed");
 
-        let list = until("the rest", async || settled(&database, &sha256).await).await;
+        // On a busy machine, all steps together take longer than one wait may.
+        while let stored @ ..LONG = changes(&database).await {
+            until("the next step", async || (changes(&database).await > stored).then_some(())).await;
+        }
+        let list = until("the end", async || settled(&database, &sha256).await).await;
         assert_eq!((list.state, list.effect.new, changes(&database).await), (ListState::Stored, LONG as u64, LONG));
         read(&database, "/full.csv", 2, rows(1..=LONG).replace(";77,50", ";70,00")).await;
         assert_eq!(changes(&database).await, LONG + 1, "one row has changed");

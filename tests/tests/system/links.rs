@@ -158,5 +158,8 @@ async fn previews() {
     assert_eq!(with_feed("private_network = true"), (true, vec![true, false]));
 
     supplier.lock().list = Some("x".repeat((64 << 20) + 1));
-    assert!(preview(&[&format!("{}/list.csv", supplier.url)]).1.contains("larger than 64 MiB"));
+    // On a busy machine, hashing so much could outlast the client's wait for the first byte.
+    supplier.lock().has_no_tag = true;
+    let (_, log) = preview(&[&format!("{}/list.csv", supplier.url)]);
+    assert!(log.contains("larger than 64 MiB"), "{log}");
 }
