@@ -136,7 +136,7 @@ pub(super) const PLANTS: &[Plant] = &[
             part("node/receive.rs", "receive_document", "self.channels.too_large_alarm.prolong(now, timing);", ""),
         ],
     )
-    .found_by(Finder::Changes { skip: 101_452 }),
+    .found_by(Finder::CoreTest("small_members::the_alarm_lasts_while_nobody_leads")),
     plant(
         "visitor-refused",
         "A node without a spare place for peers ignores members that it does not know.",
