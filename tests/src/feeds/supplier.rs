@@ -71,7 +71,6 @@ impl Offer {
         let Some(list) = self.list.clone().filter(|_| path != "/robots.txt") else {
             return StatusCode::NOT_FOUND.into_response();
         };
-        let tag = || format!("\"{}\"", hex::encode(Sha256::digest(&list)));
         match path {
             "/loop" => Redirect::temporary("/loop").into_response(),
             "/moved" => {
@@ -80,8 +79,14 @@ impl Offer {
             }
             _ if self.needs_account && header("authorization") != ACCOUNT => StatusCode::UNAUTHORIZED.into_response(),
             _ if self.has_no_tag => list.into_response(),
-            _ if header("if-none-match") == tag() => StatusCode::NOT_MODIFIED.into_response(),
-            _ => ([("etag", tag())], list).into_response(),
+            _ => {
+                let tag = format!("\"{}\"", hex::encode(Sha256::digest(&list)));
+                if header("if-none-match") == tag {
+                    StatusCode::NOT_MODIFIED.into_response()
+                } else {
+                    ([("etag", tag)], list).into_response()
+                }
+            }
         }
     }
 }
