@@ -10,7 +10,6 @@ use std::{
         atomic::{AtomicBool, Ordering},
     },
     thread,
-    time::{Duration, Instant},
 };
 
 use serde_json::Value;
@@ -61,17 +60,9 @@ fn failure_finds_the_good_node() {
     assert!(IDS.iter().all(|id| order[..3].contains(id)) && order[..3] == order[3..], "{order:?}");
 
     fs::write(copies.cluster.path("good-3"), "").unwrap();
-    // On a busy machine, the program may need over half a second to fail, and then counts as started.
-    let switchover_fails = || {
-        status_with(&copies, 3, |status| status["members"][2]["program"]["state"] == "running");
-        let began = Instant::now();
-        let (code, output) = copies.run(3, &["switchover", "--to", "1"]);
-        let has_failed = code == 1 && output.contains("exit status: 3");
-        let has_outlasted_proof = code == 0 && began.elapsed() >= Duration::from_millis(500);
-        assert!(has_failed || has_outlasted_proof, "{output}");
-        has_failed
-    };
-    assert!(wait_until(PATIENCE, switchover_fails), "no switchover has reported the failure");
+    status_with(&copies, 3, |status| status["members"][2]["program"]["state"] == "running");
+    let (code, output) = copies.run(3, &["switchover", "--to", "1"]);
+    assert!(code == 1 && output.contains("exit status: 3"), "{output}");
 
     fs::write(copies.cluster.path("good-1"), "").unwrap();
     assert!(wait_until(PATIENCE, || copies.run(3, &["switchover", "--to", "1"]).0 == 0));
