@@ -25,12 +25,19 @@ x-role: &role
   # With the largest inputs, a web node or a scraper takes about 180 MiB.
   mem_limit: ${SYMPHONY_MEMORY:-320m}
   # The image has this check too, but Podman drops it when it builds one.
-  healthcheck:
+  healthcheck: &role-check
     test: [CMD, sh, -c, 'exec symphony health "$$SYMPHONY_HEALTH"']
     interval: 5s
     timeout: 4s
     retries: 3
     start_period: 60s
+
+# The check of a service that is not ready without RabbitMQ or PostgreSQL. `up --wait` fails as soon as one container is
+# unhealthy, so the retries outlast a server's stop, its slowest start and the reconnection. A longer `start_period` would
+# not do: it ends with the first success, and a server can restart later. A broken server is itself unhealthy within seconds.
+x-client-check: &client-check
+  <<: *role-check
+  retries: 90
 
 x-environment: &environment
   SYMPHONY_CONFIG: /etc/symphony/symphony.toml
@@ -59,6 +66,7 @@ x-outside-ca: &outside-ca
 x-web: &web
   <<: *role
   command: [web]
+  healthcheck: *client-check
   depends_on:
     init: { condition: service_completed_successfully }
     postgres: { condition: service_healthy }
@@ -174,7 +182,7 @@ services:
       interval: 3s
       timeout: 3s
       retries: 3
-      start_period: 120s
+      start_period: 300s
     depends_on: { init: { condition: service_completed_successfully } }
 
   ftp:
@@ -252,6 +260,7 @@ services:
       SYMPHONY_SCRAPER__BROWSER: http://browser:9222
     volumes: [scraper:/var/lib/symphony, secrets-scraper:/run/symphony:ro, *outside-ca]
     networks: [sites, queue, files, browser]
+    healthcheck: *client-check
     depends_on:
       init: { condition: service_completed_successfully }
       rabbitmq: { condition: service_healthy }
@@ -294,6 +303,7 @@ services:
     # Prometheus shares two networks with the manager, and needs a name that resolves in only one.
     networks: { users: {}, web: { aliases: [manager.web] }, data: {}, queue: {}, files: {}, mail: {} }
     ports: ["${SYMPHONY_BIND:-127.0.0.1}:${SYMPHONY_PORT:-8000}:8000"]
+    healthcheck: *client-check
     depends_on:
       init: { condition: service_completed_successfully }
       # The manager retries these itself, and works with those that are available. An unhealthy one, such as a retired
@@ -440,6 +450,8 @@ services:
     tmpfs: [/tmp, "/run/board:uid=10001,gid=10001,mode=0700"]
     networks: { election: { aliases: [board.election] } }
     mem_limit: ${BOARD_MEMORY:-128m}
+    # The board is healthy while it knows a leader, and the web nodes wait for PostgreSQL.
+    healthcheck: { <<: *client-check, test: [CMD, grep, -q, Some, /run/board/leader] }
     depends_on: { init: { condition: service_completed_successfully } }
 
 configs:
