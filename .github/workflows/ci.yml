@@ -17,7 +17,7 @@ env:
 
 jobs:
   # The first answer to a pull request. The runs on main fill the cache.
-  quick:
+  lint:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -37,26 +37,53 @@ jobs:
       - run: cargo run --locked -- dev --once
       - run: ulimit -n 4096 && cargo test --locked --workspace --no-fail-fast
 
-  ci:
+  quick:
     runs-on: ubuntu-latest
-    timeout-minutes: 360
-    env:
-      # Pull requests get the quick checks, and main all.
-      TIER: ${{ github.event_name == 'push' && 'all' || '' }}
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-        # The steps `upgrade` and `releases` build earlier commits.
+        # Some steps read earlier commits.
         with: { fetch-depth: 0 }
       # Some tools of the checks come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
-      # Tests install servers from Debian's packages, so they run in a Debian container. They also start containers and look
-      # at them from outside, so this one shares Docker, network and processes with the machine.
-      - run: >
-          docker run --rm --privileged --network host --pid host
-          --volume /var/run/docker.sock:/var/run/docker.sock --volume "$PWD:$PWD" --workdir "$PWD"
-          --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro"
-          rust:1.95-bookworm
-          bash -c "git config --global safe.directory '*' && rustup component add clippy rustfmt && .ci/run $TIER"
+      - run: .ci/in-container
       - if: failure()
         uses: actions/upload-artifact@v4
-        with: { name: logs, path: target/ci }
+        with: { name: logs-quick, path: target/ci }
+
+  # A pull request gets the groups of its changed paths, and main gets all.
+  choose:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      groups: ${{ steps.groups.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
+      - id: groups
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || '--all' }}
+        run: |
+          names=$(.ci/groups "$BASE")
+          echo "names=$(jq --compact-output --null-input --arg names "$names" '$names | split("\n")')" >> "$GITHUB_OUTPUT"
+
+  group:
+    needs: choose
+    # An empty matrix would be an error.
+    if: needs.choose.outputs.groups != '[]'
+    strategy:
+      fail-fast: false
+      matrix:
+        group: ${{ fromJSON(needs.choose.outputs.groups) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
+      - uses: mamba-org/setup-micromamba@v2
+      - env:
+          GROUP: ${{ matrix.group }}
+        run: .ci/in-container "$GROUP"
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with: { name: "logs-${{ matrix.group }}", path: target/ci }
