@@ -1,0 +1,88 @@
+"""Compares the libraries and the C header with the last release. It needs `cargo test --workspace --no-run`.
+
+The release is not compiled: COMMIT.api describes it, and `tests/releases/libraries COMMIT describe` writes that file.
+The comparison takes every change of a signature for a break. If one is harmless, such as a parameter that accepts more
+types, put the reported line into COMMIT.compatible, below a comment with the reason.
+"""
+
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import signatures
+from crates import HERE, INTERFACES, ROOT, Describer, describer, lines_of, targets, workspace
+from signatures import Facts
+
+HEADER = "node-mcu/ffi/symphony.h"
+INDENT = "    "
+
+
+def main() -> None:
+    commit = (HERE / "list").read_text().splitlines()[-1].split()[0]
+    path = HERE / f"{commit}.api"
+    if not path.exists():
+        sys.exit(f"{path.name} is missing: run tests/releases/libraries {commit} describe")
+    released = read(path)
+    today = facts(ROOT, describer(targets(ROOT), workspace(), ROOT / "target/releases/today"), released)
+
+    found = list(signatures.breaks(released, today))
+    accepted = lines_of(HERE / f"{commit}.compatible")
+    problems = [f"error: breaks release {commit}: {line}" for line in found if line not in accepted]
+    problems += [f"error: is repaired, so remove it from {commit}.compatible: {line}" for line in accepted - set(found)]
+    if problems:
+        sys.exit("\n".join(problems))
+    print(f"ok: {sum(map(len, released.values()))} facts about {len(released)} names of release {commit}")
+
+
+def facts(source: Path, describe: Describer, released: Facts) -> Facts:
+    """Returns the facts about the libraries, their features and the C header in the folder `source`."""
+    found = signatures.facts(sorted(name.replace("-", "_") for name in INTERFACES), describe, released)
+    command = ["cargo", "metadata", "--no-deps", "--format-version=1", f"--manifest-path={source}/Cargo.toml"]
+    for package in json.loads(subprocess.check_output(command))["packages"]:
+        if package["name"] in INTERFACES:
+            own = found[package["name"].replace("-", "_")]
+            own.update(f"feature {name}" for name in package["features"])
+            own.update(f"default feature {name}" for name in package["features"].get("default", []))
+    found[Path(HEADER).name] = set(declarations((source / HEADER).read_text()))
+    return found
+
+
+def declarations(header: str) -> Iterator[str]:
+    """Yields the macros, constants, structs and functions of a header that cbindgen has written."""
+    code = re.sub(r"//.*|/\*(?s:.*?)\*/", "", header)
+    for name, value in re.findall(r"^#define (\w+)(.*)", code, re.MULTILINE):
+        yield f"#define {name}" + ("" if name == "SY_VERSION_MINOR" else value.rstrip())
+
+    code = " ".join(re.sub(r"(?m)^#.*", "", code).split())
+    for constants, name in re.findall(r"typedef enum \{(.*?)\} (\w+);", code):
+        yield from (f"enum {name}: {constant}" for constant in re.findall(r"\w+ = -?\d+", constants))
+    yield from re.findall(r"typedef struct \{.*?\} \w+;", code)
+    code = re.sub(r"return [^;]*", "", code)
+    for start, parameters in re.findall(r"(\w[\w *]*\bsy_\w+)\(([^()]*)\);", code):
+        types = re.sub(r"(?<=[ *])\w+(?=,|$)", "", parameters).replace(" ,", ",").strip()
+        yield f"{start}({types})"
+
+
+def write(path: Path, found: Facts) -> None:
+    lines = ["# What programs of this release can rely on. `libraries` has written it for public_api.py: do not edit."]
+    for name, own in sorted(found.items()):
+        lines += [name, *(INDENT + fact for fact in sorted(own))]
+    path.write_text("\n".join(lines) + "\n")
+
+
+def read(path: Path) -> Facts:
+    found: Facts = {}
+    own: set[str] = set()
+    for line in path.read_text().splitlines()[1:]:
+        if line.startswith(INDENT):
+            own.add(line.removeprefix(INDENT))
+        else:
+            own = found.setdefault(line, set())
+    return found
+
+
+if __name__ == "__main__":
+    main()
