@@ -35,11 +35,14 @@ impl<T> Parsed<T> {
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Parsed<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut unknown = BTreeSet::new();
-        let value = serde_ignored::deserialize(deserializer, |path| {
+        let mut note = |path: Path<'_>| {
             if unknown.len() < NAMES_MAX {
                 unknown.insert(name(&path));
             }
-        })?;
+        };
+        // The closure has another type for each `T`. Behind `dyn`, all requests share the code for their common parts.
+        let note: &mut dyn FnMut(Path<'_>) = &mut note;
+        let value = serde_ignored::deserialize(deserializer, note)?;
         Ok(Self { value, unknown })
     }
 }
