@@ -7,6 +7,7 @@ use symphony_model::api::MemberInfo;
 use symphony_protocols::driver::DriverError;
 use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep};
+use tracing::debug;
 
 use super::{Cluster, MemberState, report::NodeReport};
 use crate::job::{ADDRESS_FAILED, CheckReport, CheckState, FloatingReport, HandoverReason};
@@ -77,7 +78,10 @@ impl Cluster {
     pub(super) async fn call(&self, member: &MemberInfo, is_repaired: bool) -> bool {
         let Some(url) = &member.url else { return false };
         let path = format!("/v1/node/call?node={}&repaired={is_repaired}", member.id);
-        self.client.post_json::<()>(url, &path, &(), RESPONSE_TIMEOUT).await.is_ok()
+        let response = self.client.post_json::<()>(url, &path, &(), RESPONSE_TIMEOUT).await;
+        response
+            .inspect_err(|error| debug!(member = member.id, %error, "a possible successor has not answered in time"))
+            .is_ok()
     }
 
     /// Answers a call. It lasts until the leader's program has stopped and the election is over.
@@ -96,6 +100,9 @@ impl Cluster {
             .into_iter()
             .zip(reports.into_iter().map(Result::<NodeReport, _>::ok))
             .filter_map(|(member, report)| {
+                if report.is_none() {
+                    debug!(member = member.id, "a possible successor has not answered in time");
+                }
                 let rank =
                     (rank(report.as_ref(), own_check.as_ref(), own_floating.as_ref())?, Reverse(member.priority));
                 Some((rank, Candidate { member, is_reluctant: report.is_some_and(|report| report.reluctant) }))
@@ -129,4 +136,28 @@ fn rank(
     }
     let failed_ms_ago = report.program.as_ref().and_then(|program| program.failed_ms_ago);
     Some((is_unhealthy, Reverse(failed_ms_ago.unwrap_or(u64::MAX))))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn report(failed_ms_ago: Option<u64>) -> NodeReport {
+        let program = json!({"state": "standby", "for_ms": 0, "failures": 0, "failed_ms_ago": failed_ms_ago});
+        let report = json!({
+            "id": 2, "version": "", "state": "follower", "reason": "", "term": 1, "accepts_writes": false,
+            "paused": false, "alarms": [], "contacts": [], "tenures": [], "program": program,
+        });
+        serde_json::from_value(report).unwrap()
+    }
+
+    #[test]
+    fn the_successor_is_the_member_whose_program_has_failed_least_recently() {
+        let silent = None;
+        let best_first = [Some(report(None)), silent, Some(report(Some(60_000))), Some(report(Some(10)))];
+        let ranks = best_first.map(|report| rank(report.as_ref(), None, None).unwrap());
+        assert!(ranks.is_sorted_by(|better, worse| better < worse), "{ranks:?}");
+    }
 }

@@ -122,7 +122,8 @@ impl Cluster {
                 self.accept_call(true);
             }
 
-            let WorkingLeader { program, .. } = self.until_working(from, old_term, deadline, &resume).await?;
+            let WorkingLeader { program, .. } =
+                self.until_working(from, old_term, Instant::now(), deadline, &resume).await?;
             return Ok(Switchover {
                 from,
                 to: from,
@@ -144,7 +145,8 @@ impl Cluster {
 
         // The successor's program may fail and come back, so read the times of the stop first.
         let stop = self.monitor.latest_stop().filter(|stop| began_at.is_none_or(|began| stop.ended_at >= began));
-        let WorkingLeader { at, program } = self.until_working(leader, term, deadline, &resume).await?;
+        let since = began_at.unwrap_or_else(Instant::now);
+        let WorkingLeader { at, program } = self.until_working(leader, term, since, deadline, &resume).await?;
         let gap_from = stop.map(|stop| stop.ended_at).or(began_at).unwrap_or(deadline - HANDOVER_TIMEOUT);
         let stop_ms = stop.map(|stop| millis(stop.ended_at - stop.asked_at));
         Ok(Switchover {
@@ -218,11 +220,13 @@ impl Cluster {
         }
     }
 
-    /// Waits until the new leader accepts writes and, if it has a program, until that runs.
+    /// Waits until the new leader accepts writes and, if it has a program, until that runs. A failure of the program
+    /// counts from `since` on.
     async fn until_working(
         &self,
         leader: u16,
         term: u64,
+        since: Instant,
         deadline: Instant,
         resume: &str,
     ) -> Result<WorkingLeader, Problem> {
@@ -236,7 +240,7 @@ impl Cluster {
             let now = Instant::now();
             let program = report.as_ref().ok().and_then(|node| node.program.as_ref());
             match (&report, program) {
-                (_, Some(program)) if has_failed_since(program, start) => {
+                (_, Some(program)) if has_failed_within(program, now - since) => {
                     let why = program.last_failure.as_deref().unwrap_or_default();
                     return Err(conflict(format!(
                         "node {leader} took over, but its program failed: {why}; see `symphony status`"
@@ -282,9 +286,9 @@ fn has_started(program: &ProgramReport) -> bool {
         || program.state == ProgramState::Running && program.for_ms >= PROGRAM_PROOF_MS
 }
 
-fn has_failed_since(program: &ProgramReport, start: Instant) -> bool {
-    // The program may have failed before this node heard of the election.
-    program.failed_ms_ago.is_some_and(|ago| ago <= millis(start.elapsed() + RETRY_INTERVAL))
+fn has_failed_within(program: &ProgramReport, time: Duration) -> bool {
+    // In a resumed switchover, the program may have failed before this node heard of the election.
+    program.failed_ms_ago.is_some_and(|ago| ago <= millis(time + RETRY_INTERVAL))
 }
 
 fn why_not_working(report: Result<NodeReport, Problem>) -> String {
@@ -311,4 +315,35 @@ fn failing_check(report: &ClusterReport, leader: u16, member: &MemberReport) -> 
 fn query(to: Option<u16>, begun_in: Option<u64>) -> String {
     let to = to.map(|to| format!("&to={to}")).unwrap_or_default();
     to + &begun_in.map(|term| format!("&term={term}")).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn program(state: ProgramState, for_ms: u64, failed_ms_ago: Option<u64>) -> ProgramReport {
+        ProgramReport { state, for_ms, detail: None, failures: 0, last_failure: None, failed_ms_ago }
+    }
+
+    #[test]
+    fn a_program_has_started_after_half_a_second_or_when_it_is_done() {
+        for (state, for_ms, expected) in [
+            (ProgramState::Running, 499, false),
+            (ProgramState::Running, 500, true),
+            (ProgramState::Finished, 0, true),
+            (ProgramState::Starting, 60_000, false),
+            (ProgramState::Failed, 60_000, false),
+        ] {
+            assert_eq!(has_started(&program(state, for_ms, None)), expected, "{state:?} for {for_ms} ms");
+        }
+    }
+
+    #[test]
+    fn only_a_failure_during_the_switchover_counts() {
+        let switchover = Duration::from_secs(2);
+        for (failed_ms_ago, expected) in [(None, false), (Some(0), true), (Some(2_000), true), (Some(3_000), false)] {
+            let program = program(ProgramState::Standby, 0, failed_ms_ago);
+            assert_eq!(has_failed_within(&program, switchover), expected, "{failed_ms_ago:?}");
+        }
+    }
 }
