@@ -8,6 +8,7 @@ mod nodes;
 mod once;
 pub(crate) mod options;
 pub(crate) mod plan;
+mod ports;
 mod report;
 mod sites;
 mod stalls;

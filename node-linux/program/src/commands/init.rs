@@ -49,6 +49,10 @@ pub(crate) struct InitOptions {
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u8).range(1..=7))]
     #[arg(conflicts_with_all = ["groups", "host"])]
     nodes: Option<u8>,
+    /// With --nodes, search for free ports from this one on
+    #[arg(long, value_name = "PORT", env = "SYMPHONY_FIRST_PORT", default_value_t = 7401)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+    first_port: u16,
     /// Group that may read a service's folder, as SERVICE=GID; may be repeated [default: only the owner]
     #[arg(long = "group", value_name = "SERVICE=GID", value_parser = parse_group)]
     groups: Vec<(String, u32)>,
@@ -59,6 +63,8 @@ pub(crate) struct InitOptions {
 
 #[derive(Debug, Error)]
 enum InitError {
+    #[error("there are too few free ports from {0} on; choose a lower --first-port")]
+    NoPorts(u16),
     #[error("{path}: {source}", path = .path.display())]
     Io { path: PathBuf, source: io::Error },
     #[error(transparent)]
@@ -83,7 +89,10 @@ const SERVICES: [&str; 10] =
 const BOARD: &str = "board";
 
 pub(crate) fn run(options: &InitOptions) -> ExitCode {
-    match options.nodes.map_or_else(|| write_all(options), |count| nodes::write(&options.out, count)) {
+    match options
+        .nodes
+        .map_or_else(|| write_all(options), |count| nodes::write(&options.out, count, options.first_port))
+    {
         Ok(report) => output::print(&report),
         Err(error) => output::fail(error),
     }
@@ -251,7 +260,7 @@ mod tests {
     use super::*;
 
     fn options(out: &Path) -> InitOptions {
-        InitOptions { out: out.to_owned(), nodes: None, groups: Vec::new(), host: "localhost".into() }
+        InitOptions { out: out.to_owned(), nodes: None, first_port: 7401, groups: Vec::new(), host: "localhost".into() }
     }
 
     /// Every file below a folder, with its content.

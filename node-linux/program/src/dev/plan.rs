@@ -18,6 +18,7 @@ use tokio::net::{TcpListener, TcpSocket};
 use super::{
     feeds,
     options::{DevOptions, OwnServer},
+    ports::Ports,
     sites,
 };
 use crate::{
@@ -36,11 +37,6 @@ const FTP_EVERY: Duration = Duration::from_secs(1);
 const PRICE_CHANGE_EVERY: Duration = Duration::from_secs(20);
 /// The same for a single pass, which is to find every product however long it takes.
 const PRICE_CHANGE_EVERY_ONCE: Duration = Duration::from_secs(24 * 3600);
-
-/// Most ports that are tried for each address of a web node, and the distance between them. None is an ephemeral port,
-/// because the node must get it back after a stop.
-const PORTS_TRIED_MAX: u16 = 100;
-const PORTS_APART: u16 = 100;
 
 /// Configuration of a web node.
 pub(super) struct PlannedNode {
@@ -94,14 +90,18 @@ impl Plan {
             return Err(LaunchError::FolderOfServe(data.clone()));
         }
         data_folder::prepare(data)?;
-        let shop = take(8093).await?;
-        let manager = take(8000).await?;
-        let control = take(8099).await?;
-        let web = [hold_web(8081).await?, hold_web(8082).await?, hold_web(8083).await?];
+        let ports = Ports::new(options.first_port);
+        let shop = take(ports.shop).await?;
+        let manager = take(ports.manager).await?;
+        let control = take(ports.control).await?;
+        let mut web = Vec::new();
+        for port in ports.web {
+            web.push(ports.first_free(port, hold_web).await?);
+        }
 
         choose_servers(&mut config, data, servers);
         config.api.token = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
-        let ftp = plan_ftp(&mut config, data).await?;
+        let ftp = plan_ftp(&mut config, data, ports.ftp).await?;
 
         let addresses = Addresses {
             shop: address(&shop)?,
@@ -122,7 +122,7 @@ impl Plan {
         config.web.managers = vec![format!("http://{}", addresses.manager)];
         sites::choose(&mut config, &options.addresses, addresses.shop);
         let own_lists = feeds::choose(&mut config, options)?;
-        let nodes = plan_nodes(data, &mut config, web)?;
+        let nodes = plan_nodes(data, &mut config, web, &ports).await?;
         Ok(Self {
             data: data.to_owned(),
             config,
@@ -161,12 +161,12 @@ fn choose_servers(config: &mut Config, data: &Path, servers: &[OwnServer]) {
 }
 
 /// Binds the FTP server, and gives its account to the scraper and the manager.
-async fn plan_ftp(config: &mut Config, data: &Path) -> Result<FtpServer, LaunchError> {
+async fn plan_ftp(config: &mut Config, data: &Path, port: u16) -> Result<FtpServer, LaunchError> {
     config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
     config.ftp_server.root = data.join("ftp");
     config.ftp_server.passive_port_min = 0;
     config.ftp_server.passive_port_max = 0;
-    let ftp = bind_ftp(config).await?;
+    let ftp = bind_ftp(config, port).await?;
 
     config.ftp.address = ftp.local_address().to_string();
     config.ftp.tls = config::FtpTls::None;
@@ -177,10 +177,11 @@ async fn plan_ftp(config: &mut Config, data: &Path) -> Result<FtpServer, LaunchE
 }
 
 /// Reserves a UDP port for each web node, and returns the configuration of each.
-fn plan_nodes(
+async fn plan_nodes(
     data: &Path,
     config: &mut Config,
-    web: [(TcpListener, UdpSocket); NODES.len()],
+    web: Vec<(TcpListener, UdpSocket)>,
+    ports: &Ports,
 ) -> Result<BTreeMap<u16, PlannedNode>, LaunchError> {
     config.node.cluster = "dev".into();
     config.node.keys = data.join("cluster.keys");
@@ -189,10 +190,9 @@ fn plan_nodes(
     }
     config.node.members.clear();
     let mut elections = Vec::new();
-    for (id, url) in NODES.into_iter().zip(&config.manager.web) {
-        let usual = 7400 + id;
-        let refused = |source| ServiceError::Listen { address: loopback(usual), source };
-        let (address, held) = hold_election(usual).map_err(refused)?;
+    for ((id, url), port) in NODES.into_iter().zip(&config.manager.web).zip(ports.election) {
+        let refused = |source| ServiceError::Listen { address: loopback(port), source };
+        let (address, held) = ports.first_free(port, async |port| hold_election(port)).await.map_err(refused)?;
         config.node.members.push(Member {
             id,
             address: address.to_string(),
@@ -218,8 +218,8 @@ fn plan_nodes(
     Ok(nodes)
 }
 
-async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
-    config.ftp_server.listen = loopback(2121);
+async fn bind_ftp(config: &mut Config, port: u16) -> Result<FtpServer, PipelineError> {
+    config.ftp_server.listen = loopback(port);
     if let Ok(server) = FtpServer::bind(config::ftp_server(&config.ftp_server)).await {
         return Ok(server);
     }
@@ -227,32 +227,19 @@ async fn bind_ftp(config: &mut Config) -> Result<FtpServer, PipelineError> {
     Ok(FtpServer::bind(config::ftp_server(&config.ftp_server)).await?)
 }
 
-/// Binds the default port of a web node, or the next free one. Also returns its reservation.
-async fn hold_web(usual: u16) -> Result<(TcpListener, UdpSocket), LaunchError> {
-    let hold = async |port| {
-        let listener = listen::bind(loopback(port)).await?;
-        let address = loopback(port);
-        let web_reservation = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
-        Ok((listener, web_reservation))
-    };
-    let mut held = hold(usual).await;
-    for number in 1..PORTS_TRIED_MAX {
-        if held.is_ok() {
-            break;
-        }
-        held = hold(usual + number * PORTS_APART).await;
-    }
-    held
+/// Binds the port of a web node. Also returns its reservation.
+async fn hold_web(port: u16) -> Result<(TcpListener, UdpSocket), LaunchError> {
+    let address = loopback(port);
+    let listener = listen::bind(address).await?;
+    let reservation = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
+    Ok((listener, reservation))
 }
 
-/// Returns the default UDP address of a node, or the next free one, with its reservation.
-fn hold_election(usual: u16) -> io::Result<(SocketAddr, TcpSocket)> {
-    let hold = |port| {
-        let held = TcpSocket::new_v4()?;
-        held.bind(loopback(port))?;
-        UdpSocket::bind(loopback(port))?;
-        Ok((loopback(port), held))
-    };
-    (1..PORTS_TRIED_MAX)
-        .fold(hold(usual), |held, number| held.or_else(|_: io::Error| hold(usual + number * PORTS_APART)))
+/// Returns the UDP address of a node if it is free, with its reservation.
+fn hold_election(port: u16) -> io::Result<(SocketAddr, TcpSocket)> {
+    let address = loopback(port);
+    let reservation = TcpSocket::new_v4()?;
+    reservation.bind(address)?;
+    UdpSocket::bind(address)?;
+    Ok((address, reservation))
 }

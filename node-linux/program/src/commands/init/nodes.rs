@@ -10,14 +10,17 @@ use symphony_cluster::keys;
 
 use super::{Folder, InitError, io_error, random_secret};
 
-/// The search for free ports begins here. A node uses the same number for UDP and HTTP.
-const FIRST_PORT: u16 = 7401;
-
 /// The file that commands such as `symphony status` read in the working directory.
 const CLIENT_FILE: &str = "symphony.toml";
 
 /// Writes the files, and returns the next steps.
-pub(super) fn write(out: &Path, count: u8) -> Result<String, InitError> {
+pub(super) fn write(out: &Path, count: u8, first_port: u16) -> Result<String, InitError> {
+    // A node uses the same number for UDP and HTTP.
+    let nodes: Vec<_> = (1..=count).zip((first_port..=u16::MAX).filter(|port| is_free(*port))).collect();
+    if nodes.len() < usize::from(count) {
+        return Err(InitError::NoPorts(first_port));
+    }
+
     let mut folder = Folder::open(out, "", None)?;
     let _lock = folder.lock()?;
     let node_file = |id: u8| format!("node{id}.toml");
@@ -34,7 +37,6 @@ pub(super) fn write(out: &Path, count: u8) -> Result<String, InitError> {
     let quoted = |name: &str| toml::Value::from(absolute.join(name).display().to_string());
     let save = |name: &str, text: &str| fs::write(out.join(name), text).map_err(io_error(&out.join(name)));
 
-    let nodes: Vec<_> = (1..=count).zip((FIRST_PORT..=u16::MAX).filter(|port| is_free(*port))).collect();
     let member = |(id, port): &(u8, u16)| {
         format!("  {{ id = {id}, address = \"127.0.0.1:{port}\", url = \"http://127.0.0.1:{port}\" }},\n")
     };
@@ -72,4 +74,30 @@ election_timeout_max = "3s"
 
 fn is_free(port: u16) -> bool {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() && UdpSocket::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use symphony_test_support::free_ports;
+
+    use super::*;
+
+    #[test]
+    fn the_nodes_get_the_free_ports_from_the_first_one_on() {
+        let folder = tempfile::tempdir().unwrap();
+        let first = free_ports(3).start;
+        let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, first + 1)).unwrap();
+        write(folder.path(), 2, first).unwrap();
+        for (file, port) in [("node1.toml", first), ("node2.toml", first + 2)] {
+            let text = fs::read_to_string(folder.path().join(file)).unwrap();
+            assert!(text.contains(&format!("listen = \"127.0.0.1:{port}\"")), "{text}");
+        }
+    }
+
+    #[test]
+    fn without_enough_ports_nothing_is_written() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(matches!(write(folder.path(), 3, u16::MAX - 1), Err(InitError::NoPorts(_))));
+        assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+    }
 }
