@@ -43,7 +43,7 @@ class Setup:
 
     def built(self, name: str) -> Path:
         """Builds `symphony` or a program of the package `symphony-tests`, and returns its path."""
-        self.build("--package=symphony", "--package=symphony-tests", f"--bin={name}")
+        self.build("--package=symphony", "--package=symphony-tests", "--features=symphony-tests/full", f"--bin={name}")
         return self.folder / name
 
     def build(self, *selection: str) -> None:

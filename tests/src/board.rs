@@ -14,8 +14,9 @@ use std::{
 
 use sha2::{Digest as _, Sha256};
 use symphony_raft::{ClusterId, Key, KeyRing, Member, MemberKind, NodeId, Timing};
+use symphony_test_support::{PATIENCE, free_port, wait_until};
 
-use crate::servers::{free_port, process::Process, wait_until};
+use crate::servers::process::Process;
 
 /// The script that starts the emulator and decodes the log.
 const RUN_QEMU: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../node-mcu/run-qemu");
@@ -31,9 +32,6 @@ const HOST_ADDRESS: &str = "10.0.2.2";
 
 /// The id of the board in every cluster.
 pub const BOARD: u16 = 3;
-
-/// The time limit for every expected event. The first one includes building the firmware.
-pub const PATIENCE: Duration = Duration::from_secs(240);
 
 /// Returns the programs that an emulated board needs.
 #[must_use]
@@ -196,7 +194,7 @@ impl Board {
     /// If that does not happen within [`PATIENCE`], or the emulator ends before.
     pub fn wait_for(&mut self, what: &str, found: impl Fn(&str) -> bool) {
         let mut comes = false;
-        let _ = wait_until(PATIENCE, || {
+        let _ = wait_until(|| {
             let has_ended = self.process.ended().is_some();
             comes = found(&self.log());
             comes || has_ended

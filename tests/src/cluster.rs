@@ -12,11 +12,12 @@ use std::{collections::BTreeMap, fmt::Display, fs, path::Path, time::Duration};
 
 use serde::Serialize;
 use symphony::{config, keys, shop};
+use symphony_test_support::{free_port, until};
 use tempfile::TempDir;
 
 use crate::{
-    servers::{free_port, postgres, rabbitmq},
-    symphony::{Symphony, Visitor, until},
+    servers::{postgres, rabbitmq},
+    symphony::{Symphony, Visitor},
 };
 
 /// The API token for requests that change data.
@@ -24,9 +25,6 @@ pub const TOKEN: &str = "token-of-the-cluster";
 
 /// The longest election timeout. It is generous, because a busy machine delays heartbeats.
 pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_secs(2);
-
-/// Time limit for a graceful shutdown, in which requests in flight get ten seconds.
-pub const GRACE: Duration = Duration::from_secs(60);
 
 /// Returns the programs that every cluster needs, and `others`.
 #[must_use]
@@ -188,7 +186,8 @@ impl Cluster {
 }
 
 /// Returns the `scraper.sites` section of the configuration.
-fn sites(site: config::Site) -> String {
+#[must_use]
+pub fn sites(site: config::Site) -> String {
     #[derive(Serialize)]
     struct Document {
         scraper: ScraperSection,

@@ -23,17 +23,14 @@ mod runs;
 mod traces;
 mod watchlist;
 
-use std::{
-    future::Future,
-    pin::Pin,
-    time::{Duration, Instant},
-};
+use std::{future::Future, pin::Pin};
 
 use serde_json::{Value, json};
 use symphony_adapters::{
     database::{Database, DatabaseError, Incoming, Leader, Token},
     item::Item,
 };
+use symphony_test_support::{Wait, in_time};
 
 /// The name of a test, and the test, which takes the URL of an empty database.
 pub type Case = (&'static str, fn(String) -> Proof);
@@ -82,14 +79,11 @@ macro_rules! promises {
 }
 use promises;
 
-/// The time limit for every expected event.
-const SOON: Duration = Duration::from_secs(60);
-
 /// Runs a case to its end.
 pub fn run(case: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(async {
-        tokio::time::timeout(Duration::from_secs(600), case).await.expect("the case ends within ten minutes");
+        in_time(case).await.expect("the case ends");
     });
 }
 
@@ -110,11 +104,11 @@ pub async fn open_as_leader(url: &str) -> (Database, Token) {
 /// Promotes a leader. Retries, because an attempt times out after some seconds if other sessions block it.
 ///
 /// # Panics
-/// If the promotion is refused, or does not succeed within a minute.
+/// If the promotion is refused, or does not succeed in time.
 pub async fn promote(database: &Database, leader: &Leader) {
-    let start = Instant::now();
+    let wait = Wait::start();
     while let Err(error) = database.promote(leader).await {
-        assert!(matches!(error, DatabaseError::Unavailable(_)) && start.elapsed() < SOON, "{error}");
+        assert!(matches!(error, DatabaseError::Unavailable(_)) && !wait.has_stalled(), "{error}");
     }
 }
 

@@ -5,8 +5,7 @@ pub mod supplier;
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, NewFile};
 use symphony_model::feed::{ListState, PriceList};
-
-use crate::symphony::until;
+use symphony_test_support::until;
 
 /// Stores a file under the present leader, and returns its SHA-256.
 pub async fn upload(database: &Database, path: &str, modified_at_ms: i64, content: String) -> String {

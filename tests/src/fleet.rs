@@ -16,13 +16,14 @@ use axum::{Json, Router, routing::post};
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use symphony_model::change::{Change, ChangeFeed};
+use symphony_test_support::{free_port, until};
 use tokio::task::block_in_place;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::{
-    cluster::{Cluster, GRACE, TOKEN, until_ready},
-    servers::{free_port, postgres::Postgres, shared::VirtualHost},
-    symphony::{Symphony, Visitor, until},
+    cluster::{Cluster, TOKEN, until_ready},
+    servers::{postgres::Postgres, shared::VirtualHost},
+    symphony::{Symphony, Visitor},
 };
 
 /// Lines of each log in the message of a failure.
@@ -69,7 +70,7 @@ impl Fleet {
                 kept.lock().unwrap().insert(change.id, change);
             }
         };
-        let (url, webhook) = shop::serve(Router::new().route("/", post(keep))).await;
+        let (url, webhook) = crate::servers::serve_router(Router::new().route("/", post(keep))).await;
         // Nothing listens at the address of the FTP server, so the reports wait.
         let more = format!(
             "[ftp]\naddress = \"127.0.0.1:{}\"\n\n[[alerts]]\nname = \"all\"\nnew = true\ngone = true\n\
@@ -154,7 +155,7 @@ impl Fleet {
 
     /// Stops a process, and expects it to exit successfully.
     pub fn stop(&mut self, name: &str) {
-        block_in_place(|| self.processes.remove(name).expect("a process").stop(GRACE));
+        block_in_place(|| self.processes.remove(name).expect("a process").stop());
     }
 
     /// Stops all processes, calls `meanwhile`, and starts them again.

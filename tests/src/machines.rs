@@ -3,11 +3,9 @@
 use std::{fs, path::PathBuf};
 
 use symphony_adapters::http::{WebClient, api::Members};
+use symphony_test_support::{free_port, until};
 
-use crate::{
-    servers::free_port,
-    symphony::{Symphony, until},
-};
+use crate::symphony::Symphony;
 
 /// The settings and files of three machines.
 pub struct Machines {

@@ -9,11 +9,9 @@ use std::{
 use reqwest::StatusCode;
 use sha2::{Digest as _, Sha256};
 use symphony_raft::ClusterId;
+use symphony_test_support::{free_port, until};
 
-use crate::{
-    servers::free_port,
-    symphony::{Symphony, Visitor, until},
-};
+use crate::symphony::{Symphony, Visitor};
 
 /// The cluster's name.
 pub const NAME: &str = "symphony";

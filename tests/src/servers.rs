@@ -17,20 +17,15 @@ pub mod vsftpd;
 
 use std::{
     env,
-    fs::{self, File},
-    mem,
-    net::{TcpListener, UdpSocket},
-    ops::{Range, RangeInclusive},
-    thread,
-    time::{Duration, Instant},
+    net::{SocketAddr, TcpListener},
+    ops::RangeInclusive,
 };
 
+use axum::Router;
 use libtest_mimic::{Failed, Trial};
+use tokio_util::task::AbortOnDropHandle;
 
 pub use self::programs::missing;
-
-/// Below Linux's ephemeral ports, so that no outgoing connection takes a port that was found free.
-const PORTS: Range<u16> = 12_000..30_000;
 
 /// Ports reserved for the short-lived data connections of FTP servers.
 pub const PASSIVE_PORTS: RangeInclusive<u16> = 30_000..=32_767;
@@ -73,45 +68,11 @@ fn is_strict() -> bool {
     env::var_os("SYMPHONY_REQUIRE_SERVERS").is_some()
 }
 
-/// Returns a loopback port outside the ephemeral range that is free for TCP and UDP. A lock file reserves it against
-/// other callers until this process ends.
-#[must_use]
-pub fn free_port() -> u16 {
-    // One folder for each user, because users cannot open each other's lock files.
-    let user = rustix::process::geteuid().as_raw();
-    let folder = env::temp_dir().join(format!("symphony-ports-{user}"));
-    fs::create_dir_all(&folder).expect("a folder for lock files");
-    loop {
-        let port = rand::random_range(PORTS);
-        let lock = File::create(folder.join(port.to_string())).expect("a lock file");
-        if lock.try_lock().is_ok()
-            && TcpListener::bind(("127.0.0.1", port)).is_ok()
-            && UdpSocket::bind(("127.0.0.1", port)).is_ok()
-        {
-            // The system unlocks it when the process ends.
-            mem::forget(lock);
-            return port;
-        }
-    }
-}
-
-/// Polls `condition` until it holds, and returns whether it did within `deadline`.
-#[must_use]
-pub fn wait_until(deadline: Duration, mut condition: impl FnMut() -> bool) -> bool {
-    let start = Instant::now();
-    loop {
-        if condition() {
-            return true;
-        }
-        if start.elapsed() > deadline {
-            return false;
-        }
-        thread::sleep(poll_interval(start));
-    }
-}
-
-/// Returns the pause between two checks of a condition. It grows with the wait, because each check takes processor time
-/// from the work that is waited for.
-pub(crate) fn poll_interval(waiting_since: Instant) -> Duration {
-    (waiting_since.elapsed() / 8).clamp(Duration::from_millis(20), Duration::from_millis(200))
+/// Serves `router` on a free port until the handle is dropped. Returns its base URL.
+pub async fn serve_router(router: Router) -> (String, AbortOnDropHandle<()>) {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("an address"));
+    let service = router.into_make_service_with_connect_info::<SocketAddr>();
+    let server = tokio::spawn(async { axum::serve(listener, service).await.expect("a server") });
+    (url, AbortOnDropHandle::new(server))
 }

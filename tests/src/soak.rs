@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 pub use log::{Complaint, Complaints};
 pub use report::{SoakFigures, SoakReport};
 
-use crate::cluster::GRACE;
-use crate::symphony::{Symphony, until};
+use crate::symphony::Symphony;
 use log::Log;
+use symphony_test_support::until;
 use usage::Sampler;
 
 /// The settings of a soak test.
@@ -76,6 +76,6 @@ pub async fn run(settings: &SoakSettings) -> SoakReport {
         samples.extend(sampler.sample().await);
         tokio::time::sleep(SAMPLE_EVERY).await;
     }
-    dev.stop(GRACE);
+    dev.stop();
     SoakReport::new(&samples, Log::read(&dev.log()))
 }

@@ -5,10 +5,9 @@ use std::{
     env,
     ffi::OsStr,
     fs::{self, File},
-    future::Future,
     path::{Path, PathBuf},
     process::Command,
-    time::{Duration, Instant},
+    thread,
 };
 
 use reqwest::{
@@ -17,29 +16,9 @@ use reqwest::{
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use symphony_adapters::database::{Page, StoredItem};
+use symphony_test_support::{PATIENCE, Wait, first_port_variable};
 
-use crate::servers::{poll_interval, process::Process, programs, wait_until};
-
-/// The time limit for every expected event, long enough for a busy machine.
-pub const PATIENCE: Duration = Duration::from_secs(120);
-
-/// Time for one answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Polls `look` until it returns a value, and returns that value.
-///
-/// # Panics
-/// If it does not within [`PATIENCE`].
-pub async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut look: impl FnMut() -> F) -> T {
-    let start = Instant::now();
-    loop {
-        if let Some(seen) = look().await {
-            return seen;
-        }
-        assert!(start.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
-        tokio::time::sleep(poll_interval(start)).await;
-    }
-}
+use crate::servers::{process::Process, programs};
 
 /// A process of the program under test, killed when this is dropped.
 #[derive(Debug)]
@@ -53,6 +32,7 @@ pub struct Symphony {
 impl Symphony {
     /// Starts `program` in `folder`, where it leaves its output as `NAME.out` and its log as `NAME.log`; a second start
     /// under the same name adds to the log. The configuration comes from the arguments and `variables` alone.
+    /// `dev` and `init --nodes` get ports of their own.
     #[must_use]
     pub fn start<A: AsRef<OsStr>>(
         program: &str,
@@ -69,6 +49,7 @@ impl Symphony {
             }
         }
         command.args(arguments).current_dir(folder).env("NO_PROXY", "127.0.0.1");
+        command.envs([first_port_variable()]);
         let path = programs::restricted_path();
         command.envs(path.as_ref().map(|folder| ("PATH", folder.path())));
         command.envs(variables.iter().map(|(name, value)| (name, value)));
@@ -131,7 +112,20 @@ impl Symphony {
     /// # Panics
     /// If it does not end within [`PATIENCE`].
     pub fn wait(&mut self) -> Option<i32> {
-        self.wait_within(PATIENCE)
+        self.wait_with_progress(|| 0)
+    }
+
+    /// Works like [`Self::wait`], for long work. Each rise of `progress` starts the time anew.
+    pub fn wait_with_progress(&mut self, mut progress: impl FnMut() -> usize) -> Option<i32> {
+        let mut wait = Wait::start();
+        loop {
+            if let Some(status) = self.process.ended() {
+                return status.code();
+            }
+            wait.note_progress(progress());
+            assert!(!wait.has_stalled(), "{} does not end:\n{}\n{}", self.name, self.output(), self.log());
+            thread::sleep(wait.pause());
+        }
     }
 
     /// Waits until it exits successfully.
@@ -139,25 +133,17 @@ impl Symphony {
     /// # Panics
     /// If it fails, or does not exit within [`PATIENCE`]. The message includes its output.
     pub fn succeed(&mut self) {
-        self.succeed_within(PATIENCE);
-    }
-
-    /// Waits until it exits successfully.
-    ///
-    /// # Panics
-    /// If it fails, or does not exit within `deadline`. The message includes its output.
-    pub fn succeed_within(&mut self, deadline: Duration) {
-        let code = self.wait_within(deadline);
+        let code = self.wait();
         assert_eq!(code, Some(0), "{} ended with {code:?}:\n{}\n{}", self.name, self.output(), self.log());
     }
 
     /// Sends SIGTERM, and waits until it exits successfully.
     ///
     /// # Panics
-    /// If it fails, or does not exit within `grace`. The message includes its output.
-    pub fn stop(&mut self, grace: Duration) {
+    /// If it fails, or does not exit within [`PATIENCE`]. The message includes its output.
+    pub fn stop(&mut self) {
         self.signal("TERM");
-        self.succeed_within(grace);
+        self.succeed();
     }
 
     /// Sends SIGKILL, and waits until it has exited.
@@ -167,16 +153,6 @@ impl Symphony {
     pub fn kill(&mut self) {
         self.signal("KILL");
         assert_eq!(self.wait(), None, "{} was killed", self.name);
-    }
-
-    fn wait_within(&mut self, deadline: Duration) -> Option<i32> {
-        let mut status = None;
-        let has_ended = wait_until(deadline, || {
-            status = self.process.ended();
-            status.is_some()
-        });
-        assert!(has_ended, "{} does not end within {deadline:?}:\n{}\n{}", self.name, self.output(), self.log());
-        status.and_then(|status| status.code())
     }
 }
 
@@ -317,7 +293,7 @@ impl Visitor {
 fn builder(ca: Option<Certificate>) -> ClientBuilder {
     // This fails only if another test has installed the provider already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    Client::builder().no_proxy().redirect(Policy::none()).timeout(ANSWER_TIMEOUT).tls_certs_only(ca)
+    Client::builder().no_proxy().redirect(Policy::none()).timeout(PATIENCE).tls_certs_only(ca)
 }
 
 impl Default for Visitor {

@@ -137,6 +137,8 @@ async fn look_up<T: Copy + PartialEq>(
 
 #[cfg(test)]
 mod tests {
+    use symphony_test_support::in_time;
+
     use super::*;
 
     #[test]
@@ -154,7 +156,7 @@ mod tests {
     async fn names_and_addresses_are_found_and_unknown_ones_do_not_hold_the_others_up() {
         let names = [(1, "127.0.0.1:7400"), (2, "localhost:7401"), (3, "no.such.name.invalid:7402")];
         let mut book = resolve(names.map(|(id, name)| (NodeId(id), name.to_owned())).into());
-        let found = tokio::time::timeout(Duration::from_secs(20), book.wait_for(|book| book.len() == 2)).await;
+        let found = in_time(book.wait_for(|book| book.len() == 2)).await;
         let found = found.unwrap().unwrap().clone();
         assert_eq!(found[&NodeId(1)], SocketAddr::from(([127, 0, 0, 1], 7400)));
         assert_eq!(found[&NodeId(2)].port(), 7401);

@@ -12,9 +12,8 @@ use symphony_adapters::{
     udp,
 };
 use symphony_raft::{ClusterId, Command, CommandError, Config, Key, KeyRing, Member, NodeId, Retirement, Term, Timing};
-use tokio::{net::UdpSocket, time::timeout};
-
-use crate::{PATIENCE, until};
+use symphony_test_support::{PATIENCE, in_time, until};
+use tokio::net::UdpSocket;
 
 /// Timeouts long enough for a leader to survive when the machine stalls for half a second.
 const TIMING: Timing = Timing {
@@ -73,7 +72,7 @@ impl DriverCluster {
     /// Waits until a node's status satisfies `condition`.
     async fn see(&self, id: u16, condition: impl FnMut(&Status) -> bool) -> Status {
         let mut status = self.drivers[&id].status();
-        timeout(PATIENCE, status.wait_for(condition)).await.unwrap().unwrap().clone()
+        in_time(status.wait_for(condition)).await.unwrap().unwrap().clone()
     }
 
     /// Returns why the latest leadership of a node has ended.

@@ -1,8 +1,9 @@
 //! The FTP client with servers that stall, lie and flood.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{fmt::Debug, net::SocketAddr, time::Duration};
 
 use symphony_adapters::ftp::{FtpClient, FtpError, FtpSettings};
+use symphony_test_support::{in_time, until};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
     net::{TcpListener, TcpStream},
@@ -113,13 +114,55 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
 }
 
 async fn connect(script: Script) -> Result<FtpClient, FtpError> {
-    FtpClient::connect(&FtpSettings { timeout: Duration::from_secs(2), ..client_settings(start(script).await) }).await
+    FtpClient::connect(&client_settings(start(script).await)).await
+}
+
+/// Lets `call` run into a short timeout at `step`, and returns the client. Tries again if a busy machine has used up the
+/// time of an earlier step.
+async fn time_out_at<T: Debug>(
+    step: &str,
+    script: Script,
+    call: impl AsyncFn(&mut FtpClient) -> Result<T, FtpError>,
+) -> FtpClient {
+    until(step, || async {
+        let mut client = match FtpClient::connect(&impatient_settings(script).await).await {
+            Err(FtpError::Timeout(_)) => return None,
+            connected => connected.unwrap(),
+        };
+        match call(&mut client).await {
+            Err(FtpError::Timeout(at)) => (at == step).then_some(client),
+            other => panic!("{other:?}"),
+        }
+    })
+    .await
+}
+
+async fn impatient_settings(script: Script) -> FtpSettings {
+    FtpSettings { timeout: Duration::from_millis(500), ..client_settings(start(script).await) }
 }
 
 #[tokio::test]
 async fn a_silent_server_causes_a_timeout() {
-    let connected = timeout(Duration::from_secs(30), connect(Script { greets: false, ..HONEST })).await;
-    assert!(matches!(connected, Ok(Err(FtpError::Timeout("greeting")))));
+    let settings = impatient_settings(Script { greets: false, ..HONEST }).await;
+    until("a timeout of the greeting", || async {
+        match in_time(FtpClient::connect(&settings)).await.unwrap() {
+            Err(FtpError::Timeout(step)) => step == "greeting",
+            other => panic!("{other:?}"),
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_connection_is_closed_after_a_timeout() {
+    let download = async |client: &mut FtpClient| client.download("/a", 10).await;
+    let mut client = time_out_at("SIZE", Script { size: None, ..HONEST }, download).await;
+    assert!(matches!(client.download("/a", 10).await, Err(FtpError::Closed)));
+}
+
+#[tokio::test]
+async fn a_stalled_transfer_times_out() {
+    time_out_at("listing", Script { data: Data::Stalls, ..HONEST }, async |client| client.list("/").await).await;
 }
 
 #[tokio::test]
@@ -134,23 +177,10 @@ async fn an_endless_reply_is_an_error() {
 }
 
 #[tokio::test]
-async fn the_connection_is_closed_after_a_timeout() {
-    let mut client = connect(Script { size: None, ..HONEST }).await.unwrap();
-    assert!(matches!(client.download("/a", 10).await, Err(FtpError::Timeout("SIZE"))));
-    assert!(matches!(client.download("/a", 10).await, Err(FtpError::Closed)));
-}
-
-#[tokio::test]
 async fn the_connection_is_closed_after_a_cancelled_call() {
     let mut client = connect(Script { size: None, ..HONEST }).await.unwrap();
     assert!(timeout(Duration::from_millis(50), client.download("/a", 10)).await.is_err());
     assert!(matches!(client.list("/").await, Err(FtpError::Closed)));
-}
-
-#[tokio::test]
-async fn a_stalled_transfer_times_out() {
-    let mut client = connect(Script { data: Data::Stalls, ..HONEST }).await.unwrap();
-    assert!(matches!(client.list("/").await, Err(FtpError::Timeout("listing"))));
 }
 
 #[tokio::test]

@@ -18,16 +18,14 @@ use symphony_adapters::{
     ftp_server::{FtpServer, FtpServerSettings},
     tls::{self, Identity, Tls},
 };
+use symphony_test_support::{PATIENCE, in_time, until};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader},
     net::{TcpSocket, TcpStream},
     task::JoinHandle,
-    time::timeout,
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use tokio_util::sync::{CancellationToken, DropGuard};
-
-use crate::PATIENCE;
 
 /// Address of attackers. The client with the password has 127.0.0.1.
 const ATTACKER: &str = "127.0.0.2";
@@ -74,7 +72,7 @@ impl Server {
     /// Stops the server, and waits until it has ended.
     pub(crate) async fn stop(self) {
         drop(self.shutdown);
-        timeout(Duration::from_secs(10), self.task).await.unwrap().unwrap();
+        in_time(self.task).await.unwrap().unwrap();
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -83,7 +81,7 @@ impl Server {
 
     pub(crate) async fn client(&self) -> FtpClient {
         let security = self.tls.clone().map_or(Security::Plain, Security::Explicit);
-        FtpClient::connect(&FtpSettings { security, timeout: PATIENCE, ..client_settings(self.address) }).await.unwrap()
+        FtpClient::connect(&FtpSettings { security, ..client_settings(self.address) }).await.unwrap()
     }
 
     async fn connect(&self) -> Control<TcpStream> {
@@ -127,7 +125,7 @@ pub(crate) fn client_settings(address: SocketAddr) -> FtpSettings {
         user: "symphony".to_owned(),
         password: "secret".to_owned(),
         security: Security::Plain,
-        timeout: FtpSettings::TIMEOUT,
+        timeout: PATIENCE,
     }
 }
 
@@ -153,7 +151,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Control<S> {
         self.text.clear();
         loop {
             let mut line = String::new();
-            if matches!(timeout(PATIENCE, self.stream.read_line(&mut line)).await.unwrap(), Ok(0) | Err(_)) {
+            if matches!(in_time(self.stream.read_line(&mut line)).await.unwrap(), Ok(0) | Err(_)) {
                 return String::new();
             }
             self.text += &line;
@@ -185,7 +183,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Control<S> {
 
     /// Reads until the server ends the connection.
     async fn wait_for_end(&mut self) {
-        timeout(PATIENCE, async { while !self.reply().await.is_empty() {} }).await.unwrap();
+        in_time(async { while !self.reply().await.is_empty() {} }).await.unwrap();
     }
 }
 
@@ -205,7 +203,7 @@ async fn idle_attackers_cannot_prevent_a_login() {
             strangers.push(connect_from(source, server.address).await);
         }
     }
-    let mut client = timeout(PATIENCE, server.client()).await.expect("a login");
+    let mut client = in_time(server.client()).await.expect("a login");
     client.upload("/", "a", b"x").await.unwrap();
 }
 
@@ -231,7 +229,7 @@ async fn a_client_that_does_not_log_in_is_disconnected() {
 async fn is_cut_off(mut stream: impl AsyncWrite + Unpin) -> bool {
     let chunk = vec![b'x'; 64 << 10];
     for _ in 0..1024 {
-        if timeout(PATIENCE, stream.write_all(&chunk)).await.unwrap().is_err() {
+        if in_time(stream.write_all(&chunk)).await.unwrap().is_err() {
             return true;
         }
     }
@@ -354,7 +352,7 @@ async fn an_interrupted_upload_changes_nothing() {
     assert_eq!(fs::read(server.path("old")).unwrap(), b"as it was");
     assert_eq!(fs::read(server.path("last")).unwrap(), b"whole");
     let is_empty = async || fs::read_dir(server.path(".uploads")).unwrap().next().is_none().then_some(());
-    crate::until("the deletion of incomplete uploads", is_empty).await;
+    until("the deletion of incomplete uploads", is_empty).await;
 }
 
 #[tokio::test]

@@ -6,14 +6,12 @@ use symphony_adapters::{
     descriptors,
     http::{Bearer, Health, Listener, operations, serve},
 };
+use symphony_test_support::in_time;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},
-    time::timeout,
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
-
-use crate::PATIENCE;
 
 /// More connections than a server keeps open.
 const CLIENTS: usize = 1030;
@@ -47,7 +45,7 @@ async fn is_alive(address: SocketAddr) {
         stream.read_to_string(&mut answer).await.unwrap();
         assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
     };
-    timeout(PATIENCE, check).await.expect("the health check was not answered");
+    in_time(check).await.expect("the health check was not answered");
 }
 
 #[tokio::test]
@@ -80,7 +78,7 @@ async fn a_client_that_stops_reading_is_disconnected() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     };
-    timeout(PATIENCE, reset).await.expect("the connection stays open");
+    in_time(reset).await.expect("the connection stays open");
     let mut rest = Vec::new();
     let _ = client.read_to_end(&mut rest).await;
     assert!(rest.len() < 16 * 1024 * 1024, "the whole answer had arrived");
@@ -92,7 +90,7 @@ async fn a_client_that_stops_sending_its_body_is_disconnected() {
     let mut client = send(address, "POST /upload HTTP/1.1\r\nContent-Length: 10").await;
     client.write_all(b"12345").await.unwrap();
     let mut answer = String::new();
-    let ended = timeout(PATIENCE, client.read_to_string(&mut answer)).await.expect("the connection stays open");
+    let ended = in_time(client.read_to_string(&mut answer)).await.expect("the connection stays open");
     assert!(ended.is_err() || answer.is_empty(), "expected a disconnect without a response: {answer}");
 }
 
@@ -122,7 +120,7 @@ async fn only_probes_and_requests_with_the_token_are_answered_under_any_host() {
     let status = async |request: &str, headers: &str| {
         let (mut stream, mut answer) = (TcpStream::connect(address).await.unwrap(), String::new());
         stream.write_all(format!("{request} HTTP/1.1\r\n{headers}Connection: close\r\n\r\n").as_bytes()).await.unwrap();
-        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        in_time(stream.read_to_string(&mut answer)).await.unwrap().unwrap();
         answer[9..12].to_owned()
     };
     let foreign = "Host: lb.example\r\n";

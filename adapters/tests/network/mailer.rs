@@ -8,10 +8,11 @@ use symphony_adapters::{
     smtp::{MailError, MailSettings, Mailer, OutgoingMail},
     tls::Tls,
 };
+use symphony_test_support::in_time;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader},
     net::TcpStream,
-    time::{sleep, timeout},
+    time::sleep,
 };
 use tokio_rustls::TlsAcceptor;
 
@@ -112,7 +113,7 @@ async fn a_slow_endless_reply_causes_a_timeout() {
     })
     .await;
     let sent = send(format!("smtp://{address}"), &client, Duration::from_secs(1));
-    let sent = timeout(Duration::from_secs(300), sent).await.unwrap();
+    let sent = in_time(sent).await.unwrap();
     assert!(matches!(sent, Err(MailError::Transient(_))), "{sent:?}");
     conversation.await.unwrap();
 }

@@ -9,6 +9,7 @@
 )]
 
 mod amqp;
+mod database;
 mod driver;
 mod flood;
 mod ftp_client;
@@ -19,30 +20,12 @@ mod mailer;
 mod web_client;
 mod while_leading;
 
-use std::{
-    net::SocketAddr,
-    time::{Duration, Instant},
-};
+use std::net::SocketAddr;
 
 use tokio::{
     net::{TcpListener, TcpStream},
     task::JoinHandle,
 };
-
-/// The time limit for an expected event.
-const PATIENCE: Duration = Duration::from_secs(120);
-
-/// Polls `look` until it returns a value, and returns that value.
-async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
-    let start = Instant::now();
-    loop {
-        if let Some(seen) = look().await {
-            return seen;
-        }
-        assert!(start.elapsed() < PATIENCE, "{what}: not within {PATIENCE:?}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-}
 
 /// Serves one connection. Returns the address of the server, and its task.
 async fn serve_once<T: Send + 'static, F: Future<Output = T> + Send + 'static>(

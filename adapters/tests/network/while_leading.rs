@@ -9,13 +9,11 @@ use symphony_adapters::{
     udp,
 };
 use symphony_raft::{ClusterId, Command, Config, Duration, Member, NodeId, Term, Timing};
+use symphony_test_support::{in_time, until};
 use tokio::{
     sync::{mpsc, oneshot},
     task::JoinHandle,
-    time::timeout,
 };
-
-use crate::{PATIENCE, until};
 
 /// A lease survives when the machine stalls for seconds.
 const TIMING: Timing = Timing {
@@ -32,7 +30,7 @@ async fn a_hand_over_waits_until_the_work_has_returned() {
     let leader = &drivers[usize::from(first.node - 1)];
 
     until("a successor", async || leader.command(Command::Transfer(None)).await.ok()).await;
-    timeout(PATIENCE, first.lease.handover_wanted()).await.unwrap();
+    in_time(first.lease.handover_wanted()).await.unwrap();
     let lease = || leader.status().borrow().lease.unwrap();
     let before = lease();
     until("a whole lease", async || before.remaining().is_none().then_some(())).await;
@@ -54,7 +52,7 @@ async fn work_is_dropped_without_a_quorum_and_starts_again_with_one() {
     let mut first = cluster.next_work().await;
 
     witness.stop().await.unwrap();
-    timeout(PATIENCE, first.finish.closed()).await.unwrap();
+    in_time(first.finish.closed()).await.unwrap();
 
     let _witness = cluster.start(2).await;
     assert!(cluster.next_work().await.lease.remaining().is_some());
@@ -80,7 +78,7 @@ async fn work_ends_with_the_driver() {
     let work = cluster.next_work().await;
 
     driver.stop().await.unwrap();
-    let error = timeout(PATIENCE, &mut cluster.tasks[0]).await.unwrap().unwrap();
+    let error = in_time(&mut cluster.tasks[0]).await.unwrap().unwrap();
     assert!(matches!(error, DriverError::Ended) && work.finish.is_closed(), "{error}");
 }
 
@@ -93,7 +91,7 @@ async fn a_node_with_plain_leases_refuses_work() {
     let socket = udp::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let driver = Driver::start(config, stored, socket, udp::resolve([].into())).unwrap();
 
-    let result = timeout(PATIENCE, driver.while_leading(async |_| {})).await.unwrap();
+    let result = in_time(driver.while_leading(async |_| {})).await.unwrap();
     assert!(matches!(result, Err(DriverError::PlainLeases)), "{result:?}");
 }
 
@@ -172,6 +170,6 @@ impl Cluster {
     }
 
     async fn next_work(&mut self) -> Work {
-        timeout(PATIENCE, self.started.recv()).await.unwrap().unwrap()
+        in_time(self.started.recv()).await.unwrap().unwrap()
     }
 }

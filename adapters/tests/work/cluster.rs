@@ -13,6 +13,7 @@ use symphony_adapters::{
     keys,
 };
 use symphony_raft::{Term, Timing};
+use symphony_test_support::until;
 use tokio::{
     task::JoinHandle,
     time::{sleep, timeout},
@@ -20,7 +21,6 @@ use tokio::{
 
 /// The longest election timeout. A lease survives when the machine stalls for seconds.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 pub(crate) const SPARE: u16 = 4;
 pub(crate) const ERROR_TEXT: &str = "the database is out of reach";
 
@@ -143,14 +143,6 @@ impl Cluster {
         let before = self.oracle().latest_step;
         until("work", async || self.oracle().latest_step != before).await;
         self.oracle().latest_step.unwrap().0
-    }
-}
-
-pub(crate) async fn until(what: &str, mut is_done: impl AsyncFnMut() -> bool) {
-    let start = Instant::now();
-    while !is_done().await {
-        assert!(start.elapsed() < PATIENCE, "waited in vain for {what}");
-        sleep(STEP).await;
     }
 }
 

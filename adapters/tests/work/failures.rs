@@ -4,8 +4,9 @@ use std::future::pending;
 
 use symphony_adapters::driver::EndCode;
 use symphony_raft::{Alarm, WorkFailure};
+use symphony_test_support::until;
 
-use crate::cluster::{Cluster, ERROR_TEXT, Fault, TIMEOUT, until};
+use crate::cluster::{Cluster, ERROR_TEXT, Fault, TIMEOUT};
 
 #[tokio::test]
 async fn work_moves_after_an_error_and_after_a_panic() {

@@ -7,12 +7,10 @@ use symphony_adapters::{
     keys::{self, RotationStep},
 };
 use symphony_raft::{Alarm, Member, MemberError, NodeId, Retirement};
-use tokio::{
-    task::{JoinSet, LocalSet},
-    time::timeout,
-};
+use symphony_test_support::{in_time, until};
+use tokio::task::{JoinSet, LocalSet};
 
-use crate::cluster::{Cluster, Fault, PATIENCE, SPARE, TIMEOUT, until};
+use crate::cluster::{Cluster, Fault, SPARE, TIMEOUT};
 
 /// `SEEDS=24` runs every combination of choices.
 #[tokio::test]
@@ -107,8 +105,8 @@ async fn erase(cluster: &mut Cluster, id: u16) {
     fs::remove_file(cluster.file(id)).unwrap();
     cluster.start(id).await;
 
-    let of_task = timeout(PATIENCE, cluster.calls.remove(&id).unwrap()).await.unwrap().unwrap();
-    let of_plain_call = timeout(PATIENCE, cluster.drivers[&id].while_leading(async |_| {})).await.unwrap().unwrap_err();
+    let of_task = in_time(cluster.calls.remove(&id).unwrap()).await.unwrap().unwrap();
+    let of_plain_call = in_time(cluster.drivers[&id].while_leading(async |_| {})).await.unwrap().unwrap_err();
     for error in [of_task, of_plain_call] {
         assert!(matches!(error, DriverError::Retired(Retirement::IdTaken { .. })), "{error}");
     }

@@ -4,34 +4,19 @@
 
 use std::io::Write as _;
 
-use proptest::prelude::*;
 use serde_json::{Value, json};
 use symphony_feed::{Scope, check};
-use symphony_model::{feed::ListReport, item::Item};
+use symphony_model::item::Item;
 
-use crate::{reading, samples::zipped};
+use crate::{
+    acme::{GERMAN, read, read_with},
+    samples::zipped,
+};
 
 const CLEAN: &str = "sku,ean,name,price,currency,stock,warengruppe\n\
                      00123,4006381333931,Bürostuhl „Linus“,1299.50,EUR,12,Möbel\n\
                      00456,4012345678901,Tischlampe; weiß,19.90,EUR,0,Licht\n\
                      07890,,\"Regal 24\"\"\",249.00,EUR,1200,Möbel\n";
-
-const GERMAN: &str = "Art.-Nr.;EAN;Bezeichnung;Preis;Bestand;Warengruppe\n\
-                      00123;4006381333931;Bürostuhl „Linus“;1.299,50 €;12;Möbel\n\
-                      00456;4012345678901;\"Tischlampe; weiß\";19,9 €;0;Licht\n\
-                      07890;;Regal 24\";249,- €;1.200;Möbel\n";
-
-fn read_with(content: impl Into<Vec<u8>>, mut settings: Value) -> (ListReport, Vec<Item>) {
-    (settings["name"], settings["path"]) = (json!("acme"), json!("*"));
-    let (report, list) = check(content.into().into(), &serde_json::from_value(settings).unwrap(), Scope::Whole);
-    let items = list.map(|list| reading::all_items(list, &report)).unwrap_or_default();
-    assert_eq!(items.len() as u64, report.items);
-    (report, items)
-}
-
-fn read(content: impl Into<Vec<u8>>) -> (ListReport, Vec<Item>) {
-    read_with(content, json!({}))
-}
 
 /// Returns the prices of a list with these cells, `-` for none, and `bad` for a bad row.
 fn prices(cells: &[&str], settings: Value) -> Vec<String> {
@@ -269,13 +254,4 @@ fn a_list_that_unpacks_beyond_the_limit_is_refused() {
     let bomb = gzipped(&vec![b'\n'; 1 << 20]).repeat(17);
     let (report, _) = check(bomb.into(), &symphony_model::feed::FeedSettings::default(), Scope::Glance);
     assert!(report.refusal.unwrap().contains("16 MiB"));
-}
-
-proptest! {
-    #[test]
-    fn no_text_panics(place in 0..GERMAN.len(), junk in "[;,.\"\r\n €ä=E+0-9-]{0,8}") {
-        let mut content = GERMAN.as_bytes().to_vec();
-        content.splice(place..place, junk.bytes());
-        read(content);
-    }
 }

@@ -1,18 +1,14 @@
-//! Tests of the reading of price lists. `memory.rs` is a program of its own, because it measures its process.
+//! Tests of the reading of price lists. Those with many or long lists are in `large.rs`.
 
 #![allow(clippy::indexing_slicing, clippy::panic, clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod buyer;
+mod acme;
 mod columns;
-mod diff;
 mod differential;
 mod formats;
-mod histories;
 mod json;
 mod lists;
 mod meaning;
-mod mutations;
-mod next_list;
 mod number_formats;
 mod reading;
 mod samples;

@@ -6,7 +6,10 @@ use std::{collections::BTreeSet, fs, path::Path};
 
 use proptest::{prelude::*, sample::Index};
 
-use crate::samples::{self, fuzzing};
+use crate::{
+    acme::{GERMAN, read},
+    samples::{self, fuzzing},
+};
 
 /// Pieces that mean something in one of the formats.
 const PIECES: [&[u8]; 12] =
@@ -29,6 +32,13 @@ fn the_corpus_has_a_valid_list_for_each_reader() {
 }
 
 proptest! {
+    #[test]
+    fn no_text_panics(place in 0..GERMAN.len(), junk in "[;,.\"\r\n €ä=E+0-9-]{0,8}") {
+        let mut content = GERMAN.as_bytes().to_vec();
+        content.splice(place..place, junk.bytes());
+        read(content);
+    }
+
     #[test]
     fn no_damage_panics(file: Index, changes in prop::collection::vec((any::<[Index; 3]>(), 0..8_usize), 0..4)) {
         let mut content = file.get(&corpus()).clone();

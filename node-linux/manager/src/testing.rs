@@ -12,7 +12,6 @@ use symphony_protocols::{
     lease::{BootTime, Lease},
 };
 use symphony_raft::{DocumentVersion, NodeId, Role};
-use tokio::time::{Instant, sleep};
 
 /// API token of the tests.
 pub(crate) fn bearer() -> Bearer {
@@ -22,18 +21,6 @@ pub(crate) fn bearer() -> Bearer {
 /// Returns a client with the token.
 pub(crate) fn client() -> WebClient {
     WebClient::new(bearer()).unwrap()
-}
-
-/// The time limit for an expected event, long enough for a busy machine.
-const PATIENCE: Duration = Duration::from_secs(180);
-
-/// Waits until a condition is true.
-pub(crate) async fn eventually(condition: impl AsyncFn() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "the condition is not true within {PATIENCE:?}");
-        sleep(Duration::from_millis(5)).await;
-    }
 }
 
 /// Returns the status of node 1 while it leads `term`, as its election would report it.

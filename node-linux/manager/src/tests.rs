@@ -21,6 +21,7 @@ use symphony_protocols::{
     smtp::MailSettings,
 };
 use symphony_store::Store;
+use symphony_test_support::{eventually, in_time};
 use symphony_web::{
     WebState,
     leadership::{self, PromotionConfig},
@@ -31,7 +32,6 @@ use tokio::{
     net::{TcpListener, TcpStream},
     sync::{mpsc, watch},
     task::JoinHandle,
-    time::timeout,
 };
 
 use super::{
@@ -42,7 +42,6 @@ use super::{
     },
     *,
 };
-use crate::testing::eventually;
 
 /// Longer than a test.
 const CLAIM: Duration = Duration::from_secs(600);
@@ -159,7 +158,7 @@ impl RunningManager {
     /// Stops the manager, and returns its folder.
     async fn stop(self) -> TempDir {
         self.shutdown.cancel();
-        timeout(Duration::from_secs(60), self.manager).await.expect("it did not stop").unwrap().unwrap();
+        in_time(self.manager).await.expect("it did not stop").unwrap().unwrap();
         assert!(!self.health.is_ready());
         self.folder
     }

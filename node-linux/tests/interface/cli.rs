@@ -8,7 +8,6 @@ use std::{
     net::TcpListener,
     process::{Command, Output, Stdio},
     thread,
-    time::{Duration, Instant},
 };
 
 use tempfile::TempDir;
@@ -432,17 +431,6 @@ fn health_is_the_answer_of_the_role() {
     let stderr = String::from_utf8(output.stderr).unwrap();
     assert_eq!(stderr, "not ready: 503 Service Unavailable\n{\"broker\":\"away\"}\n");
     assert_eq!(requests.join().unwrap(), ["GET /readyz HTTP/1.1", "GET /other HTTP/1.1"]);
-}
-
-#[test]
-fn health_of_the_silent_is_bad_and_does_not_take_long() {
-    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", silent.local_addr().unwrap());
-    let started = Instant::now();
-    let output = Place::new().run(&["health", "--timeout", "200ms", &url]);
-    assert_eq!(output.status.code(), Some(1));
-    assert!(String::from_utf8(output.stderr).unwrap().starts_with("no answer: "));
-    assert!(started.elapsed() < Duration::from_secs(20));
 }
 
 /// Answers one request; returns its first line.

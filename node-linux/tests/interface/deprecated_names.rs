@@ -3,7 +3,7 @@
 #![allow(deprecated, reason = "the deprecated names are under test")]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test that goes wrong may panic")]
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
 
 use axum::{Router, routing::any};
 use symphony::{
@@ -23,14 +23,12 @@ use symphony_adapters::{
     udp,
 };
 use symphony_core::{ClusterId, Command, Config, Key, KeyRing, Member, NodeId, Role, Timing};
+use symphony_test_support::in_time;
 use tokio::{
     net::TcpListener,
     sync::{mpsc, watch},
-    time::timeout,
 };
 use tokio_util::sync::CancellationToken;
-
-const PATIENCE: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_driver_starts_with_the_old_configuration_and_resigns() {
@@ -41,12 +39,9 @@ async fn a_driver_starts_with_the_old_configuration_and_resigns() {
     let socket = udp::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let driver = Driver::start(config, store, socket, udp::resolve([].into())).unwrap();
     let mut status = driver.status();
-    timeout(PATIENCE, status.wait_for(|status| status.lease.and_then(Lease::remaining).is_some()))
-        .await
-        .unwrap()
-        .unwrap();
+    in_time(status.wait_for(|status| status.lease.and_then(Lease::remaining).is_some())).await.unwrap().unwrap();
     driver.command(Command::Resign).await.unwrap();
-    timeout(PATIENCE, status.wait_for(|status| status.role == Role::Follower)).await.unwrap().unwrap();
+    in_time(status.wait_for(|status| status.role == Role::Follower)).await.unwrap().unwrap();
 }
 
 #[tokio::test]
@@ -57,7 +52,7 @@ async fn an_election_starts_from_its_section() {
     keys::rotate(&keys, &Step::Add { from: None }).unwrap();
     let node = config::Node { id: 7, listen: "127.0.0.1:0".parse().unwrap(), state, keys, ..config::Node::default() };
     let (driver, _keys) = election::start(&node).await.unwrap();
-    timeout(PATIENCE, driver.status().wait_for(|status| status.leader == Some(NodeId(7)))).await.unwrap().unwrap();
+    in_time(driver.status().wait_for(|status| status.leader == Some(NodeId(7)))).await.unwrap().unwrap();
 }
 
 #[tokio::test]
@@ -75,7 +70,7 @@ async fn a_candidate_is_promoted_and_stops_writing_as_soon_as_its_view_changes()
     let (election, views) = watch::channel(ElectionView::default());
     let (mut handle, _task) = leadership::start(candidate, views, CancellationToken::new());
     election.send_replace(ElectionView { term: 3, leader: Some(2), is_leader: true, lease_until: None });
-    timeout(PATIENCE, handle.promotion_changed()).await.unwrap();
+    in_time(handle.promotion_changed()).await.unwrap();
     assert_eq!(handle.current().promoted, Some(Token { term: 3, holder: 2 }));
     election.send_modify(|view| view.lease_until = Some(std::time::Instant::now()));
     assert_eq!(handle.current().promoted, None);

@@ -4,8 +4,5 @@ mod cli;
 mod deprecated_names;
 mod logging;
 mod packet;
-#[path = "../support/poll.rs"]
-mod poll;
-mod release_0_0;
 mod signals;
 mod wording;

@@ -8,12 +8,10 @@ use std::{
     process::{Child, Command, Stdio},
     sync::mpsc,
     thread,
-    time::{Duration, Instant},
 };
 
 use symphony::shutdown::Shutdown;
-
-const DEADLINE: Duration = Duration::from_secs(30);
+use symphony_test_support::{PATIENCE, wait_until};
 
 /// Set for the process that the tests start.
 const STARTED_BY_TEST: &str = "SYMPHONY_TEST_BUSY_PROCESS";
@@ -78,7 +76,7 @@ impl BusyProcess {
     }
 
     fn wait_for_line(&self, expected: &str) {
-        while self.lines.recv_timeout(DEADLINE).unwrap() != expected {}
+        while self.lines.recv_timeout(PATIENCE).unwrap() != expected {}
     }
 
     fn signal(&self, name: &str) {
@@ -87,14 +85,8 @@ impl BusyProcess {
     }
 
     fn exit_code(&mut self) -> Option<i32> {
-        let deadline = Instant::now() + DEADLINE;
-        while Instant::now() < deadline {
-            if let Some(status) = self.child.try_wait().unwrap() {
-                return status.code();
-            }
-            thread::sleep(Duration::from_millis(5));
-        }
-        None
+        assert!(wait_until(|| self.child.try_wait().unwrap().is_some()), "it does not end");
+        self.child.wait().unwrap().code()
     }
 }
 

@@ -2,13 +2,13 @@
 
 use std::{fs, process::Stdio};
 
+use symphony_test_support::in_time;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     process::Command,
-    time::timeout,
 };
 
-use crate::{PATIENCE, automatic::product, site::Site};
+use crate::{automatic::product, site::Site};
 
 #[tokio::test]
 async fn a_single_run_does_not_warn_that_there_is_no_leader() {
@@ -22,7 +22,7 @@ async fn a_single_run_does_not_warn_that_there_is_no_leader() {
     let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     loop {
-        let line = timeout(PATIENCE, lines.next_line()).await.unwrap().unwrap().expect("the run ends");
+        let line = in_time(lines.next_line()).await.unwrap().unwrap().expect("the run ends");
         assert!(!line.contains("WARN"), "{line}");
         if line.contains("run over") {
             break;

@@ -6,17 +6,17 @@ use axum::{
     http::StatusCode,
     response::{Html, IntoResponse as _},
 };
+use symphony_test_support::in_time;
 
 use symphony::{
     config::{self, SiteSettings},
     scraper::{Progress, run_sites},
 };
 use symphony_adapters::tls::{self, Tls};
-use tokio::{sync::watch, time::timeout};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE,
     automatic::{product, sitemap},
     recorder::Folder,
     tracked::{LIST, Tracked, links, list},
@@ -91,7 +91,7 @@ async fn a_shop_that_is_caught_at_one_site_is_not_believed_at_another() {
     let (sender, mut progress) = watch::channel(Progress::default());
     tokio::select! {
         result = run(Some(Duration::from_millis(1)), sender) => unreachable!("{result:?}"),
-        waited = timeout(PATIENCE, progress.wait_for(|it| it.totals.items_published == 2)) => drop(waited.unwrap()),
+        waited = in_time(progress.wait_for(|it| it.totals.items_published == 2)) => drop(waited.unwrap()),
     }
     assert_eq!(tracked.stored(), ["/a 9.00", "/b 9.00"]);
 }

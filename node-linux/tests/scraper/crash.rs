@@ -6,12 +6,12 @@ use symphony::{
     config,
     scraper::{Progress, ScrapeError},
 };
+use symphony_test_support::{in_time, until};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE, item,
-    poll::until,
+    item,
     recorder::{Folder, Recorder},
     scrape, settings,
     site::Site,
@@ -97,10 +97,10 @@ async fn a_broker_that_is_away_is_waited_for() {
     let shutdown = CancellationToken::new();
     let running = tokio::spawn(start(settings(&site.url()), None, state.path(), &broker, &folder, sender, shutdown));
     let refused = progress.wait_for(|progress| progress.totals.publish_failures >= 3);
-    tokio::time::timeout(PATIENCE, refused).await.unwrap().unwrap();
+    in_time(refused).await.unwrap().unwrap();
     assert_eq!(broker.count(), 0);
     broker.refusals.store(0, SeqCst);
-    tokio::time::timeout(PATIENCE, running).await.unwrap().unwrap().unwrap();
+    in_time(running).await.unwrap().unwrap().unwrap();
     assert_eq!(broker.titles(), ids);
     assert_eq!(broker.count(), ids.len());
 }
@@ -150,9 +150,9 @@ async fn a_shutdown_ends_a_run_whose_broker_is_silent_and_the_next_run_ends_its_
     let running =
         tokio::spawn(start(settings(&site.url()), None, state.path(), &broker, &folder, sender, shutdown.clone()));
     let begun = progress.wait_for(|progress| progress.totals.items_published >= 20);
-    tokio::time::timeout(PATIENCE, begun).await.unwrap().unwrap();
+    in_time(begun).await.unwrap().unwrap();
     shutdown.cancel();
-    tokio::time::timeout(PATIENCE, running).await.unwrap().unwrap().unwrap();
+    in_time(running).await.unwrap().unwrap().unwrap();
     assert!(folder.names().is_empty(), "an interrupted run uploaded files");
 
     broker.silent_after.store(0, SeqCst);
@@ -174,7 +174,7 @@ async fn fail_uploads(
     let shutdown = CancellationToken::new();
     let running = tokio::spawn(start(settings(&site.url()), None, state, broker, folder, sender, shutdown));
     let failed = progress.wait_for(|progress| progress.totals.upload_failures >= failures);
-    tokio::time::timeout(PATIENCE, failed).await.unwrap().unwrap();
+    in_time(failed).await.unwrap().unwrap();
     running.abort();
     let _ = running.await;
 }
@@ -243,7 +243,7 @@ async fn two_scrapers_do_not_share_a_folder() {
         CancellationToken::new(),
     ));
     let ended = progress.wait_for(|progress| progress.runs_finished == 1);
-    tokio::time::timeout(PATIENCE, ended).await.unwrap().unwrap();
+    in_time(ended).await.unwrap().unwrap();
     let second = scrape(settings(&site.url()), state.path(), &broker, &folder).await.0;
     assert!(matches!(second, Err(ScrapeError::StateInUse(_))), "{second:?}");
     running.abort();

@@ -15,10 +15,10 @@ mod hostile;
 mod identity;
 mod layout;
 mod memory;
-#[path = "../support/poll.rs"]
-mod poll;
 mod preview;
 mod products;
+#[path = "../support/program.rs"]
+mod program;
 mod proxy;
 mod recorder;
 mod repeated;
@@ -38,11 +38,9 @@ use symphony::{
     config,
     scraper::{Progress, ScrapeError, run},
 };
+use symphony_test_support::in_time_with_progress;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-/// Longest wait for an expected event. On a busy machine, the unoptimised program needs minutes for the largest sitemaps.
-const PATIENCE: Duration = Duration::from_secs(300);
 
 /// Scrapes one site once. Returns the result and the final progress.
 async fn scrape(
@@ -53,7 +51,8 @@ async fn scrape(
 ) -> (Result<(), ScrapeError>, Progress) {
     let (sender, progress) = watch::channel(Progress::default());
     let running = start(site, None, state, broker, folder, sender, CancellationToken::new());
-    let result = tokio::time::timeout(PATIENCE, running).await.expect("ends in time");
+    let pages = || progress.borrow().totals.pages_fetched as usize;
+    let result = in_time_with_progress(running, pages).await.expect("ends in time");
     let progress = progress.borrow().clone();
     (result, progress)
 }

@@ -10,7 +10,7 @@ use axum::{body::Bytes, response::IntoResponse as _};
 use flate2::{Compression, write::GzEncoder};
 use serde_json::Value;
 
-use crate::{automatic::product, preview::symphony, site::Site, tracked::links};
+use crate::{automatic::product, preview::symphony_with_progress, site::Site, tracked::links};
 
 /// A member of a gzip file, which can be repeated.
 static MEBIBYTE: LazyLock<Vec<u8>> = LazyLock::new(|| gzip(&[b'a'; 1024 * 1024]));
@@ -42,7 +42,8 @@ async fn pass(sites: &[Arc<Site>], settings: &str) -> String {
         format!("[[scraper.sites]]\nname='s{index}'\nstart=['{}']\n{settings}\n", site.url())
     };
     fs::write(folder.path().join("symphony.toml"), sites.iter().enumerate().map(table).collect::<String>()).unwrap();
-    let (_, figures, errors) = symphony(folder.path(), &["dev", "--once", "--json"]).await;
+    let requests = || sites.iter().map(|site| site.requests.lock().unwrap().len()).sum();
+    let (_, figures, errors) = symphony_with_progress(folder.path(), &["dev", "--once", "--json"], requests).await;
     let figures: Value = serde_json::from_str(&figures).expect(&errors);
     assert!(figures["peak_rss_mb"].as_u64().unwrap() < 192 && figures["items_stored"] == sites.len(), "{figures}");
     errors

@@ -4,20 +4,27 @@ use std::{fs, path::Path};
 
 use serde_json::Value;
 use symphony_adapters::item::Item;
-use tokio::process::Command;
+use symphony_test_support::in_time_with_progress;
 
 use crate::{
-    PATIENCE,
     automatic::product,
+    program::command,
     site::Site,
     tracked::{LIST, links, list},
 };
 
 /// Returns the exit code, standard output and standard error.
 pub(crate) async fn symphony(folder: &Path, arguments: &[&str]) -> (i32, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_symphony"));
-    command.args(arguments).current_dir(folder).env_clear().kill_on_drop(true);
-    let output = tokio::time::timeout(PATIENCE, command.output()).await.unwrap().unwrap();
+    symphony_with_progress(folder, arguments, || 0).await
+}
+
+/// Works like [`symphony`], for long work.
+pub(crate) async fn symphony_with_progress(
+    folder: &Path,
+    arguments: &[&str],
+    progress: impl Fn() -> usize,
+) -> (i32, String, String) {
+    let output = in_time_with_progress(command(folder, arguments).output(), progress).await.unwrap().unwrap();
     let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     (output.status.code().unwrap(), stdout, stderr)
 }

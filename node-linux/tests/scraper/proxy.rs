@@ -2,16 +2,17 @@
 
 use std::{net::Ipv4Addr, sync::Arc};
 
-use tokio::{net::TcpSocket, process::Command};
+use symphony_test_support::in_time;
+use tokio::net::TcpSocket;
 
-use crate::{PATIENCE, automatic::product, site::Site};
+use crate::{automatic::product, program::command, site::Site};
 
 /// Runs the program with only these variables. Returns whether it has succeeded, and its standard error.
 async fn symphony(arguments: &[&str], variables: &[(&str, &str)]) -> (bool, String) {
     let folder = tempfile::tempdir().unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_symphony"));
-    command.args(arguments).current_dir(folder.path()).env_clear().envs(variables.iter().copied()).kill_on_drop(true);
-    let output = tokio::time::timeout(PATIENCE, command.output()).await.unwrap().unwrap();
+    let mut command = command(folder.path(), arguments);
+    command.envs(variables.iter().copied());
+    let output = in_time(command.output()).await.unwrap().unwrap();
     (output.status.success(), String::from_utf8(output.stderr).unwrap())
 }
 

@@ -14,6 +14,7 @@ use symphony::{
     scraper::{Progress, run_sites},
 };
 use symphony_adapters::tls::{self, Tls};
+use symphony_test_support::in_time;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
     net::{TcpListener, TcpStream},
@@ -22,7 +23,6 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE,
     automatic::{product, sitemap},
     recorder::Folder,
     tracked::Tracked,
@@ -39,7 +39,7 @@ async fn three_runs(tracked: &Tracked) {
     let broker = Arc::clone(&tracked.broker);
     tokio::select! {
         result = run_sites(&scraper, &sites, &tls, broker, Folder::new(), sender, CancellationToken::new()) => unreachable!("{result:?}"),
-        waited = tokio::time::timeout(PATIENCE, progress.wait_for(|it| it.runs_finished >= 3)) => drop(waited.unwrap()),
+        waited = in_time(progress.wait_for(|it| it.runs_finished >= 3)) => drop(waited.unwrap()),
     }
 }
 

@@ -11,11 +11,11 @@ use symphony::{
     scraper::{Progress, ScrapeError, run_sites},
 };
 use symphony_adapters::tls::{self, Tls};
+use symphony_test_support::in_time;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE,
     recorder::Folder,
     site::Site,
     tracked::{PRODUCTS, Tracked, links, product},
@@ -117,7 +117,7 @@ async fn a_site_with_an_interval_of_its_own_runs_again_while_the_others_wait() {
     let often = progress.wait_for(|_| quick.site.hits("/").len() >= 3 && !slow.site.hits("/").is_empty());
     tokio::select! {
         result = running => unreachable!("{result:?}"),
-        waited = tokio::time::timeout(PATIENCE, often) => drop(waited.unwrap()),
+        waited = in_time(often) => drop(waited.unwrap()),
     }
     assert_eq!(slow.site.hits("/").len(), 1);
 }

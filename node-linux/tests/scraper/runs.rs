@@ -6,11 +6,11 @@ use symphony::config;
 use symphony_adapters::{item::Item, tls::Tls};
 use symphony_model::run::{RunMessage, RunResult};
 use symphony_scraper::{Wiring, run_wired};
+use symphony_test_support::in_time;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE,
     recorder::Folder,
     tracked::{LIST, Tracked, list},
 };
@@ -41,7 +41,7 @@ async fn run(tracked: &Tracked) -> Told {
     let scraper = config::Scraper { state: tracked.state.path().to_owned(), ..config::Scraper::default() };
     let running = run_wired(&scraper, std::slice::from_ref(&tracked.settings), wiring);
     // The result of the run tells of a failure.
-    let _ = tokio::time::timeout(PATIENCE, running).await.expect("ends in time");
+    let _ = in_time(running).await.expect("ends in time");
     let (mut order, mut items, mut runs) = (String::new(), Vec::new(), Vec::<RunMessage>::new());
     for message in tracked.broker.messages().split_off(before) {
         if let Ok(item) = Item::from_message(&message.content_type, &message.body) {

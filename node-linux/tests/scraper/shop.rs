@@ -6,11 +6,11 @@ use std::{
 };
 
 use symphony::{config, scraper::Progress, shop};
+use symphony_test_support::in_time;
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE,
     recorder::{Folder, Recorder},
     scrape, start,
 };
@@ -72,9 +72,9 @@ async fn each_change_of_a_price_is_published_and_nothing_else() {
     let running =
         tokio::spawn(start(shop::site(&url), every, state.path(), &broker, &folder, sender, shutdown.clone()));
     let enough = progress.wait_for(|progress| progress.totals.items_published >= 72);
-    tokio::time::timeout(PATIENCE, enough).await.unwrap().unwrap();
+    in_time(enough).await.unwrap().unwrap();
     shutdown.cancel();
-    tokio::time::timeout(PATIENCE, running).await.unwrap().unwrap().unwrap();
+    in_time(running).await.unwrap().unwrap().unwrap();
 
     let mut prices: BTreeMap<String, String> = BTreeMap::new();
     let mut ids = HashSet::new();

@@ -8,11 +8,11 @@ use symphony::{
     scraper::{Progress, ScrapeError, run_sites},
 };
 use symphony_adapters::{item::Item, tls::Tls};
+use symphony_test_support::in_time_with_progress;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    PATIENCE,
     recorder::{Folder, Recorder},
     site::Site,
 };
@@ -77,7 +77,8 @@ impl Tracked {
         let (sites, tls) = (std::slice::from_ref(&self.settings), Tls::new(None).unwrap());
         let (broker, folder) = (Arc::clone(&self.broker), Arc::clone(&self.folder));
         let running = run_sites(&scraper, sites, &tls, broker, folder, sender, CancellationToken::new());
-        let result = tokio::time::timeout(PATIENCE, running).await.expect("ends in time");
+        let requests = || self.site.requests.lock().unwrap().len();
+        let result = in_time_with_progress(running, requests).await.expect("ends in time");
         assert!(!matches!(result, Err(ScrapeError::StateInUse(_))), "the run before has left its lock");
         let error = progress.borrow().site_errors.get("test").cloned();
         let statistics =

@@ -2,8 +2,9 @@
 
 use reqwest::StatusCode;
 use serde_json::{Value, json};
+use symphony_test_support::until;
 
-use crate::{Node, browser, signed, until};
+use crate::{Node, browser, signed};
 
 const HELD: &str = "/v1/held-lists";
 const FULL_LIST: &str = "sku;name;price\nA1;Cup;4,50 €\nA2;Bowl;7,50 €\nA3;Plate;9,50 €\n";

@@ -8,8 +8,6 @@ mod held_lists;
 mod large_files;
 mod offers;
 mod own_items;
-#[path = "../support/poll.rs"]
-mod poll;
 mod watches;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -36,21 +34,17 @@ use symphony_adapters::{
     lease::{BootTime, Lease},
 };
 use symphony_raft::{NodeId, Role};
+use symphony_test_support::{in_time, until};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
     sync::{mpsc, watch},
-    time::timeout,
 };
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use poll::until;
-
 /// The API token for write requests.
 const TOKEN: &str = "token-of-the-tests";
-
-const DEADLINE: Duration = Duration::from_secs(20);
 
 struct Node {
     url: String,
@@ -472,7 +466,7 @@ async fn a_manager_hears_of_the_leader_again_and_again() {
     leader.win(1, 8).await;
     tokio::spawn(axum::serve(listener, Router::new().route("/v1/leader", take)).into_future());
     for _ in 0..2 {
-        let heard = timeout(DEADLINE, told.recv()).await.unwrap().unwrap();
+        let heard = in_time(told.recv()).await.unwrap().unwrap();
         assert_eq!(heard, LeaderInfo { term: 8, node: 1, url: Some(leader.url.clone()) });
     }
 }

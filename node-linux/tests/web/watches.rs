@@ -3,8 +3,9 @@
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use symphony_adapters::unix_time::now_ms;
+use symphony_test_support::until;
 
-use crate::{Node, bearer, browser, fields::texts, offers::offer, signed, until};
+use crate::{Node, bearer, browser, fields::texts, offers::offer, signed};
 
 const WATCHES: &str = "/v1/items/1/watches";
 

@@ -10,9 +10,10 @@ use std::{
 
 use clap::Parser;
 use serde_json::{Value, json};
+use symphony_test_support::{free_port, wait_until};
 use symphony_tests::{
-    servers::{free_port, process::status_figure, wait_until},
-    symphony::{PATIENCE, Stand, Symphony},
+    servers::process::status_figure,
+    symphony::{Stand, Symphony},
 };
 
 /// Longest run.
@@ -87,7 +88,11 @@ fn pass(program: &str, pages: usize) -> f64 {
     let folder = tempfile::tempdir().expect("a folder");
     let arguments = ["dev", "--once", "--json", "--set", &format!("shop.products={pages}")];
     let mut dev = Symphony::start(program, folder.path(), "dev", arguments, &[]);
-    dev.succeed_within(RUN_TIME_MAX);
+    // A pass ends by itself when it stalls.
+    while dev.is_running() {
+        thread::sleep(SAMPLE_EVERY);
+    }
+    dev.succeed();
     let figures: Value = serde_json::from_str(&dev.output()).expect("the figures");
     assert_eq!(figures["items_stored"], pages);
     figures["elapsed_ms"].as_f64().expect("the time") / 1e3
@@ -130,7 +135,7 @@ fn large_run(program: &str, own: &str, items: usize) -> Sizes {
     );
     fs::write(folder.path().join("symphony.toml"), settings).expect("the configuration");
     let _servers = ["shop", "ftp"].map(|role| Symphony::start(own, folder.path(), role, [role], &[]));
-    assert!(wait_until(PATIENCE, || [&shop, &ftp].iter().all(|at| std::net::TcpStream::connect(at).is_ok())));
+    assert!(wait_until(|| [&shop, &ftp].iter().all(|at| std::net::TcpStream::connect(at).is_ok())));
 
     let mut scraper = Symphony::start(program, folder.path(), "scraper", ["scraper", "--once"], &[]);
     let mut memory = 0.0;

@@ -12,20 +12,10 @@ use std::{
 };
 
 use serde_json::Value;
-use tokio::{
-    sync::watch,
-    task::JoinHandle,
-    time::{Instant, sleep},
-};
+use symphony_test_support::{Wait, until};
+use tokio::{sync::watch, task::JoinHandle, time::sleep};
 
-use crate::{
-    cluster::Cluster,
-    servers::disk::Disk,
-    symphony::{Symphony, until},
-};
-
-/// Time limit for one run, which includes waiting for an unavailable broker.
-const RUN_TIME_MAX: Duration = Duration::from_secs(300);
+use crate::{cluster::Cluster, servers::disk::Disk, symphony::Symphony};
 
 /// Most runs after a fault, until one has reported its end.
 const LAST_RUNS_MAX: u32 = 10;
@@ -190,9 +180,9 @@ impl Feed {
 
 /// Returns the log of a run that has succeeded.
 async fn ended(mut scraper: Symphony) -> Result<String, String> {
-    let begun = Instant::now();
+    let wait = Wait::start();
     while scraper.is_running() {
-        if begun.elapsed() > RUN_TIME_MAX {
+        if wait.has_stalled() {
             return Err(format!("a run of the scraper does not end:\n{}", scraper.own_log()));
         }
         sleep(Duration::from_millis(20)).await;

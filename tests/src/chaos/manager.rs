@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use symphony_test_support::until;
 use tokio::time::{Instant, sleep};
 
 use super::{Share, world::World};
 use symphony_sim::rng::Rng;
-
-use crate::symphony::until;
 
 /// The number of strikes in a full round.
 const STRIKES: u32 = 10;

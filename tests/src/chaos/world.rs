@@ -17,10 +17,8 @@ use symphony_adapters::{
     http::api::LeaderInfo,
     item::Item,
 };
-use tokio::{
-    task::block_in_place,
-    time::{Instant, sleep},
-};
+use symphony_test_support::{Wait, free_port, until};
+use tokio::{task::block_in_place, time::sleep};
 
 use super::{
     account::{self, Account, Scraped, Stored, audit, difference, differing, prepare},
@@ -29,10 +27,10 @@ use super::{
     reader::Reader,
 };
 use crate::{
-    cluster::{Cluster, GRACE},
+    cluster::Cluster,
     proxy::Proxy,
-    servers::{PASSIVE_PORTS, disk::Disk, free_port, postgres::Postgres, rabbitmq::RabbitMq, smtp::SmtpServer},
-    symphony::{PATIENCE, Symphony, Visitor, until},
+    servers::{PASSIVE_PORTS, disk::Disk, postgres::Postgres, rabbitmq::RabbitMq, smtp::SmtpServer},
+    symphony::{Symphony, Visitor},
 };
 
 /// Products of the shop that is scraped. Prices change faster than it can be scraped, so every run brings all of them.
@@ -46,9 +44,6 @@ pub(super) const NODES: u16 = 3;
 
 /// Bytes of a node's disk.
 const DISK_SIZE: usize = 256 * 1024;
-
-/// Time limit for the pipeline to drain. It covers the roles' backoffs after an outage.
-const SETTLE_TIME_MAX: Duration = Duration::from_secs(180);
 
 /// The number of newly stored messages that shows that the pipeline works.
 const FLOW: u64 = 10;
@@ -272,9 +267,10 @@ impl World {
         self.ready().await;
         let scraped = Scraped::read(&self.files, self.scraper.published());
         let (run, gone) = self.scraper.latest_run();
-        let begun = Instant::now();
+        let mut wait = Wait::start();
         loop {
             let stored = self.stored().await;
+            wait.note_progress(stored.messages as usize);
             let depth = self.broker.depth().await;
             let all = stored.messages >= scraped.published.len() as u64 && stored.files >= scraped.files;
             let dead = self.patiently("the dead letters", async || self.kept_letters().await).await.len();
@@ -282,13 +278,13 @@ impl World {
             let settled = depth.is_ok_and(|depth| dead >= self.bad.len() && depth.dead == 0 && depth.ready == 0);
             let told = self.patiently("the runs", async || account::told(&self.database).await).await;
             let is_told = (told.run == run || scraper.is_err()) && told.due == 0 && self.reader.latest() >= told.change;
-            if (all && settled && is_told) || begun.elapsed() > SETTLE_TIME_MAX {
+            if (all && settled && is_told) || wait.has_stalled() {
                 break;
             }
             sleep(AUDIT_PAUSE).await;
         }
         let mut manager = self.manager.take().expect("a manager");
-        block_in_place(|| manager.stop(GRACE));
+        block_in_place(|| manager.stop());
         let stored = self.stored().await;
         let difference = difference(&self.database, &scraped.published).await.expect("the database");
         let received = self.smtp.decoded();
@@ -346,7 +342,7 @@ impl World {
                 role.signal("TERM");
             }
             for role in self.manager.iter_mut().chain(self.nodes.values_mut()) {
-                role.succeed_within(PATIENCE);
+                role.succeed();
             }
         });
     }

@@ -15,16 +15,8 @@ use symphony_adapters::{
     broker::{self, Broker, BrokerError, Consumer, Delivery, Depth, Message},
     unix_time::now_ms,
 };
-use tokio::{
-    sync::Barrier,
-    task::JoinSet,
-    time::{Instant, timeout},
-};
-
-use crate::symphony::until;
-
-/// The time limit for every expected event.
-pub const SOON: Duration = Duration::from_secs(180);
+use symphony_test_support::{Wait, in_time, until};
+use tokio::{sync::Barrier, task::JoinSet, time::timeout};
 
 /// How long to watch that something does not happen.
 const A_WHILE: Duration = Duration::from_millis(500);
@@ -71,9 +63,9 @@ pub fn message(id: &str) -> Message {
 /// Returns the next delivery.
 ///
 /// # Panics
-/// If there is none within [`SOON`].
+/// If there is none in time.
 pub async fn next(consumer: &mut Box<dyn Consumer>) -> Delivery {
-    timeout(SOON, consumer.next()).await.expect("a delivery in time")
+    in_time(consumer.next()).await.expect("a delivery in time")
 }
 
 /// Waits until the broker has these numbers of ready messages and dead letters.
@@ -361,9 +353,10 @@ async fn consumers_share(url: String, queue: String) {
             // The barrier keeps the fastest consumer from taking all messages.
             let mut delivery = Some(next(&mut consumer).await);
             each_has_one.wait().await;
-            let deadline = Instant::now() + SOON;
+            let mut wait = Wait::start();
             while settled.load(Ordering::Relaxed) < count {
-                assert!(Instant::now() < deadline, "only {settled:?} of {count}");
+                wait.note_progress(settled.load(Ordering::Relaxed));
+                assert!(!wait.has_stalled(), "only {settled:?} of {count}");
                 if let Some(delivery) = delivery.take() {
                     assert_eq!(delivery.redeliveries, 0);
                     seen.push(delivery.message.id.clone());
@@ -429,10 +422,11 @@ async fn cancelled_next_loses_nothing(url: String, queue: String) {
             publisher.publish(&message(&number.to_string())).await.unwrap();
         }
     });
-    let deadline = Instant::now() + SOON;
+    let mut wait = Wait::start();
     let mut seen = Vec::new();
     while seen.len() < 100 {
-        assert!(Instant::now() < deadline, "only {} of 100", seen.len());
+        wait.note_progress(seen.len());
+        assert!(!wait.has_stalled(), "only {} of 100", seen.len());
         if let Ok(delivery) = timeout(Duration::from_micros(200), consumer.next()).await {
             assert_eq!(delivery.redeliveries, 0);
             seen.push(delivery.message.id.clone());

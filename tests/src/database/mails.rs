@@ -3,9 +3,9 @@
 use std::{collections::HashSet, time::Duration};
 
 use symphony_adapters::database::{ClaimedDigest, ClaimedMail, Counts, Database, MailOutcome, NewMail, Outcome, Token};
+use symphony_test_support::until;
 
 use super::{leader, open_as_leader, promises};
-use crate::symphony::until;
 
 promises![
     one_mail_per_occasion,

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::Database;
+use symphony_test_support::until;
 
 use super::{leader, promises, promote};
-use crate::symphony::until;
 
 promises![without_the_guard_racy_checks_let_a_stale_write_through, the_guard_stops_what_racy_checks_let_through];
 

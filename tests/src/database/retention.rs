@@ -9,9 +9,9 @@ use symphony_adapters::{
     item::Item,
 };
 use symphony_model::feed::ListState;
+use symphony_test_support::until;
 
 use super::{assert_fenced, dead_files::state, files::file, incoming, item, leader, message, open_as_leader, promises};
-use crate::symphony::until;
 
 promises![
     what_is_past_its_limit_goes_and_what_is_newer_stays,

@@ -12,11 +12,10 @@ use symphony_adapters::{
     udp::{self, AddressBook},
 };
 use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, NodeId, Timing};
+use symphony_test_support::{PATIENCE, Wait, in_time};
 use tokio::{net::UdpSocket, sync::watch};
 
 use super::{FailoverSettings, relay};
-
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A cluster of drivers.
 #[derive(Debug)]
@@ -88,9 +87,9 @@ impl FailoverCluster {
     /// Waits until all nodes follow the same leader, which holds a lease.
     ///
     /// # Errors
-    /// They do not within a minute.
+    /// They do not in time.
     pub async fn agreement(&self) -> Result<(u16, u64), String> {
-        let deadline = Instant::now() + PATIENCE;
+        let wait = Wait::start();
         loop {
             let seen = self.seen();
             let leader = seen.iter().find(|status| status.lease.is_some());
@@ -99,7 +98,7 @@ impl FailoverCluster {
             {
                 return Ok((leader.id.0, leader.term));
             }
-            if Instant::now() > deadline {
+            if wait.has_stalled() {
                 return Err(format!("no agreement within {PATIENCE:?}: {seen:?}"));
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -124,7 +123,7 @@ impl FailoverCluster {
             });
         }
         drop(found);
-        tokio::time::timeout(PATIENCE, first.recv()).await.ok().flatten().ok_or_else(|| "nobody was elected".into())
+        in_time(first.recv()).await.ok().flatten().ok_or_else(|| "nobody was elected".into())
     }
 
     fn start_node(&mut self, id: u16, socket: UdpSocket) -> Result<(), String> {

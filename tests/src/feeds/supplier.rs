@@ -12,7 +12,7 @@ use axum::{
 use sha2::{Digest as _, Sha256};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::fleet::shop::serve;
+use crate::servers::serve_router;
 
 /// The header `Authorization` of the user `shop-42` with the password `hush`.
 pub const ACCOUNT: &str = "Basic c2hvcC00MjpodXNo";
@@ -49,7 +49,7 @@ impl Supplier {
             offer.requests.push((headers, response.status().as_u16()));
             response
         };
-        let (url, server) = serve(Router::new().fallback(handle)).await;
+        let (url, server) = serve_router(Router::new().fallback(handle)).await;
         Self { url: url.trim_end_matches('/').to_owned(), state, _server: server }
     }
 

@@ -6,10 +6,11 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use serde_json::json;
 use symphony_adapters::unix_time::now_ms;
+use symphony_test_support::until;
 use tokio::time::sleep;
 
 use super::{Fleet, shop::Shop};
-use crate::{servers::process::status_figure, symphony::until, throughput::median};
+use crate::{servers::process::status_figure, throughput::median};
 
 const SITES_PER_HOST: usize = 10;
 const ITEMS_PER_SITE: usize = 5;

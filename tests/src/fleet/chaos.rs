@@ -15,6 +15,7 @@ use std::{
 use serde::Serialize;
 use symphony_model::change::Change;
 use symphony_sim::rng::Rng;
+use symphony_test_support::Wait;
 use tokio::{task::block_in_place, time::sleep};
 
 use super::{
@@ -22,13 +23,7 @@ use super::{
     shop::{Hook, Prices, Request, Shop, words},
     streak::Streak,
 };
-use crate::{
-    servers::{
-        clock::{FakeClock, HOUR, YEAR},
-        poll_interval,
-    },
-    symphony::{PATIENCE, until},
-};
+use crate::servers::clock::{FakeClock, HOUR, YEAR};
 
 /// The names of the faults.
 pub const FAULTS: [&str; 10] = [
@@ -287,20 +282,23 @@ impl Stage {
         self.followed.0.extend(self.fleet.changes_after(&mut self.followed.1).await);
     }
 
-    /// Waits until this many shops have had this many more states. Each state may take the time of one event.
+    /// Waits until this many shops have had this many more states.
     async fn until_moved(&self, states: u32, shops: usize) {
         let before = self.truth.lock().unwrap().states.clone();
         let has_moved = |(name, now): &(&String, &u32)| **now >= before[*name] + states;
         let moved_shops = || self.truth.lock().unwrap().states.iter().filter(has_moved).count();
-        let waiting_since = Instant::now();
+        // A shop that has moved far enough adds no progress.
+        let moves_of = |(name, now): (&String, &u32)| (now - before[name]).min(states) as usize;
+        let mut wait = Wait::start();
         while moved_shops() < shops {
+            wait.note_progress(self.truth.lock().unwrap().states.iter().map(moves_of).sum());
             assert!(
-                waiting_since.elapsed() < PATIENCE * states,
+                !wait.has_stalled(),
                 "the shops do not move on:\n{}\n{}",
                 self.latest_crawls(),
                 self.fleet.latest_logs()
             );
-            sleep(poll_interval(waiting_since)).await;
+            sleep(wait.pause()).await;
         }
     }
 
@@ -325,11 +323,13 @@ impl Stage {
             shop.whole_run().await;
             self.fleet.caught_up(name, shop).await;
         }
-        let (served, waiting) = (truth.values().map(Vec::len).sum(), Instant::now());
-        until("the alerts", async || {
-            (self.fleet.alerts().len() >= served || waiting.elapsed() > PATIENCE / 2).then_some(())
-        })
-        .await;
+        // If alerts are missing, the report says which.
+        let served = truth.values().map(Vec::len).sum();
+        let mut wait = Wait::start();
+        while self.fleet.alerts().len() < served && !wait.has_stalled() {
+            sleep(wait.pause()).await;
+            wait.note_progress(self.fleet.alerts().len());
+        }
         self.followed.0.extend(self.fleet.changes_after(&mut self.followed.1).await);
         truth
     }

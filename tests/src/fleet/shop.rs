@@ -15,10 +15,9 @@ use axum::{
 };
 use serde_json::{Value, json};
 use symphony_model::change::{Change, ChangeKind};
-use tokio::{net::TcpListener, time::sleep};
+use symphony_test_support::until;
+use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
-
-use crate::symphony::until;
 
 /// Items on a page of the list.
 const PAGE_LEN: usize = 10;
@@ -90,7 +89,7 @@ impl Shop {
             sleep(slowness).await;
             response
         };
-        let (url, server) = serve(Router::new().fallback(answer)).await;
+        let (url, server) = crate::servers::serve_router(Router::new().fallback(answer)).await;
         Self { url, shelves, _server: server }
     }
 
@@ -149,16 +148,4 @@ pub fn words(Change { kind, values, .. }: &Change) -> String {
     let price = values.price.as_ref().filter(|_| *kind != ChangeKind::Gone);
     let price = price.map(|price| format!(" {}", price.amount.trim_end_matches(".00"))).unwrap_or_default();
     format!("{} {}{price}", values.title, kind.name())
-}
-
-/// Serves on a free port, and returns the base URL.
-pub(crate) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let url = format!("http://{}", listener.local_addr().expect("an address"));
-    (
-        url,
-        AbortOnDropHandle::new(tokio::spawn(async {
-            axum::serve(listener, router.into_make_service_with_connect_info::<SocketAddr>()).await.expect("a server");
-        })),
-    )
 }

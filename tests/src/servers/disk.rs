@@ -5,14 +5,12 @@ use std::{
     io::{self, Write as _},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 use libtest_mimic::Trial;
+use symphony_test_support::wait_until;
 
-use super::{impossible, process::Process, programs, wait_until};
-
-const MOUNT_TIME_MAX: Duration = Duration::from_secs(60);
+use super::{impossible, process::Process, programs};
 
 /// Programs that a disk needs.
 pub const PROGRAMS: &[&str] = &["unshare", "nsenter", "mount"];
@@ -54,7 +52,7 @@ impl Disk {
         keeper.args(["--mount", "--map-root-user", "sh", "-c", &script]).arg(mount);
         let keeper = Process::start(&mut keeper, mount.with_extension("log"));
         let disk = Self { pid: keeper.id(), _keeper: keeper, mount: mount.to_owned() };
-        let mounted = wait_until(MOUNT_TIME_MAX, || disk.path().join("mounted").exists());
+        let mounted = wait_until(|| disk.path().join("mounted").exists());
         assert!(mounted, "cannot mount a disk: {}", disk._keeper.log());
         disk
     }

@@ -6,15 +6,15 @@ use std::{
     fs,
     net::{Ipv4Addr, SocketAddr, TcpStream},
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 use symphony_adapters::ftp::{FtpClient, FtpSettings, Security};
+use symphony_test_support::{PATIENCE, free_port, wait_until};
 use tempfile::TempDir;
 
 pub use self::daemon::FtpDaemon;
-use super::{PASSIVE_PORTS, disk::Disk, free_port, vsftpd::Vsftpd, wait_until};
-use crate::symphony::{PATIENCE, Symphony};
+use super::{PASSIVE_PORTS, disk::Disk, vsftpd::Vsftpd};
+use crate::symphony::Symphony;
 
 /// The transfer rate of a slow vsftpd, bytes per second.
 const RATE: usize = 1 << 20;
@@ -77,7 +77,7 @@ impl FileServer {
             user: user.to_owned(),
             password: Own::PASSWORD.to_owned(),
             security: Security::Plain,
-            timeout: Duration::from_secs(10),
+            timeout: PATIENCE,
         }
     }
 
@@ -188,7 +188,7 @@ impl Own {
             ("SYMPHONY_FTP_SERVER__PASSIVE_PORT_MAX", PASSIVE_PORTS.end().to_string()),
         ];
         let mut process = Symphony::start(&self.program, self.folder.path(), "ftp", ["ftp"], &variables);
-        let listens = wait_until(PATIENCE, || !process.is_running() || TcpStream::connect(self.address).is_ok());
+        let listens = wait_until(|| !process.is_running() || TcpStream::connect(self.address).is_ok());
         assert!(listens && process.is_running(), "it does not listen:\n{}", process.log());
         self.process = Some(process);
     }

@@ -5,10 +5,10 @@ use std::{
     os::unix::fs::PermissionsExt as _,
 };
 
+use symphony_test_support::free_port;
 use tempfile::TempDir;
 
 use super::{
-    free_port,
     postgres::{PASSWORD, Postgres, unprivileged},
     process::Process,
     programs,

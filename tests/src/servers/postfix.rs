@@ -8,9 +8,10 @@ use std::{
 };
 
 use libtest_mimic::Trial;
+use symphony_test_support::free_port;
 use tempfile::TempDir;
 
-use super::{free_port, impossible, process::Process, programs};
+use super::{impossible, process::Process, programs};
 
 /// The recipients at `example.org` that exist.
 const USERS: [&str; 2] = ["ann", "bob"];

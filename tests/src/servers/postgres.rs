@@ -6,19 +6,17 @@ use std::{
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     sync::atomic::{AtomicU32, Ordering},
-    time::Duration,
 };
 
 use rustix::process::{Pid, Signal, geteuid, kill_process};
+use symphony_test_support::{free_port, wait_until};
 use tempfile::TempDir;
 
 use super::{
     certificates::Certificate,
-    free_port,
     process::Guard,
     programs::{self, postgresql_folders},
     shared::Shared,
-    wait_until,
 };
 
 /// Programs that [`Postgres`] needs.
@@ -29,9 +27,6 @@ pub const PASSWORD: &str = "correct-horse";
 
 /// Where CI installs a recent version beside Debian's.
 const RECENT_FOLDER: &str = "/opt/postgresql-18/bin";
-
-const START_TIME_MAX: Duration = Duration::from_secs(300);
-const STOP_TIME_MAX: Duration = Duration::from_secs(120);
 
 /// A server with its data in a temporary folder.
 #[derive(Debug)]
@@ -192,7 +187,7 @@ impl Postgres {
         if let Some((mut server, _guard)) = self.server.take() {
             // SIGQUIT is PostgreSQL's immediate shutdown: its children go, too.
             let signalled = kill_process(Pid::from_child(&server), Signal::QUIT);
-            let gone = signalled.is_ok() && wait_until(STOP_TIME_MAX, || !matches!(server.try_wait(), Ok(None)));
+            let gone = signalled.is_ok() && wait_until(|| !matches!(server.try_wait(), Ok(None)));
             if !gone {
                 let _ = server.kill();
                 let _ = server.wait();
@@ -214,7 +209,7 @@ impl Postgres {
         let server = server.spawn().expect("postgres runs");
         let guard = Guard::over(&server);
         self.server = Some((server, guard));
-        let ready = wait_until(START_TIME_MAX, || {
+        let ready = wait_until(|| {
             let mut is_ready = self.command("pg_isready");
             is_ready.args(["--quiet", "--host=127.0.0.1", &format!("--port={}", self.port)]);
             is_ready.status().is_ok_and(|status| status.success())

@@ -6,13 +6,9 @@ use std::{
     os::unix::process::CommandExt as _,
     path::PathBuf,
     process::{Child, Command, ExitStatus, Stdio},
-    time::Duration,
 };
 
-use super::wait_until;
-
-/// How long a server may take to listen.
-const START_DEADLINE: Duration = Duration::from_secs(120);
+use symphony_test_support::wait_until;
 
 /// A running program, leader of its own process group, which is killed when this is dropped.
 #[derive(Debug)]
@@ -50,7 +46,7 @@ impl Process {
     pub fn wait_for(&mut self, address: SocketAddr) {
         let child = &mut self.child;
         let mut has_ended = false;
-        let listens = wait_until(START_DEADLINE, || {
+        let listens = wait_until(|| {
             has_ended = child.try_wait().is_ok_and(|status| status.is_some());
             has_ended || TcpStream::connect(address).is_ok()
         });

@@ -8,12 +8,12 @@ use std::{
     os::unix::{fs::OpenOptionsExt as _, process::CommandExt as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    time::Duration,
 };
 
+use symphony_test_support::{free_port, wait_until};
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, free_port, process::Guard, programs, wait_until};
+use super::{certificates::Certificate, process::Guard, programs};
 
 /// The programs without which a node cannot run.
 pub const PROGRAMS: &[&str] = &["rabbitmq-server", "epmd"];
@@ -24,9 +24,6 @@ const SCRIPTS: &str = "/usr/lib/rabbitmq/bin";
 
 /// The password of the account `guest`.
 pub const PASSWORD: &str = "battery-staple";
-
-const START_DEADLINE: Duration = Duration::from_secs(600);
-const STOP_DEADLINE: Duration = Duration::from_secs(120);
 
 /// One node, which keeps its ports and its data when it is stopped and started again.
 #[derive(Debug)]
@@ -187,11 +184,11 @@ impl RabbitMq {
             .expect("RabbitMQ runs");
         let guard = Guard::over(&server);
         let address = SocketAddr::new(self.address, self.port);
-        let listens = wait_until(START_DEADLINE, || {
+        let listens = wait_until(|| {
             TcpStream::connect(address).is_ok() || server.try_wait().is_ok_and(|status| status.is_some())
         }) && TcpStream::connect(address).is_ok();
         let tls = self.tls_port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-        let listens = listens && tls.is_none_or(|tls| wait_until(START_DEADLINE, || TcpStream::connect(tls).is_ok()));
+        let listens = listens && tls.is_none_or(|tls| wait_until(|| TcpStream::connect(tls).is_ok()));
         self.server = Some((server, guard));
         assert!(listens, "RabbitMQ does not listen on {address}; it wrote:\n{}", self.output(&log));
     }
@@ -202,7 +199,7 @@ impl RabbitMq {
             // To the whole process group: the node is a child of its start script.
             let term = format!("kill -s TERM -- -{}", server.id());
             Command::new("/bin/sh").args(["-c", &term]).status().expect("a shell");
-            let stopped = wait_until(STOP_DEADLINE, || server.try_wait().is_ok_and(|status| status.is_some()));
+            let stopped = wait_until(|| server.try_wait().is_ok_and(|status| status.is_some()));
             assert!(stopped, "RabbitMQ does not stop");
         }
     }

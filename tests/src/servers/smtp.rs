@@ -8,9 +8,10 @@ use std::{
 };
 
 use serde::Deserialize;
+use symphony_test_support::free_port;
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, free_port, process::Process, programs};
+use super::{certificates::Certificate, process::Process, programs};
 
 /// A running SMTP server.
 ///

@@ -7,9 +7,10 @@ use std::{
     process::Command,
 };
 
+use symphony_test_support::free_port;
 use tempfile::TempDir;
 
-use super::{PASSIVE_PORTS, certificates::Certificate, free_port, process::Process, programs};
+use super::{PASSIVE_PORTS, certificates::Certificate, process::Process, programs};
 
 /// A running vsftpd. It needs no privileges and no accounts: it runs as the current user, without a chroot, so its
 /// users' home is [`Vsftpd::home`] and not `/`.

@@ -9,6 +9,7 @@ use lapin::{
 use sqlx::{Connection as _, PgConnection};
 use symphony::{config, shop};
 use symphony_adapters::broker::{Broker, Message};
+use symphony_test_support::Wait;
 use tokio::task::{JoinSet, block_in_place};
 
 use super::{list, rules};
@@ -21,9 +22,6 @@ use crate::{
 
 /// Number of concurrent publications. The scraper has up to four times as many.
 const PUBLISHERS: usize = 64;
-
-/// Longest wait for items to be stored, or for a role to stop.
-const PATIENCE: Duration = Duration::from_secs(600);
 
 /// Sets the current fencing token for this transaction. Without it, triggers refuse changes.
 pub(super) const TAKE_TOKEN: &str =
@@ -95,14 +93,14 @@ impl Stage {
             let leader = if *url == self.cluster.manager { "/v1/leader" } else { "/leader" };
             let url = format!("{url}{leader}");
             let is_known = async || self.visitor.try_get(&url).await.filter(|answer| answer.status().is_success());
-            crate::symphony::until(&url, is_known).await;
+            symphony_test_support::until(&url, is_known).await;
         }
     }
 
     /// Stops the manager gracefully.
     pub(super) fn stop_manager(&mut self) {
         if let Some(mut manager) = self.manager.take() {
-            block_in_place(|| manager.stop(PATIENCE));
+            block_in_place(|| manager.stop());
         }
     }
 
@@ -160,7 +158,7 @@ impl Stage {
     /// Waits until this many changes are stored.
     pub(super) async fn stored(&self, items: usize) {
         let mut session = self.session().await;
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let mut wait = Wait::start();
         loop {
             // Their ids have no gaps. Counting rows would take a tenth of PostgreSQL's time.
             let count = sqlx::query_scalar("SELECT COALESCE(MAX(id) - MIN(id) + 1, 0) FROM changes");
@@ -168,7 +166,8 @@ impl Stage {
             if count >= items as i64 {
                 return;
             }
-            assert!(tokio::time::Instant::now() < deadline, "{count} of {items} items within {PATIENCE:?}");
+            wait.note_progress(count as usize);
+            assert!(!wait.has_stalled(), "only {count} of {items} items");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
@@ -205,11 +204,11 @@ impl Stage {
     /// Stops the roles gracefully, and then the servers.
     pub(super) fn stop(mut self) {
         self.stop_manager();
-        block_in_place(|| self.web.stop(PATIENCE));
+        block_in_place(|| self.web.stop());
     }
 }
 
 /// Publishes an item, and retries until it is confirmed. The database recognises duplicates by their message id.
 async fn confirmed(broker: &dyn Broker, message: Message) {
-    crate::symphony::until("a confirm", async || broker.publish(&message).await.ok()).await;
+    symphony_test_support::until("a confirm", async || broker.publish(&message).await.ok()).await;
 }

@@ -106,3 +106,24 @@ fn no_module_of_the_store_imports_its_parent_or_in_a_circle() {
         assert!(siblings.is_empty(), "{subject} has a circle: {siblings:?}");
     }
 }
+
+#[test]
+fn every_test_that_cargo_test_leaves_out_is_a_timed_test_and_is_linted() {
+    let settings = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.cargo/config.toml");
+    let settings: Table = fs::read_to_string(settings).unwrap().parse().unwrap();
+    let alias = settings["alias"]["timed-tests"].as_array().unwrap();
+    let mut left_out = 0;
+    for member in manifest(".")["workspace"]["members"].as_array().unwrap() {
+        let manifest = manifest(member.as_str().unwrap());
+        let tests = manifest.get("test").and_then(|tests| tests.as_array()).into_iter().flatten();
+        for test in tests.filter(|test| test.get("test") == Some(&false.into())) {
+            for (flag, name) in [("package", &manifest["package"]["name"]), ("test", &test["name"])] {
+                let flag = format!("--{flag}={}", name.as_str().unwrap());
+                assert!(alias.contains(&flag.as_str().into()), "add {flag} to `timed-tests` in .cargo/config.toml");
+            }
+            assert_eq!(test.get("bench"), Some(&true.into()), "{member}: {test}");
+            left_out += 1;
+        }
+    }
+    assert!(left_out > 0);
+}

@@ -1,18 +1,13 @@
-//! Tests that start the program `symphony` and need nothing else.
+//! The quick tests of the whole program: a few runs, the data of releases, and the layout of the sources.
 
-mod certificates;
-mod dev;
-mod formats;
-mod keys;
 mod layers;
-mod members;
+mod lives;
 mod metrics;
-mod operate;
 mod prerequisites;
 mod readers;
 mod recordings;
-mod roles;
 mod upgrade;
+mod whole_runs;
 
 /// Built from the same sources as these tests.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");

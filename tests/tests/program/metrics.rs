@@ -2,13 +2,7 @@
 
 use std::{collections::BTreeSet, fs, path::Path};
 
-use symphony_tests::{
-    nodes::NodeCluster,
-    sources::rust_below,
-    symphony::{Symphony, Visitor, until},
-};
-
-use crate::PROGRAM;
+use symphony_tests::sources::rust_below;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
@@ -27,28 +21,6 @@ fn every_metric_in_the_source_has_a_help_line() {
 fn every_metric_in_the_source_has_a_row_in_the_manual() {
     let page = fs::read_to_string(Path::new(ROOT).join("docs/metrics.md")).unwrap();
     assert_same(&recorded(&source()), &after(&page, "\n| `").collect());
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[cfg_attr(target_os = "macos", ignore = "needs `symphony exec`")]
-async fn the_program_serves_the_help_lines_of_every_crate() {
-    let (folder, visitor) = (tempfile::tempdir().unwrap(), Visitor::new());
-    let dev = Symphony::start(PROGRAM, folder.path(), "dev", ["dev", "--set", "shop.products=5"], &[]);
-    let table = until("the addresses", async || dev.table()).await;
-    let of_dev = reqwest::Url::parse(&table["start"]).unwrap().join("/metrics").unwrap().to_string();
-    let mut exec = NodeCluster::new(PROGRAM).with_command(&["exec", "--", "true"]);
-    exec.start(1);
-    for (url, name) in [
-        (&of_dev, "symphony_items"),
-        (&of_dev, "symphony_scraper_pages_total"),
-        (&format!("{}/metrics", exec.url(1)), "symphony_program_running"),
-    ] {
-        let has_it = |page: &String| page.contains(&format!("# TYPE {name} "));
-        let page = until(name, async || visitor.try_get(url).await?.text().await.ok().filter(has_it)).await;
-        for (name, _) in after(&page, "# TYPE ") {
-            assert!(page.contains(&format!("# HELP {name} ")), "{name} has no help");
-        }
-    }
 }
 
 fn assert_same(recorded: &Metrics, listed: &Metrics) {

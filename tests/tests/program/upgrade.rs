@@ -6,11 +6,8 @@ use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection, migrate::Migrator};
 use symphony::shop;
 use symphony_adapters::store;
-use symphony_tests::{
-    cluster::{Cluster, GRACE},
-    servers::free_port,
-    symphony::{Visitor, until},
-};
+use symphony_test_support::{free_port, until};
+use symphony_tests::{cluster::Cluster, symphony::Visitor};
 
 use crate::PROGRAM;
 
@@ -35,7 +32,7 @@ async fn the_term_goes_on_and_no_slot_is_left_for_the_earlier_release() {
         [("SYMPHONY_NODE__ELECTION_TIMEOUT_MIN", "20m".into()), ("SYMPHONY_NODE__ELECTION_TIMEOUT_MAX", "40m".into())];
     let mut node = cluster.start_node_by(PROGRAM, 1, &patient);
     until("the migration", async || store::read(&path).ok()?.id()).await;
-    node.stop(GRACE);
+    node.stop();
     assert!(fs::read(&path).unwrap().chunks(4096).all(|slot| slot.starts_with(b"SYM3")));
     let after = store::read(&path).unwrap();
     assert_eq!((after.salt(), after.term(), after.vote()), (before.salt(), before.term(), before.vote()));
@@ -44,7 +41,7 @@ async fn the_term_goes_on_and_no_slot_is_left_for_the_earlier_release() {
     let url = format!("{}/leader", cluster.urls()[&1]);
     let leader: Value = until("a leader", async || Visitor::new().try_json(&url).await).await;
     assert_eq!(leader["term"], 7);
-    node.stop(GRACE);
+    node.stop();
 }
 
 #[tokio::test]
@@ -60,7 +57,7 @@ async fn a_cluster_with_more_witnesses_than_voters_keeps_its_members() {
         let mut node = cluster.start_node_by(PROGRAM, 1, &members);
         let state = until("the start", async || store::read(&path).ok().filter(|state| state.boot().0 == boot)).await;
         assert_eq!(state.document().members().count(), 3);
-        node.stop(GRACE);
+        node.stop();
     }
 }
 

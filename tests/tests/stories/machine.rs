@@ -5,19 +5,20 @@
 use std::{
     env, fs,
     path::{Path, PathBuf},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use rand::{SeedableRng as _, rngs::StdRng, seq::SliceRandom as _};
 use sqlx::{SqlitePool, sqlite::SqlitePoolOptions};
 use symphony_adapters::unix_time::now_ms;
+use symphony_test_support::{PATIENCE, Wait, free_port, wait_until};
 use symphony_tests::{
     mailbox::Mailbox,
     servers::{
         clock::{FakeClock, HOUR},
-        free_port, missing, wait_until,
+        missing,
     },
-    symphony::{PATIENCE, Symphony},
+    symphony::Symphony,
 };
 use tempfile::TempDir;
 use tokio::{task::block_in_place, time::sleep};
@@ -168,7 +169,7 @@ impl Machine {
 
     async fn stop(&mut self) {
         self.database.close().await;
-        block_in_place(|| self.process.stop(PATIENCE));
+        block_in_place(|| self.process.stop());
     }
 
     /// Kills the program between two mails. The claim on a mail would last five minutes, and then repeat the mail.
@@ -207,8 +208,7 @@ pub(crate) fn program() -> String {
 fn serve(program: &str, folder: &Path, address: &str, clock: Option<&FakeClock>) -> Outcome<Symphony> {
     let arguments = ["serve", "--listen", address, "--private-network", "--set", "manager.listen=127.0.0.1:0"];
     let mut process = launch(program, folder, &arguments, clock);
-    let has_printed =
-        block_in_place(|| wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C")));
+    let has_printed = block_in_place(|| wait_until(|| !process.is_running() || process.output().contains("Ctrl-C")));
     if has_printed && process.is_running() { Ok(process) } else { Err(process.log().into()) }
 }
 
@@ -231,11 +231,11 @@ fn open_database(folder: &Path) -> Outcome<SqlitePool> {
 }
 
 async fn wait_for_zero<F: Future<Output = sqlx::Result<i64>>>(what: &str, count: impl Fn() -> F) -> Outcome {
-    let start = Instant::now();
+    let wait = Wait::start();
     loop {
         match count().await? {
             0 => return Ok(()),
-            left if start.elapsed() > PATIENCE => return Err(format!("{left} {what} wait after {PATIENCE:?}").into()),
+            left if wait.has_stalled() => return Err(format!("{left} {what} wait after {PATIENCE:?}").into()),
             _ => sleep(POLL_INTERVAL).await,
         }
     }

@@ -3,9 +3,10 @@
 use reqwest::{RequestBuilder, Response, StatusCode, header};
 use scraper::{ElementRef, Html};
 use serde_json::{Value, json};
+use symphony_test_support::{PATIENCE, until};
 use symphony_tests::{
     html::{default_entries, select},
-    symphony::{PATIENCE, Visitor, until},
+    symphony::Visitor,
 };
 use url::form_urlencoded;
 

@@ -7,9 +7,10 @@ use std::{fs, net::UdpSocket, path::Path, thread, time::Instant};
 
 use libtest_mimic::Trial;
 use symphony_raft::{Duration, Member, Node, NodeId, Reason, Role, Session, Timing, Verdict};
+use symphony_test_support::wait_until;
 use symphony_tests::{
-    board::{ABSENT, BOARD, Board, BoardCluster, PATIENCE, programs},
-    servers::{trial, wait_until},
+    board::{ABSENT, BOARD, Board, BoardCluster, programs},
+    servers::trial,
 };
 
 use peer::Peer;
@@ -100,11 +101,11 @@ fn timeout_max(cluster: &BoardCluster) -> std::time::Duration {
 fn elects_the_remaining_server(folder: &Path, cluster: &BoardCluster, time_max: std::time::Duration) {
     // The servers start first, so that the board does not lead before them. After one handover it would delay the next.
     let mut servers = [Server::start(folder, cluster, 1), Server::start(folder, cluster, 2)];
-    let is_one = wait_until(PATIENCE, || servers.iter().any(|server| server.led_last().is_some()));
+    let is_one = wait_until(|| servers.iter().any(|server| server.led_last().is_some()));
     assert!(is_one, "no server leads:\n{}\n{}", servers[0].log(), servers[1].log());
     let mut board = Board::start(folder, cluster);
     let mut led = None;
-    let follows = wait_until(PATIENCE, || {
+    let follows = wait_until(|| {
         led = board.leader().filter(|(term, id)| {
             servers.get(usize::from(*id) - 1).is_some_and(|server| server.led_last() == Some(*term))
         });
@@ -116,14 +117,13 @@ fn elects_the_remaining_server(folder: &Path, cluster: &BoardCluster, time_max: 
 
     let killed = Instant::now();
     servers[usize::from(old) - 1].kill();
-    let is_elected = wait_until(PATIENCE, || servers[left].led_last() > Some(term));
+    let is_elected = wait_until(|| servers[left].led_last() > Some(term));
     let took = killed.elapsed();
     assert!(is_elected, "nobody is elected:\n{}\n{}", servers[left].log(), board.log());
     let (new_term, left) = (servers[left].led_last().unwrap(), left + 1);
     let vote = format!("Term({new_term}): VotedFor {{ candidate: NodeId({left}) }}");
     board.wait_for("its vote", |log| log.contains(&vote));
-    let follows =
-        wait_until(PATIENCE, || board.leader().is_some_and(|(now, id)| now >= new_term && usize::from(id) == left));
+    let follows = wait_until(|| board.leader().is_some_and(|(now, id)| now >= new_term && usize::from(id) == left));
     assert!(follows, "{}", board.log());
     let Timing { election_timeout_min, election_timeout_max, .. } = cluster.timing;
     println!(
@@ -143,7 +143,7 @@ fn a_board_that_leads(folder: &Path, cluster: &BoardCluster) -> (Board, Server, 
     let witness = Server::start(folder, cluster, 2);
     board.wait_for("its lease", |log| log.contains("LeaseAcquired"));
     let mut led = None;
-    let leads = wait_until(PATIENCE, || {
+    let leads = wait_until(|| {
         led = board.leader().filter(|(_, id)| *id == BOARD);
         led.is_some()
     });
@@ -157,10 +157,10 @@ fn a_leader_hands_over_to_a_higher_priority(folder: &Path) {
     let (mut board, _witness, term) = a_board_that_leads(folder, &cluster);
 
     let server = Server::start(folder, &cluster, 1);
-    let leads = wait_until(PATIENCE, || server.led_last() > Some(term));
+    let leads = wait_until(|| server.led_last() > Some(term));
     assert!(leads, "{}\n{}", server.log(), board.log());
     board.wait_for("the handover", |log| log.contains("HandingOver { to: NodeId(1) }"));
-    assert!(wait_until(PATIENCE, || follows_server_after(&board, term)), "{}", board.log());
+    assert!(wait_until(|| follows_server_after(&board, term)), "{}", board.log());
     println!("{}", board.log());
 }
 
@@ -175,17 +175,17 @@ fn a_leader_hands_over_when_the_button_is_pressed(folder: &Path) {
     let cluster = BoardCluster::new("board that is asked", &members);
     let (mut board, _witness, term) = a_board_that_leads(folder, &cluster);
     let server = Server::start(folder, &cluster, 1);
-    assert!(wait_until(PATIENCE, || server.follows(BOARD)), "{}", server.log());
+    assert!(wait_until(|| server.follows(BOARD)), "{}", server.log());
 
     // On a busy machine, a handover may fail.
-    let leads = wait_until(PATIENCE, || {
+    let leads = wait_until(|| {
         board.press_select();
-        wait_until(3 * timeout_max(&cluster), || server.led_last() > Some(term))
+        happens_within(3 * timeout_max(&cluster), || server.led_last() > Some(term))
     });
     assert!(leads, "{}\n{}", server.log(), board.log());
     board.wait_for("the handover", |log| log.contains("HandingOver { to: NodeId(1) }"));
     board.wait_for("its vote", |log| log.contains("VotedFor { candidate: NodeId(1) }"));
-    assert!(wait_until(PATIENCE, || follows_server_after(&board, term)), "{}", board.log());
+    assert!(wait_until(|| follows_server_after(&board, term)), "{}", board.log());
     println!("{}", board.log());
 }
 
@@ -256,14 +256,14 @@ fn the_state_survives_a_power_failure_and_a_fault(folder: &Path) {
     let cluster = BoardCluster::new("board without power", &members);
     let mut board = Board::start(folder, &cluster);
     let servers = [Server::start(folder, &cluster, 1), Server::start(folder, &cluster, 2)];
-    assert!(wait_until(PATIENCE, || board.leader().is_some()), "{}", board.log());
+    assert!(wait_until(|| board.leader().is_some()), "{}", board.log());
     let leader = board.leader().unwrap();
     drop(board);
 
     board = Board::start(folder, &cluster);
     let (term, boot) = board.starts()[0];
     assert!(term >= leader.0 && boot > 0, "it has not read its state: {}", board.log());
-    assert!(wait_until(PATIENCE, || board.leader().is_some_and(|(now, _)| now >= term)), "{}", board.log());
+    assert!(wait_until(|| board.leader().is_some_and(|(now, _)| now >= term)), "{}", board.log());
 
     board.crash();
     assert!(board.log().contains("fault at 0xf0000000"), "{}", board.log());
@@ -271,8 +271,7 @@ fn the_state_survives_a_power_failure_and_a_fault(folder: &Path) {
     let log = board.log();
     let follows_again =
         |log: &str| log.rsplit(" starts in ").next().is_some_and(|since| since.contains("LeaderChanged"));
-    let follows =
-        wait_until(PATIENCE, || follows_again(&board.log()) && board.leader().is_some_and(|(now, _)| now >= term));
+    let follows = wait_until(|| follows_again(&board.log()) && board.leader().is_some_and(|(now, _)| now >= term));
     assert!(follows, "{log}\n{}\n{}", servers[0].log(), board.log());
     let raises_alarm = servers.iter().any(|server| server.log().contains("alarm"));
     assert!(!raises_alarm, "{}\n{}", servers[0].log(), servers[1].log());
@@ -295,7 +294,7 @@ fn starts_on_the_flash_of_release_0_0(folder: &Path, joins: bool) {
     let mut board = Board::start(folder, &cluster);
     assert_eq!(board.starts(), [(300, 3)]);
     let _servers = [1, 2].map(|id| Server::start(folder, &cluster, id));
-    assert!(wait_until(PATIENCE, || board.leader().is_some_and(|(term, _)| term > 300)), "{}", board.log());
+    assert!(wait_until(|| board.leader().is_some_and(|(term, _)| term > 300)), "{}", board.log());
     board.reset();
     assert!(matches!(board.starts()[1], (301.., 4)), "{}", board.log());
 }
@@ -306,12 +305,12 @@ fn a_flood_from_strangers_does_no_harm(folder: &Path) {
     let cluster = BoardCluster::new("board under a flood", &members);
     let board = Board::start(folder, &cluster);
     let server = Server::start(folder, &cluster, 1);
-    assert!(wait_until(PATIENCE, || board.leader().is_some()), "{}", board.log());
+    assert!(wait_until(|| board.leader().is_some()), "{}", board.log());
 
     let stranger = UdpSocket::bind("127.0.0.1:0").unwrap();
     let told = || board.log().matches("datagrams refused: ").count();
     let is_undisturbed = || {
-        assert!(wait_until(PATIENCE, || board.leader().is_some()), "{}", board.log());
+        assert!(wait_until(|| board.leader().is_some()), "{}", board.log());
         let (leader, before, start, mut sent) = (board.leader(), told(), Instant::now(), 0);
         while start.elapsed() < std::time::Duration::from_secs(5) {
             // The socket buffer may be full.
@@ -334,26 +333,28 @@ fn a_member_that_is_off_does_not_delay_others(folder: &Path) {
     let mut board = Board::start(folder, &cluster);
     let witness = Server::start(folder, &cluster, 1);
     board.wait_for("its lease", |log| log.contains("LeaseAcquired"));
-    let leads = wait_until(PATIENCE, || witness.follows(BOARD));
+    let leads = wait_until(|| witness.follows(BOARD));
     assert!(leads, "{}", witness.log());
     let lost = || board.log().matches("LeaseLost").count();
     let holds_its_lease = || {
         let has_lease = || board.log().matches("LeaseAcquired").count() > lost();
-        assert!(wait_until(PATIENCE, has_lease), "{}", board.log());
+        assert!(wait_until(has_lease), "{}", board.log());
         let before = lost();
         // The stack looks for the address about every second, so several times in three election timeouts.
-        !wait_until(3 * timeout_max(&cluster), || lost() > before)
+        !happens_within(3 * timeout_max(&cluster), || lost() > before)
     };
     // A busy machine can cost the emulated board its lease too, so try several times.
     assert!((0..5).any(|_| holds_its_lease()), "{}", board.log());
 }
 
+/// Watches for `event` during a time that the election defines.
+fn happens_within(time: std::time::Duration, mut event: impl FnMut() -> bool) -> bool {
+    let end = Instant::now() + time;
+    wait_until(|| event() || Instant::now() > end) && event()
+}
+
 fn an_idle_board_sleeps(folder: &Path) {
     let cluster = BoardCluster::new("idle board", &[Member::voter(1), Member::witness(BOARD)]);
     let board = Board::start(folder, &cluster);
-    assert!(
-        wait_until(PATIENCE, || board.percent_asleep() >= 50),
-        "it sleeps {} % of the time",
-        board.percent_asleep()
-    );
+    assert!(wait_until(|| board.percent_asleep() >= 50), "it sleeps {} % of the time", board.percent_asleep());
 }

@@ -9,10 +9,10 @@ use symphony_adapters::{
     udp,
 };
 use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, NodeId, Timing};
+use symphony_test_support::{in_time, until};
 use symphony_tests::{
     database::run,
     servers::disk::{self, Disk},
-    symphony::PATIENCE,
 };
 use tokio::time::timeout;
 
@@ -78,7 +78,7 @@ async fn start(disks: &[Disk; 3]) -> BTreeMap<u16, Driver> {
 
 /// Waits until any node's status satisfies `condition`, and returns that node's id.
 async fn first(drivers: &BTreeMap<u16, Driver>, condition: impl Fn(&Status) -> bool) -> u16 {
-    symphony_tests::symphony::until("a node with the expected status", async || {
+    until("a node with the expected status", async || {
         drivers.iter().find(|(_, driver)| condition(&driver.status().borrow())).map(|(id, _)| *id)
     })
     .await
@@ -87,5 +87,5 @@ async fn first(drivers: &BTreeMap<u16, Driver>, condition: impl Fn(&Status) -> b
 /// Waits until a node's status satisfies `condition`.
 async fn see(drivers: &BTreeMap<u16, Driver>, id: u16, condition: impl FnMut(&Status) -> bool) {
     let mut status = drivers[&id].status();
-    timeout(PATIENCE, status.wait_for(condition)).await.unwrap().unwrap();
+    in_time(status.wait_for(condition)).await.unwrap().unwrap();
 }

@@ -10,12 +10,13 @@ use symphony_adapters::{
     http::api::{Changed, DeadLetterInfo, DeadList},
     item::Item,
 };
+use symphony_test_support::until;
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN},
+    cluster::{Cluster, TOKEN},
     contract::{block_on, broker::ready, message},
     database::item,
     servers::{rabbitmq, shared::VirtualHost, trial},
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -150,8 +151,8 @@ async fn bad_messages_among_items(url: &str) {
         (dlq(&cluster, &["ls"])? == "no dead letters\n").then_some(())
     })
     .await;
-    manager.stop(GRACE);
-    web.stop(GRACE);
+    manager.stop();
+    web.stop();
 }
 
 /// Publishes directly to the queue, bypassing the adapter's size limit.

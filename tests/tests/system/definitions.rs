@@ -6,13 +6,14 @@ use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
 use symphony_adapters::{database::Database, item::Item};
+use symphony_test_support::{Wait, free_port, until};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN},
+    cluster::{Cluster, TOKEN},
     contract::block_on,
     database::{item, message},
     feeds::upload,
-    servers::{free_port, trial},
-    symphony::{Symphony, Visitor, problem, until},
+    servers::trial,
+    symphony::{Symphony, Visitor, problem},
 };
 use tempfile::TempDir;
 
@@ -83,9 +84,9 @@ impl World {
         let mut session = AnyConnection::connect(&self.database_url).await.unwrap();
         let select = "SELECT webhook FROM mails WHERE webhook IS NOT NULL ORDER BY webhook";
         let mut found: Vec<String> = Vec::new();
-        let began = std::time::Instant::now();
-        while found.len() < expected.len() && began.elapsed() < GRACE {
-            tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        let wait = Wait::start();
+        while found.len() < expected.len() && !wait.has_stalled() {
+            tokio::time::sleep(wait.pause()).await;
             found = sqlx::query_scalar(select).fetch_all(&mut session).await.unwrap();
         }
         assert_eq!(found, expected);

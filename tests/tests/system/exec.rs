@@ -10,11 +10,12 @@ mod watch;
 use std::{fs, process::Command};
 
 use libtest_mimic::Trial;
+use symphony_test_support::wait_until;
 use symphony_tests::{
     contract::block_on,
     nodes::{IDS, NodeCluster, TOKEN},
-    servers::{namespaces, trial, wait_until},
-    symphony::{PATIENCE, Symphony, Visitor},
+    servers::{namespaces, trial},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -42,7 +43,7 @@ pub(crate) fn trials() -> Vec<Trial> {
             Command::new("sh").args(["-c", &format!("kill -s KILL {}", old.guard)]).status().unwrap();
         }),
         ("node and guard are frozen", STUBBORN, |copies, old| copies.signal("STOP", old, true)),
-        ("the node is stopped", STUBBORN, |copies, old| copies.cluster.process(old.node).stop(PATIENCE)),
+        ("the node is stopped", STUBBORN, |copies, old| copies.cluster.process(old.node).stop()),
         ("the node hands over", STUBBORN, |copies, old| copies.pause(old.node)),
         ("the node is removed", STUBBORN, |copies, old| {
             let _ = copies.cluster.ask(old.node % 3 + 1, &["member", "remove", &old.node.to_string()]);
@@ -82,11 +83,11 @@ fn finishes_without_a_majority() {
     let mut copies = Copies::start(&[], POLITE, WORK);
     let mut old = copies.wait_for(|_| true);
     // A busy machine can use up the time to finish, but not every time.
-    let has_finished = wait_until(PATIENCE, || {
+    let has_finished = wait_until(|| {
         let followers = IDS.into_iter().filter(|id| *id != old.node);
         followers.clone().for_each(|id| copies.cluster.process(id).signal("STOP"));
         let lock = copies.cluster.path("lock");
-        assert!(wait_until(PATIENCE, || fs::File::open(&lock).unwrap().try_lock().is_ok()), "still running");
+        assert!(wait_until(|| fs::File::open(&lock).unwrap().try_lock().is_ok()), "still running");
         followers.for_each(|id| copies.cluster.process(id).signal("CONT"));
         old = copies.wait_for(|new| new.guard != old.guard);
         copies.cluster.path("finished").exists()
@@ -98,17 +99,17 @@ fn failure_moves_the_program() {
     let mut copies = Copies::start(&[], STUBBORN, "exit 3");
     let old = copies.wait_for(|_| true);
     copies.wait_for(|new| new.node != old.node);
-    assert!(wait_until(PATIENCE, || IDS.iter().any(|id| copies.cluster.log(*id).contains("exit status: 3"))));
+    assert!(wait_until(|| IDS.iter().any(|id| copies.cluster.log(*id).contains("exit status: 3"))));
     assert!(copies.cluster.process(old.node).is_running(), "the node still votes");
 }
 
 fn success_lasts_for_the_term() {
     let copies = Copies::start(&[], ":", "exit 0");
     let old = copies.wait_for(|_| true);
-    assert!(wait_until(PATIENCE, || copies.run(old.node, &["status"]).0 == 4), "the program runs nowhere");
+    assert!(wait_until(|| copies.run(old.node, &["status"]).0 == 4), "the program runs nowhere");
     // Long enough for a second start.
     let has_led_long = |id| block_on(copies.cluster.get(id, "/leader?for=11s")).is_some_and(|(code, _)| code == 200);
-    assert!(wait_until(PATIENCE, || IDS.into_iter().any(has_led_long)));
+    assert!(wait_until(|| IDS.into_iter().any(has_led_long)));
     let finishes = |line: &&str| line.contains("has finished") && line.ends_with(&format!("term={}", old.term));
     assert!(copies.cluster.log(old.node).lines().filter(finishes).count() <= 1);
     copies.pause(old.node);
@@ -131,7 +132,6 @@ fn mistakes_are_reported() {
 }
 
 fn help_example_works() {
-    let _ports = crate::DEFAULT_PORTS.lock();
     let help = String::from_utf8(Command::new(PROGRAM).arg("--help").output().unwrap().stdout).unwrap();
     let example = help.lines().skip_while(|line| !line.starts_with("Start a cluster of three")).skip(1);
     let mut script = "PATH=$PWD:$PATH\n".to_owned();
@@ -186,7 +186,7 @@ impl Copies {
             Some(Start { node: node.parse().ok()?, term: term.parse().ok()?, guard: guard.parse().ok()? })
         };
         let mut start = None;
-        let has_started = wait_until(PATIENCE, || {
+        let has_started = wait_until(|| {
             start = latest().filter(&is_wanted);
             start.is_some()
         });

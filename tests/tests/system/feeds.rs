@@ -10,12 +10,13 @@ use symphony_model::{
     feed::{ListState, PriceList},
     listing::ItemSelection,
 };
+use symphony_test_support::{until, until_count};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN},
+    cluster::{Cluster, TOKEN},
     contract::block_on,
     feeds::{settled, upload},
     servers::{postgres, postgres::Postgres, trial},
-    symphony::{Visitor, until},
+    symphony::Visitor,
 };
 
 use crate::PROGRAM;
@@ -79,21 +80,44 @@ fn the_next_leader_completes_a_list(url: &str) {
     let mut nodes = [1, 2, 3].map(|id| cluster.start_node(id));
     block_on(async {
         let database = until("the database", async || Database::open(url).await.ok()).await;
+        let (hold_back, release) = second_half_of_the_changes(url);
+        execute(url, &hold_back).await;
         let sha256 = upload(&database, "/full.csv", 1, rows(1..=LONG)).await;
         until("the first step", async || (changes(&database).await > 0).then_some(())).await;
         let leader = database.leader().await.unwrap().unwrap().token.holder;
         nodes[usize::from(leader) - 1].kill();
         assert!(changes(&database).await < LONG, "the list was stored before its leader could be killed");
 
-        // On a busy machine, all steps together take longer than one wait may.
-        while let stored @ ..LONG = changes(&database).await {
-            until("the next step", async || (changes(&database).await > stored).then_some(())).await;
-        }
+        execute(url, release).await;
+        until_count("the changes", LONG, || changes(&database)).await;
         let list = until("the end", async || settled(&database, &sha256).await).await;
         assert_eq!((list.state, list.effect.new, changes(&database).await), (ListState::Stored, LONG as u64, LONG));
         read(&database, "/full.csv", 2, rows(1..=LONG).replace(";77,50", ";70,00")).await;
         assert_eq!(changes(&database).await, LONG + 1, "one row has changed");
     });
+}
+
+/// Returns a statement that makes the database refuse the second half of the long list, and one that ends this.
+fn second_half_of_the_changes(url: &str) -> (String, &'static str) {
+    let half = LONG / 2;
+    if url.starts_with("sqlite:") {
+        let refuse = "BEGIN SELECT RAISE(ABORT, 'held back'); END";
+        (format!("CREATE TRIGGER held BEFORE INSERT ON changes WHEN NEW.id > {half} {refuse}"), "DROP TRIGGER held")
+    } else {
+        (
+            format!("ALTER TABLE changes ADD CONSTRAINT held CHECK (id <= {half})"),
+            "ALTER TABLE changes DROP CONSTRAINT held",
+        )
+    }
+}
+
+/// Runs a statement as soon as the nodes leave it the lock.
+async fn execute(url: &str, statement: &str) {
+    until(statement, async || {
+        let mut session = AnyConnection::connect(url).await.ok()?;
+        sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut session).await.ok()
+    })
+    .await;
 }
 
 fn a_feed_of_changes_returns_whole(url: &str) {
@@ -185,7 +209,7 @@ fn only_a_list_in_order_changes_items(url: &str) {
         // Other settings make the leader read a refused list again.
         let unclear = read(&database, "/full-15.csv", 15, rows(1..=10).replace(",50 ", ",500 ")).await;
         assert_eq!(unclear.state, ListState::Refused);
-        node.stop(GRACE);
+        node.stop();
         let file = cluster.folder().join("symphony.toml");
         let settings =
             std::fs::read_to_string(&file).unwrap().replace("path = 'full*'", "path = 'full*'\ndecimal = ','");

@@ -8,12 +8,12 @@ use std::{
 use axum::{http::StatusCode, response::IntoResponse as _};
 use libtest_mimic::Trial;
 use serde_json::json;
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::programs,
     contract::block_on,
     fleet::{Fleet, chaos, shop::Shop},
     servers::{programs, trial},
-    symphony::until,
 };
 
 use crate::PROGRAM;

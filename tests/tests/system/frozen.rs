@@ -10,6 +10,7 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
 use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, ELECTION_TIMEOUT_MAX, TOKEN},
     contract::block_on,
@@ -18,7 +19,7 @@ use symphony_tests::{
         postgres::{PROGRAMS, Postgres},
         trial,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 use tokio::task::JoinSet;
 

@@ -4,13 +4,9 @@ use std::fs;
 
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
+use symphony_test_support::until;
 use symphony_tests::{
-    cluster::programs,
-    contract::block_on,
-    feeds::supplier::Supplier,
-    fleet::Fleet,
-    servers::trial,
-    symphony::{Symphony, until},
+    cluster::programs, contract::block_on, feeds::supplier::Supplier, fleet::Fleet, servers::trial, symphony::Symphony,
 };
 
 use crate::PROGRAM;

@@ -7,15 +7,16 @@ use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
 use symphony::shop;
 use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
+use symphony_test_support::until;
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN},
+    cluster::{Cluster, TOKEN},
     contract::block_on,
     database::incoming,
     servers::{
         postgres::{PROGRAMS, Postgres},
         trial,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -40,7 +41,7 @@ async fn all_records_lost() {
     let (cluster, visitor) = (cluster(3, &database), Visitor::new());
     let nodes = start(&cluster);
     let before = leader_that_stores(&cluster, &visitor, 0, 1).await;
-    tokio::task::spawn_blocking(|| nodes.into_iter().for_each(|mut node| node.stop(GRACE))).await.unwrap();
+    tokio::task::spawn_blocking(|| nodes.into_iter().for_each(|mut node| node.stop())).await.unwrap();
 
     for id in cluster.urls().keys() {
         fs::remove_file(cluster.folder().join(format!("node-{id}.state"))).unwrap();

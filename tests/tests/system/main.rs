@@ -45,17 +45,16 @@ mod tls;
 mod transfers;
 mod wireshark;
 
-use std::{env, process::ExitCode, sync::Mutex};
+use std::{env, process::ExitCode, thread};
 
 use libtest_mimic::Arguments;
-use symphony_adapters::descriptors;
 use symphony_tests::{servers::shared::Shared, symphony::Stand};
 
 /// Built from the same sources as these tests.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_symphony-under-test");
 
-/// Keeps `symphony dev` from taking the ports that `symphony init --nodes` has just found free.
-static DEFAULT_PORTS: Mutex<()> = Mutex::new(());
+/// These tests mostly wait for timers and servers, so several share a core.
+const TESTS_PER_CORE: usize = 4;
 
 /// Parts of the names of tests that take over a minute. They start early, so that they do not end long after all others.
 const LONGEST: [&str; 2] = ["what_is_rare_is_found_at_once", "the_loss_of_one_node_of_three"];
@@ -65,8 +64,6 @@ fn main() -> ExitCode {
     if Stand::is_for_program() {
         return symphony::main();
     }
-    // Each reserved port takes a file descriptor.
-    descriptors::raise_limit();
     let modules = [
         authority::trials(),
         chaos::trials(),
@@ -118,7 +115,12 @@ fn main() -> ExitCode {
     // The board's tests come first. They wait for the firmware, which compiles slowly beside other tests.
     let trials = board::trials().into_iter().chain(trials.into_iter().map(|(_, trial)| trial));
     let mut arguments = Arguments::from_args();
-    arguments.test_threads = arguments.test_threads.or_else(|| env::var("RUST_TEST_THREADS").ok()?.parse().ok());
+    arguments.test_threads.get_or_insert_with(tests_at_once);
     let _shared = Shared::hold();
     libtest_mimic::run(&arguments, trials.collect()).exit_code()
+}
+
+fn tests_at_once() -> usize {
+    let chosen = env::var("RUST_TEST_THREADS").ok().and_then(|number| number.parse().ok());
+    chosen.unwrap_or_else(|| TESTS_PER_CORE * thread::available_parallelism().map_or(1, usize::from))
 }

@@ -4,7 +4,7 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use libtest_mimic::Trial;
@@ -14,10 +14,11 @@ use symphony_adapters::{
     database::{Page, StoredFile},
     item::Item,
 };
+use symphony_test_support::{free_port, until, until_count};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, programs, until_ready},
-    servers::{free_port, impossible, postgres::Postgres, process::Process, programs, shared::VirtualHost, trial},
-    symphony::{Symphony, Visitor, until},
+    cluster::{Cluster, programs, until_ready},
+    servers::{impossible, postgres::Postgres, process::Process, programs, shared::VirtualHost, trial},
+    symphony::{Symphony, Visitor},
 };
 use tempfile::NamedTempFile;
 
@@ -42,9 +43,6 @@ fn manual() -> Option<PathBuf> {
     folders.sort();
     folders.pop()
 }
-
-/// Time limit for one scrape.
-const SCRAPE_TIME_MAX: Duration = Duration::from_secs(900);
 
 const SITE: &str = r#"
     name = "manual"
@@ -87,13 +85,12 @@ fn take_the_manual_to_the_database(folder: &Path) {
         let mut scraper = cluster.start("scraper", &["--once"]);
         let ftp = format!("http://127.0.0.1:{operations}");
         until_ready(&visitor, urls.values().chain([&cluster.manager, &ftp])).await;
-        finish(&mut scraper, &[("pages_fetched", pages), ("items_new", pages), ("errors", 0)]);
+        finish(&mut scraper, &server, &[("pages_fetched", pages), ("items_new", pages), ("errors", 0)]);
         println!("{} pages scraped and published in {:?}", expected.len(), start.elapsed());
         let status = format!("{}/v1/status", urls[&1]);
-        until("all pages", || async {
-            let status: Value = visitor.try_json(&status).await?;
-            let items = status["counts"]["items"].as_u64()?;
-            (items >= u64::try_from(expected.len()).unwrap()).then_some(())
+        until_count("the pages", expected.len(), || async {
+            let status: Value = visitor.try_json(&status).await.unwrap_or_default();
+            status["counts"]["items"].as_u64().map_or(0, |items| usize::try_from(items).unwrap())
         })
         .await;
         println!("and stored in {:?}", start.elapsed());
@@ -118,16 +115,22 @@ fn take_the_manual_to_the_database(folder: &Path) {
         assert!(delivered == expected, "{}", difference(&delivered, &expected));
     });
     let mut again = cluster.start("scraper", &["--once"]);
-    finish(&mut again, &[("pages_unchanged", pages), ("items_seen", pages), ("items_new", 0), ("items_changed", 0)]);
+    finish(
+        &mut again,
+        &server,
+        &[("pages_unchanged", pages), ("items_seen", pages), ("items_new", 0), ("items_changed", 0)],
+    );
     for role in &mut roles {
-        role.stop(GRACE);
+        role.stop();
     }
 }
 
 /// Waits for the scraper to end, and checks the figures that it logged about its run.
-fn finish(scraper: &mut Symphony, figures: &[(&str, usize)]) {
-    scraper.succeed_within(SCRAPE_TIME_MAX);
+fn finish(scraper: &mut Symphony, server: &ManualServer, figures: &[(&str, usize)]) {
+    // The server logs each request.
+    let code = scraper.wait_with_progress(|| server.process.log().len());
     let log = scraper.log();
+    assert_eq!(code, Some(0), "{log}");
     let summary = log.lines().rfind(|line| line.contains("run over")).expect(&log);
     for (name, value) in figures {
         assert!(summary.contains(&format!(" {name}={value} ")), "{name} is not {value}: {summary}");
@@ -172,7 +175,7 @@ fn read_independently(folder: &Path) -> BTreeMap<String, ManualPage> {
 
 /// Python's file server on a port of its choice, stopped when dropped.
 struct ManualServer {
-    _process: Process,
+    process: Process,
     _log: NamedTempFile,
     url: String,
 }
@@ -184,6 +187,6 @@ impl ManualServer {
         command.args(["-m", "http.server", &port.to_string(), "--bind", "127.0.0.1", "--directory"]).arg(folder);
         let mut process = Process::start(&mut command, log.path().to_owned());
         process.wait_for(([127, 0, 0, 1], port).into());
-        Self { _process: process, _log: log, url: format!("http://127.0.0.1:{port}") }
+        Self { process, _log: log, url: format!("http://127.0.0.1:{port}") }
     }
 }

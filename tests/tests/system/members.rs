@@ -6,11 +6,11 @@ use std::{
 };
 
 use libtest_mimic::Trial;
+use symphony_test_support::until;
 use symphony_tests::{
     contract::block_on,
     machines::Machines,
     servers::{programs, trial, trial_at},
-    symphony::until,
 };
 
 use crate::PROGRAM;

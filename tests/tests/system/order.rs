@@ -12,16 +12,17 @@ use symphony_adapters::{
     item::Item,
 };
 use symphony_model::{change::ChangeFeed, run::RunMessage};
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, programs},
+    cluster::{Cluster, programs},
     contract::{
         block_on,
         broker::{next, ready},
     },
     database::item,
     proxy::Proxy,
-    servers::{free_port, postgres::Postgres, shared::VirtualHost, trial},
-    symphony::{Symphony, Visitor, until},
+    servers::{postgres::Postgres, shared::VirtualHost, trial},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -94,7 +95,7 @@ async fn faults(broker: &str, database: &str) {
         until("a change", async || (world.stored().await > before).then_some(())).await;
         match fault {
             "KILL" => managers[active].process.kill(),
-            "TERM" => managers[active].process.stop(GRACE),
+            "TERM" => managers[active].process.stop(),
             "STOP" => managers[active].process.signal("STOP"),
             _ => proxy.cut(),
         }

@@ -17,14 +17,15 @@ use libtest_mimic::Trial;
 use serde_json::Value;
 use symphony::shop;
 use symphony_adapters::database::{Page, StoredFile};
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
     servers::{
         files::{FileServer, FtpDaemon},
-        free_port, impossible, trial,
+        impossible, trial,
         vsftpd::Vsftpd,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 use tempfile::TempDir;
 

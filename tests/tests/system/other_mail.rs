@@ -7,10 +7,10 @@ use symphony_adapters::{
     database::Counts,
     smtp::{MailError, MailSettings, Mailer, OutgoingMail},
 };
+use symphony_test_support::until;
 use symphony_tests::{
     database::{leader, run},
     servers::postfix::Postfix,
-    symphony::until,
 };
 
 use crate::{PROGRAM, outbox::Outbox};

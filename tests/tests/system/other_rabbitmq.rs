@@ -18,6 +18,7 @@ use symphony_adapters::{
     http::api::{DeadLetterInfo, DeadList},
     item::Item,
 };
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
     contract::block_on,
@@ -26,7 +27,7 @@ use symphony_tests::{
         rabbitmq::{PASSWORD, PROGRAMS, RabbitMq},
         trial,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 use tempfile::TempDir;
 

@@ -11,7 +11,8 @@ use symphony_adapters::{
     smtp::{MailSettings, Mailer},
     tls::Tls,
 };
-use symphony_tests::{database::leader, servers::smtp::SmtpServer, symphony::until};
+use symphony_test_support::until;
+use symphony_tests::{database::leader, servers::smtp::SmtpServer};
 use tempfile::TempDir;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;

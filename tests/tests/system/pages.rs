@@ -43,7 +43,11 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Install the program", Scripts(&[".ci/steps/install"])),
     ("README.md", "Track prices", Here(&["curl"], reader::serves)),
     ("README.md", "Run a job on one machine at a time", Scripts(&["node-linux/program/src/cli/exec.rs"])),
-    ("CONTRIBUTING.md", "", Scripts(&[".ci/steps/newcomer", ".ci/steps/test", ".ci/steps/format", ".ci/steps/lint"])),
+    (
+        "CONTRIBUTING.md",
+        "",
+        Scripts(&[".ci/steps/newcomer", ".ci/steps/test", ".ci/steps/timed", ".ci/steps/format", ".ci/steps/lint"]),
+    ),
     ("docs/alerts.md", "A first rule", Here(&["aiosmtpd", "python3"], alerts::on_sqlite)),
     ("docs/alerts.md", "With PostgreSQL", Here(&["aiosmtpd", "python3", "initdb", "postgres"], alerts::on_postgresql)),
     ("docs/cluster.md", "", Here(&["openssl"], reader::founds_a_cluster)),

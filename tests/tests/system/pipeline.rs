@@ -19,18 +19,18 @@ use symphony_adapters::{
     http::api::{LeaderInfo, TraceResponse, TraceStep, TraceStepKind},
     item::Item,
 };
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN, programs},
+    cluster::{Cluster, TOKEN, programs},
     contract::block_on,
     servers::{
-        free_port,
         postgres::Postgres,
         rabbitmq::RabbitMq,
         smtp::{ReceivedMail, SmtpServer},
         trial,
         vsftpd::Vsftpd,
     },
-    symphony::{PATIENCE, Symphony, Visitor, problem, until},
+    symphony::{Symphony, Visitor, problem},
     terms::TermWatch,
 };
 
@@ -69,7 +69,7 @@ async fn the_leader_dies_in_mid_flow() {
     first.finish();
     assert_eq!(visitor.products(&shop).await, PRODUCTS);
     // From now on, the shop changes.
-    roles.remove("shop").unwrap().stop(GRACE);
+    roles.remove("shop").unwrap().stop();
     roles.insert("shop".to_owned(), cluster.start("shop", &["--set", "shop.price_change_every=20ms"]));
     let first = servers.data(1).await;
     assert_eq!(first.published, PRODUCTS);
@@ -137,7 +137,7 @@ async fn the_leader_dies_in_mid_flow() {
     let terms = watch.finish();
     roles.values().chain([&third]).for_each(|role| role.signal("TERM"));
     for role in roles.values_mut().chain([&mut third]) {
-        role.succeed_within(GRACE);
+        role.succeed();
     }
     assert!(terms.contains_key(&old.term) && terms.contains_key(&new.term), "{terms:?}");
     let depth = servers.depth().await;
@@ -270,7 +270,7 @@ async fn scrape(cluster: &Cluster, visitor: &Visitor) -> Run {
 
 impl Run {
     fn finish(mut self) {
-        self.0.succeed_within(PATIENCE);
+        self.0.succeed();
     }
 }
 

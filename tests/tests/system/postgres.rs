@@ -8,6 +8,7 @@ use std::{
 use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
 use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome, Token};
+use symphony_test_support::until;
 use symphony_tests::{
     database::{assert_fenced, cases, incoming, leader, open_as_leader, run},
     proxy::Proxy,
@@ -15,7 +16,6 @@ use symphony_tests::{
         self,
         postgres::{PASSWORD, PROGRAMS, Postgres},
     },
-    symphony::until,
 };
 use tokio::task::JoinHandle;
 

@@ -15,12 +15,13 @@ use axum::{
 };
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN, until_ready},
     contract::block_on,
     fleet::shop::Shop,
-    servers::{free_port, rabbitmq, shared::VirtualHost, trial},
-    symphony::{Visitor, until},
+    servers::{rabbitmq, shared::VirtualHost, trial},
+    symphony::Visitor,
 };
 use tokio::{
     io::copy_bidirectional,

@@ -17,17 +17,17 @@ use lapin::{
 };
 use libtest_mimic::Trial;
 use symphony_adapters::broker::{self, Broker, BrokerError, Depth};
+use symphony_test_support::{in_time, until};
 use symphony_tests::{
     contract::{
         block_on,
-        broker::{PROMISES, SOON, message, next, ready, settles_at},
+        broker::{PROMISES, message, next, ready, settles_at},
     },
     proxy::Proxy,
     servers::{
         rabbitmq::{PROGRAMS, RabbitMq},
         trial,
     },
-    symphony::until,
 };
 use tokio::{net::TcpListener, time::sleep};
 
@@ -307,7 +307,7 @@ fn restarts_lose_nothing() {
         let published = publishing.await.unwrap();
         settles_at(&broker, 0, 0).await;
         until("the end is published", async || broker.publish(&message("last")).await.ok()).await;
-        let seen = tokio::time::timeout(SOON, consuming).await.unwrap().unwrap();
+        let seen = in_time(consuming).await.unwrap().unwrap();
         let lost: Vec<_> = published.difference(&seen).collect();
         assert!(lost.is_empty(), "lost of {}: {lost:?}", published.len());
         assert_eq!(broker.depth().await.unwrap(), Depth::default());
@@ -349,12 +349,12 @@ async fn silent_peer() {
     let port = listener.local_addr().unwrap().port();
     let broker = broker::open(&format!("amqp://127.0.0.1:{port}"), "silent").await.unwrap();
     let (mut first, _) = listener.accept().await.unwrap();
-    let (_second, _) = tokio::time::timeout(SOON, listener.accept()).await.unwrap().unwrap();
+    let (_second, _) = in_time(listener.accept()).await.unwrap().unwrap();
     assert!(matches!(broker.health(), Err(BrokerError::Disconnected(_))));
     // The client closes its first connection.
     let mut greeting = Vec::new();
     let closing = tokio::io::AsyncReadExt::read_to_end(&mut first, &mut greeting);
-    tokio::time::timeout(SOON, closing).await.unwrap().unwrap();
+    in_time(closing).await.unwrap().unwrap();
     assert_eq!(greeting, b"AMQP\x00\x00\x09\x01");
     broker.close().await;
 }

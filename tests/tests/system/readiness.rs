@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::Cluster,
     database::run,
@@ -12,7 +13,7 @@ use symphony_tests::{
         postgres::{PROGRAMS, Postgres},
         trial,
     },
-    symphony::{Visitor, until},
+    symphony::Visitor,
 };
 
 use crate::PROGRAM;

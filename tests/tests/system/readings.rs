@@ -4,6 +4,7 @@ use axum::response::{Html, IntoResponse as _, Redirect};
 use libtest_mimic::Trial;
 use serde_json::json;
 use symphony_model::change::Change;
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::programs,
     contract::block_on,
@@ -13,7 +14,6 @@ use symphony_tests::{
         shop::{self, Shop},
     },
     servers::trial,
-    symphony::until,
 };
 
 use crate::PROGRAM;

@@ -5,6 +5,7 @@ use std::{fs, path::Path};
 use libtest_mimic::Trial;
 use serde_json::Value;
 use symphony::shop;
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::Cluster,
     contract::block_on,
@@ -13,7 +14,7 @@ use symphony_tests::{
         postgres::{PROGRAMS, Postgres},
         programs, trial,
     },
-    symphony::{Visitor, until},
+    symphony::Visitor,
 };
 
 use crate::PROGRAM;

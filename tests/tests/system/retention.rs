@@ -18,11 +18,12 @@ use symphony_adapters::{
     database::{Page, StoredFile},
     item::Item,
 };
+use symphony_test_support::until;
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN},
+    cluster::{Cluster, TOKEN},
     contract::{broker::ready, message},
     servers::{trial, vsftpd::Vsftpd},
-    symphony::{Visitor, until},
+    symphony::Visitor,
 };
 
 use crate::{PROGRAM, other_ftp::names};
@@ -93,8 +94,8 @@ async fn everything_gets_old(case: Case) {
         answer["total"].as_u64()
     };
     assert_eq!((total("letters").await, total("files").await), (Some(1), Some(1)));
-    manager.stop(GRACE);
-    web.stop(GRACE);
+    manager.stop();
+    web.stop();
 
     make_older(&database, &queue, &mails).await;
     let old_mails = names(&mails);
@@ -141,8 +142,8 @@ async fn everything_gets_old(case: Case) {
         (status["counts"]["mails_waiting"] == 1).then_some(())
     })
     .await;
-    manager.stop(GRACE);
-    web.stop(GRACE);
+    manager.stop();
+    web.stop();
 }
 
 /// Dates the start of retention after the existing data, and runs the cluster until each kind of cleanup has deleted
@@ -182,8 +183,8 @@ async fn old_data_stay(cluster: &Cluster, database: &str, ftp: &Vsftpd) {
     let counts = "SELECT (SELECT COUNT(*) FROM files), (SELECT COUNT(*) FROM dead_files), (SELECT COUNT(*) FROM inbox)";
     let counts: (u32, u32, u32) = sqlx::query_as(counts).fetch_one(&mut session).await.unwrap();
     assert_eq!(counts, (2, 1, u32::try_from(ITEMS).unwrap()));
-    manager.stop(GRACE);
-    web.stop(GRACE);
+    manager.stop();
+    web.stop();
 }
 
 /// Publishes some items and one invalid message.

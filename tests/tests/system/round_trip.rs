@@ -5,11 +5,12 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use serde_json::{Value, json};
 use symphony::{config, shop};
 use symphony_adapters::broker::Message;
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
     contract::{block_on, broker::ready},
     servers::{postgres, postgres::Postgres, rabbitmq, shared::VirtualHost, trial},
-    symphony::{Visitor, until},
+    symphony::Visitor,
 };
 
 use crate::PROGRAM;

@@ -4,13 +4,13 @@ use std::{fs, time::Duration};
 
 use libtest_mimic::Trial;
 use symphony::{config, shop};
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN, programs, until_ready},
+    cluster::{Cluster, TOKEN, programs, until_ready},
     contract::block_on,
     secrets::lines_with,
     servers::{
         certificates::Certificates,
-        free_port,
         postgres::{self, Postgres},
         rabbitmq,
         shared::VirtualHost,
@@ -18,7 +18,7 @@ use symphony_tests::{
         trial,
         vsftpd::Vsftpd,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -70,7 +70,7 @@ async fn no_filter_shows_a_secret() {
     .await;
     until("the mail server's refusal", || async { roles[1].log().contains("(535)").then_some(()) }).await;
     for role in &mut roles {
-        role.stop(GRACE);
+        role.stop();
     }
     roles.push(scraper);
 

@@ -12,16 +12,14 @@ mod retention;
 mod routine;
 mod start;
 
-use std::{fs, os::unix::fs::FileExt as _, path::Path, time::Duration};
+use std::{fs, os::unix::fs::FileExt as _, path::Path};
 
 use libtest_mimic::Trial;
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection};
-use symphony_tests::{
-    servers::{free_port, wait_until},
-    symphony::{PATIENCE, Symphony, Visitor, until},
-};
+use symphony_test_support::{free_port, until, wait_until};
+use symphony_tests::symphony::{Symphony, Visitor};
 
 use crate::PROGRAM;
 
@@ -67,7 +65,7 @@ impl Serve {
 
     fn start_with(folder: &Path, options: &[&str], variables: &[(&str, String)]) -> Self {
         let mut process = Self::launch(folder, "serve", options, variables);
-        let has_printed = wait_until(PATIENCE, || !process.is_running() || process.output().contains("Ctrl-C"));
+        let has_printed = wait_until(|| !process.is_running() || process.output().contains("Ctrl-C"));
         assert!(has_printed && process.is_running(), "{}", process.log());
         let url = word_with(&process.output(), "http").trim_end_matches('/').to_owned();
         let token = fs::read_to_string(folder.join("symphony-data/api.token")).unwrap();
@@ -88,7 +86,7 @@ impl Serve {
     }
 
     fn stop(mut self) {
-        self.process.stop(Duration::from_secs(60));
+        self.process.stop();
     }
 
     /// Returns a request without any proof.

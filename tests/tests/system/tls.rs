@@ -14,12 +14,13 @@ use symphony_adapters::{
     smtp::{MailSettings, Mailer, OutgoingMail},
     tls::Tls,
 };
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    cluster::{Cluster, GRACE, programs, until_ready},
+    cluster::{Cluster, programs, until_ready},
     contract::block_on,
     servers::{
         certificates::{Certificate, Certificates},
-        free_port, postgres,
+        postgres,
         postgres::Postgres,
         rabbitmq,
         rabbitmq::RabbitMq,
@@ -27,7 +28,7 @@ use symphony_tests::{
         trial,
         vsftpd::Vsftpd,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -301,6 +302,6 @@ async fn pipeline() {
     assert!(encrypted > 0 && plain == 0, "connections to the database: {encrypted} with TLS, {plain} without");
     session.close().await.unwrap();
     for role in &mut roles {
-        role.stop(GRACE);
+        role.stop();
     }
 }

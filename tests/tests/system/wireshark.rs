@@ -1,12 +1,13 @@
 //! The dissector of `contrib/symphony.lua`, on a capture of a running cluster.
 
-use std::{net::UdpSocket, path::Path, time::Duration};
+use std::{net::UdpSocket, path::Path};
 
 use libtest_mimic::Trial;
 use symphony_raft::secure::{Envelope, HandshakeHeader, Header};
+use symphony_test_support::wait_until;
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
-    servers::{missing, process::Process, programs, trial, wait_until},
+    servers::{missing, process::Process, programs, trial},
     symphony::Symphony,
 };
 
@@ -40,8 +41,6 @@ const SHORT: &[u8] = &[0x10, 0x01];
 
 /// Number of datagrams of each kind to capture and decrypt. One handshake can be enough for each of the three pairs.
 const OF_EACH_KIND: usize = 3;
-
-const PATIENCE: Duration = Duration::from_secs(180);
 
 pub(crate) fn trials() -> Vec<Trial> {
     let needed: &[&str] = if may_capture() { &["tshark", "dumpcap"] } else { &["dumpcap with the right to capture"] };
@@ -88,7 +87,7 @@ fn every_field() {
         }
     };
     // Send datagrams until they show up, which proves that the capture has started.
-    let captures = wait_until(PATIENCE, || {
+    let captures = wait_until(|| {
         strangers();
         dissect(&file, &ports).len() >= 2
     });
@@ -98,7 +97,7 @@ fn every_field() {
     }
     let is_of = |kind: &'static str| move |row: &&Vec<String>| row[1] == kind && row[14].is_empty();
     let mut rows = Vec::new();
-    let complete = wait_until(PATIENCE, || {
+    let complete = wait_until(|| {
         rows = dissect(&file, &ports);
         ["0", "1", "2"].into_iter().all(|kind| rows.iter().filter(is_of(kind)).count() >= OF_EACH_KIND)
     });

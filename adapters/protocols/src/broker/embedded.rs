@@ -151,10 +151,9 @@ impl Broker for EmbeddedBroker {
 #[cfg(test)]
 mod tests {
     use std::path::Path;
-    use std::time::Duration;
 
+    use symphony_test_support::in_time;
     use tempfile::tempdir;
-    use tokio::time::timeout;
 
     use super::*;
 
@@ -186,7 +185,7 @@ mod tests {
         .unwrap();
         let broker = EmbeddedBroker::open(&url, "items").await.unwrap();
         let mut consumer = broker.consume(1).await.unwrap();
-        let delivery = timeout(Duration::from_secs(10), consumer.next()).await.unwrap();
+        let delivery = in_time(consumer.next()).await.unwrap();
         assert_eq!(delivery.message, message("1"));
         assert_eq!(delivery.redeliveries, 1);
         delivery.ack().await.unwrap();
@@ -201,7 +200,7 @@ mod tests {
         let other = EmbeddedBroker::open(&url(folder.path()), "orders").await.unwrap();
         let mut consumer = receiver.consume(1).await.unwrap();
         publisher.publish(&message("1")).await.unwrap();
-        let delivery = timeout(Duration::from_secs(20), consumer.next()).await.unwrap();
+        let delivery = in_time(consumer.next()).await.unwrap();
         assert_eq!(other.depth().await.unwrap(), Depth::default());
         publisher.close().await;
         assert!(matches!(publisher.publish(&message("2")).await, Err(BrokerError::Disconnected(_))));
@@ -253,7 +252,7 @@ mod tests {
         sqlx::raw_sql(schema).execute(&old).await.unwrap();
         old.close().await;
         let broker = EmbeddedBroker::open(&format!("sqlite:{}", path.display()), "items").await.unwrap();
-        let delivery = timeout(Duration::from_secs(10), broker.consume(1).await.unwrap().next()).await.unwrap();
+        let delivery = in_time(broker.consume(1).await.unwrap().next()).await.unwrap();
         assert_eq!((delivery.message.clone(), delivery.published_at_ms), (message("1"), None));
         delivery.ack().await.unwrap();
     }
@@ -273,7 +272,7 @@ mod tests {
         first.publish(&message("1")).await.unwrap();
         let late = first.consume(1).await.unwrap().next().await;
         first.close().await;
-        let again = timeout(Duration::from_secs(10), second.consume(1).await.unwrap().next()).await.unwrap();
+        let again = in_time(second.consume(1).await.unwrap().next()).await.unwrap();
         assert_eq!(again.redeliveries, 1);
         assert!(matches!(late.ack().await, Err(BrokerError::Disconnected(_))));
         again.ack().await.unwrap();

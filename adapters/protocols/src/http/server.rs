@@ -312,6 +312,7 @@ fn method_label(method: &Method) -> &'static str {
 pub(super) mod tests {
     use axum::{Json, extract::DefaultBodyLimit, routing::post};
     use serde_json::Value;
+    use symphony_test_support::in_time;
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex},
         net::TcpListener,
@@ -406,7 +407,7 @@ pub(super) mod tests {
         wait_for_arrival.await.unwrap();
         server.shutdown.cancel();
         let closed = async { while TcpStream::connect(server.url.trim_start_matches("http://")).await.is_ok() {} };
-        timeout(Duration::from_secs(10), closed).await.expect("still accepts connections");
+        in_time(closed).await.expect("still accepts connections");
         release.send(()).unwrap();
         assert_eq!(answer.await.unwrap().unwrap().text().await.unwrap(), "done");
         server.ended.await.unwrap().unwrap();

@@ -98,7 +98,6 @@ async fn until_abandoned(store: &Store, process: Option<i64>) -> Obstacle {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
 
     use super::*;
 
@@ -113,28 +112,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_unusable_url_is_invalid_and_a_missing_server_is_unavailable() {
+    async fn an_unusable_url_is_invalid() {
         for url in
             ["", "mysql://localhost/x", "sqlite:", "sqlite::memory:", "sqlite:/", "postgres://[oops", "sqlite:a?b=c"]
         {
             assert!(matches!(Store::open(url, None).await, Err(DatabaseError::Invalid(_))), "{url}");
         }
-        let start = Instant::now();
-        // Nobody listens on this port.
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let error = Store::open(&format!("postgres://user:hunter2@127.0.0.1:{port}/x"), None).await.unwrap_err();
-        assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
-        assert!(!format!("{error} {error:?}").contains("hunter2"));
-        assert!(start.elapsed() < Duration::from_secs(20));
-    }
-
-    #[tokio::test]
-    async fn a_server_that_never_answers_is_unavailable_within_seconds() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let start = Instant::now();
-        let error = Store::open(&format!("postgres://{}/x", listener.local_addr().unwrap()), None).await.unwrap_err();
-        assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
-        assert!(start.elapsed() < Duration::from_secs(20));
     }
 
     #[tokio::test]

@@ -12,10 +12,10 @@ use std::{
 use rustix::fs::{self, MemfdFlags, SealFlags};
 use symphony_adapters::driver::{EndCode, Status};
 use symphony_raft::{Command, NodeId, Role};
+use symphony_test_support::until;
 use tokio::time::timeout;
 
 use super::{DriverCluster, TIMING};
-use crate::until;
 
 /// A state file whose writes can be made to fail: a link to a sealable in-memory file, in a folder that can be deleted.
 struct MortalDisk {

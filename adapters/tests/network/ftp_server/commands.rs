@@ -1,5 +1,7 @@
 //! The commands of RFC 959 and RFC 1123 that Symphony's own client does not send.
 
+use symphony_test_support::{in_time, until};
+
 use super::*;
 
 impl Control<TcpStream> {
@@ -131,7 +133,7 @@ async fn the_folder_after_the_options_of_ls_is_listed() {
 
     control.send("STAT -la out\r\nBYE").await;
     let mut replies = String::new();
-    timeout(PATIENCE, control.stream.read_to_string(&mut replies)).await.unwrap().unwrap();
+    in_time(control.stream.read_to_string(&mut replies)).await.unwrap().unwrap();
     assert!(replies.starts_with(&format!("212-Listing:\r\n{listing}212 ")), "{replies}");
 }
 
@@ -166,21 +168,37 @@ async fn a_client_chooses_the_facts_of_listings() {
 
 #[tokio::test]
 async fn a_killed_client_changes_nothing_although_its_data_connection_ends_first() {
-    let server = Server::start().await;
-    fs::write(server.path("old"), "whole").unwrap();
     for (command, sends_noop) in [("STOR new", false), ("APPE old", false), ("STOR old", false), ("STOR old", true)] {
-        let mut control = server.log_in().await;
-        let mut data = control.begin(command, "half").await;
-        if sends_noop {
-            control.send("NOOP").await;
-        }
-        data.shutdown().await.unwrap();
-        data.read_to_end(&mut Vec::new()).await.unwrap();
-        // The fault to inject: a busy machine takes this long to close the second connection.
-        tokio::time::sleep(Duration::from_millis(30)).await;
-        drop(control);
-        let is_over = async || server.path(".uploads").read_dir().unwrap().next().is_none().then_some(());
-        crate::until("the end of the upload", is_over).await;
+        let server = until("a client that dies quickly", || kill_during_upload(command, sends_noop)).await;
         assert_eq!((server.read("old").as_str(), server.path("new").exists()), ("whole", false), "{command}");
     }
+}
+
+/// Closes the data connection of an upload, and a moment later the control connection. Returns no server if the machine
+/// has stretched that moment so far that the upload rightly counts as complete.
+async fn kill_during_upload(command: &str, sends_noop: bool) -> Option<Server> {
+    /// How long the client of a complete upload stays, at least.
+    const GRACE: Duration = Duration::from_millis(100);
+
+    let server = Server::start().await;
+    fs::write(server.path("old"), "whole").unwrap();
+    let mut control = server.log_in().await;
+    let mut data = control.begin(command, "half").await;
+    if sends_noop {
+        control.send("NOOP").await;
+    }
+
+    let killed_at = std::time::Instant::now();
+    data.shutdown().await.unwrap();
+    data.read_to_end(&mut Vec::new()).await.unwrap();
+    tokio::time::sleep(Duration::from_millis(30)).await;
+    drop(control);
+    // The server runs on this thread, and sees the end of the connection during this pause.
+    tokio::time::sleep(Duration::from_millis(1)).await;
+    if killed_at.elapsed() >= GRACE {
+        return None;
+    }
+
+    until("the end of the upload", async || server.path(".uploads").read_dir().unwrap().next().is_none()).await;
+    Some(server)
 }

@@ -10,6 +10,7 @@ use futures_util::FutureExt as _;
 use symphony_model::item::Item;
 use symphony_protocols::{broker::Message, http::Health};
 use symphony_store::Store;
+use symphony_test_support::{PATIENCE, eventually};
 use tokio::{task::JoinHandle, time::sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -20,7 +21,6 @@ use crate::{
     testing::{
         self,
         broker::{RecordingBroker, message, raw_message},
-        eventually,
         web::{Mood, StandIn},
     },
     write_check::WriteCheck,
@@ -110,7 +110,7 @@ fn sorted(mut ids: Vec<String>) -> Vec<String> {
 }
 
 fn long() -> Timeouts {
-    Timeouts { upload: Duration::from_secs(20), drain: Duration::from_secs(5), blocking: Duration::from_secs(300) }
+    Timeouts { upload: PATIENCE, drain: PATIENCE, blocking: PATIENCE }
 }
 
 #[tokio::test]
@@ -345,7 +345,7 @@ async fn deliveries_during_an_outage_do_not_count_against_an_item() {
 #[tokio::test]
 async fn a_leader_that_stores_nothing_causes_no_dead_letter_and_no_delivery() {
     // With and without time to try each item alone.
-    for upload in [Duration::from_secs(20), Duration::from_millis(300)] {
+    for upload in [PATIENCE, Duration::from_millis(300)] {
         let broker = often_delivered(2);
         let web = StandIn::start(7, []).await;
         web.set(|script| script.otherwise = Mood::Status(503));

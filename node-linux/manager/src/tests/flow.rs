@@ -1,5 +1,7 @@
 //! Items, files and mails, from end to end.
 
+use symphony_test_support::eventually;
+
 use super::*;
 
 #[tokio::test]

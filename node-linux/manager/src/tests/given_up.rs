@@ -4,6 +4,7 @@ use symphony_model::{
     api::DeadKind,
     records::{DeadFile, DeadMail},
 };
+use symphony_test_support::eventually;
 
 use super::*;
 

@@ -1,5 +1,7 @@
 //! Finding the leader, and authorizing its announcements.
 
+use symphony_test_support::eventually;
+
 use super::*;
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! Files and mails are side tasks: their failures are shown, and do not take the pages off a load balancer.
 
+use symphony_test_support::eventually;
+
 use super::*;
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 use axum::{body::Body, routing::get};
 use futures_util::{StreamExt as _, stream};
+use symphony_test_support::eventually;
 
 use super::*;
 

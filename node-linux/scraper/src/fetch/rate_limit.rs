@@ -124,7 +124,7 @@ impl RateLimiter {
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::timeout;
+    use symphony_test_support::in_time;
 
     use super::*;
 
@@ -158,6 +158,6 @@ mod tests {
     #[tokio::test]
     async fn the_first_request_waits_for_nobody() {
         let pace = pace(Duration::from_secs(3600));
-        assert!(timeout(Duration::from_secs(60), pace.wait()).await.is_ok());
+        assert!(in_time(pace.wait()).await.is_ok());
     }
 }

@@ -7,7 +7,6 @@ use symphony_protocols::{
     lease::{BootTime, Lease},
 };
 use symphony_raft::{NodeId, Role};
-use tokio::time::{Instant, sleep};
 
 /// Longer than any test takes.
 pub(crate) const LEASE: Duration = Duration::from_secs(3600);
@@ -28,17 +27,5 @@ pub(crate) fn status(term: u64, leader: Option<u16>) -> Status {
         store_error: None,
         alarms: Vec::new(),
         document: symphony_raft::DocumentVersion::FIRST,
-    }
-}
-
-/// The time limit for an expected event, long enough for a busy machine.
-const PATIENCE: Duration = Duration::from_secs(180);
-
-/// Waits until a condition is true.
-pub(crate) async fn eventually(condition: impl AsyncFn() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "the condition is not true within {PATIENCE:?}");
-        sleep(Duration::from_millis(5)).await;
     }
 }

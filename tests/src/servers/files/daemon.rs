@@ -9,9 +9,10 @@ use std::{
 };
 
 use libtest_mimic::Trial;
+use symphony_test_support::free_port;
 use tempfile::TempDir;
 
-use crate::servers::{PASSIVE_PORTS, free_port, impossible, process::Process, programs, trial};
+use crate::servers::{PASSIVE_PORTS, impossible, process::Process, programs, trial};
 
 /// The password `secret`, from `openssl passwd -6`.
 const HASH: &str = "$6$symphony$PQfStrQpxJsnua62ec2cCkfZ2xWrVvOXUvke9qhNTXmcgv6z35WaNFG0vNjXBYBfT7ePhDIrmd/ZwRmWQhM/r/";

@@ -8,7 +8,8 @@ use std::{
 use symphony_raft::{
     Config, DATAGRAM_SIZE_MAX, Duration, Instant, Member, Node, NodeId, Output, PersistentState, Timing,
 };
-use symphony_tests::board::{BOARD, BoardCluster, PATIENCE};
+use symphony_test_support::Wait;
+use symphony_tests::board::{BOARD, BoardCluster};
 
 pub(crate) struct Peer {
     node: Node<4>,
@@ -39,9 +40,9 @@ impl Peer {
 
     /// Runs the node until `done`. Datagrams are sent only while `may_send`, and only to the board.
     pub(crate) fn run_until(&mut self, may_send: impl Fn(&Node<4>) -> bool, done: impl Fn(&Node<4>) -> bool) {
-        let start = time::Instant::now();
+        let wait = Wait::start();
         while !done(&self.node) {
-            assert!(start.elapsed() < PATIENCE, "{:?}: {:?}", self.node.role(), self.node.stats());
+            assert!(!wait.has_stalled(), "{:?}: {:?}", self.node.role(), self.node.stats());
             self.poll(&may_send);
             self.receive();
         }

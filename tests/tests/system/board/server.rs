@@ -2,11 +2,8 @@
 
 use std::path::Path;
 
-use symphony_tests::{
-    board::{BoardCluster, PATIENCE},
-    servers::{free_port, wait_until},
-    symphony::Symphony,
-};
+use symphony_test_support::{free_port, wait_until};
+use symphony_tests::{board::BoardCluster, symphony::Symphony};
 
 use crate::PROGRAM;
 
@@ -31,7 +28,7 @@ impl Server {
     pub(crate) fn member(&self, folder: &Path, arguments: &[&str]) {
         let arguments = [&["member"], arguments, &["--url", &self.url, "--set", TOKEN]].concat();
         let mut log = String::new();
-        let succeeds = wait_until(PATIENCE, || {
+        let succeeds = wait_until(|| {
             let mut command = Symphony::start(PROGRAM, folder, "member", &arguments, &[]);
             let code = command.wait();
             log = command.log();

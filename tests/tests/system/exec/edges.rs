@@ -8,10 +8,11 @@ use std::{
 };
 
 use serde_json::Value;
+use symphony_test_support::wait_until;
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
-    servers::{namespaces::FIRST_PROCESS, programs, wait_until},
-    symphony::{PATIENCE, Symphony},
+    servers::{namespaces::FIRST_PROCESS, programs},
+    symphony::Symphony,
 };
 
 use super::{
@@ -37,7 +38,7 @@ pub(super) fn first_process_reaps() {
     let unshare = programs::path("unshare").display().to_string();
     let node =
         Symphony::start(&unshare, folder.path(), "node", [&FIRST_PROCESS[..], &node, &QUICK_CHECK].concat(), &[]);
-    assert!(wait_until(PATIENCE, || folder.path().join("reaped").exists()), "{}", node.log());
+    assert!(wait_until(|| folder.path().join("reaped").exists()), "{}", node.log());
 }
 
 fn all_nodes_stop() {
@@ -87,10 +88,10 @@ fn slow_switchover_succeeds() {
     let old = copies.wait_for(|_| true).node;
     let to = old % 3 + 1;
     let mut switchover = copies.cluster.command(old, &["switchover", "--to", &to.to_string()]);
-    assert!(wait_until(PATIENCE, || copies.cluster.path("asked").exists()), "{}", switchover.log());
+    assert!(wait_until(|| copies.cluster.path("asked").exists()), "{}", switchover.log());
     copies.cluster.process(to).signal("STOP");
     fs::write(copies.cluster.path("may-stop"), "").unwrap();
-    assert!(wait_until(PATIENCE, || switchover.log().contains("waiting:")), "{}", switchover.log());
+    assert!(wait_until(|| switchover.log().contains("waiting:")), "{}", switchover.log());
     copies.cluster.process(to).signal("CONT");
     switchover.succeed();
     assert_eq!(copies.wait_for(|new| new.node != old).node, to);

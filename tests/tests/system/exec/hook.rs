@@ -2,10 +2,10 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
+use symphony_test_support::wait_until;
 use symphony_tests::{
     nodes::{IDS, NodeCluster},
-    servers::wait_until,
-    symphony::{PATIENCE, Symphony},
+    symphony::Symphony,
 };
 
 use crate::PROGRAM;
@@ -24,7 +24,7 @@ fn successor_waits() {
     );
     let old = first_leader(&cluster);
     let _ = cluster.ask(old, &["switchover"]);
-    assert!(wait_until(PATIENCE, || changes(&cluster).len() >= 3));
+    assert!(wait_until(|| changes(&cluster).len() >= 3));
     assert_eq!(changes(&cluster)[1], "demoted");
 }
 
@@ -36,7 +36,7 @@ fn lost_lease_ends_the_hook() {
     );
     let old = first_leader(&cluster);
     IDS.into_iter().filter(|id| *id != old).for_each(|id| cluster.process(id).kill());
-    assert!(wait_until(PATIENCE, || changes(&cluster).contains(&"demoted".to_owned())), "{}", cluster.log(old));
+    assert!(wait_until(|| changes(&cluster).contains(&"demoted".to_owned())), "{}", cluster.log(old));
     assert!(!cluster.log(old).contains("ran too long"));
 }
 
@@ -63,6 +63,6 @@ fn changes(cluster: &NodeCluster) -> Vec<String> {
 }
 
 fn first_leader(cluster: &NodeCluster) -> u16 {
-    assert!(wait_until(PATIENCE, || !changes(cluster).is_empty()));
+    assert!(wait_until(|| !changes(cluster).is_empty()));
     changes(cluster)[0].parse().unwrap()
 }

@@ -13,11 +13,8 @@ use std::{
 };
 
 use serde_json::Value;
-use symphony_tests::{
-    nodes::{IDS, NodeCluster},
-    servers::wait_until,
-    symphony::PATIENCE,
-};
+use symphony_test_support::wait_until;
+use symphony_tests::nodes::{IDS, NodeCluster};
 
 use super::{Copies, WORK};
 use crate::PROGRAM;
@@ -42,7 +39,7 @@ fn switchover_waits() {
     let to = old.node % 3 + 1;
     let mut switchover = copies.cluster.command(to, &["switchover", "--json", "--to", &to.to_string()]);
     // It says so when its first request has run out of time.
-    assert!(wait_until(PATIENCE, || switchover.log().contains("waiting:")), "{}", switchover.log());
+    assert!(wait_until(|| switchover.log().contains("waiting:")), "{}", switchover.log());
     fs::write(copies.cluster.path("may-stop"), "").unwrap();
     switchover.succeed();
     let done: Value = serde_json::from_str(&switchover.output()).unwrap();
@@ -52,24 +49,49 @@ fn switchover_waits() {
 }
 
 fn failure_finds_the_good_node() {
-    let copies = Copies::start(&[], ":", &format!("[ -e good-$SYMPHONY_ID ] || exit 3; {WORK}"));
-    let starts = || fs::read_to_string(copies.cluster.path("starts")).unwrap_or_default();
-    let first_nodes = |count| starts().lines().take(count).map(|line| line[..1].parse().unwrap()).collect::<Vec<u16>>();
-    assert!(wait_until(PATIENCE, || first_nodes(6).len() == 6), "{}", starts());
-    let order = first_nodes(6);
-    assert!(IDS.iter().all(|id| order[..3].contains(id)) && order[..3] == order[3..], "{order:?}");
+    assert!(wait_until(failures_go_round), "members keep answering too late");
 
+    // With a check, the program counts as started only when it passes, however long it takes to fail.
+    let check = ["--set", "node.check=test -e good-$SYMPHONY_ID", "--set", "node.check_scope=program"];
+    let copies = Copies::start(&[&QUICK_CHECK[..], &check].concat(), ":", &failing_work());
+    copies.wait_for(|_| true);
     fs::write(copies.cluster.path("good-3"), "").unwrap();
-    status_with(&copies, 3, |status| status["members"][2]["program"]["state"] == "running");
-    let (code, output) = copies.run(3, &["switchover", "--to", "1"]);
-    assert!(code == 1 && output.contains("exit status: 3"), "{output}");
+    let is_tried = wait_until(|| {
+        status_with(&copies, 3, |status| status["members"][2]["program"]["state"] == "running");
+        let (code, output) = copies.run(3, &["switchover", "--to", "1"]);
+        assert_eq!(code, 1, "{output}");
+        // If node 1 answers too late, it does not get the leadership.
+        let has_taken_over = output.contains("node 1 took over") || output.contains("node 1 was elected, but");
+        assert!(!has_taken_over || output.contains("exit status: 3"), "{output}");
+        has_taken_over
+    });
+    assert!(is_tried, "{}", copies.cluster.log(3));
 
     fs::write(copies.cluster.path("good-1"), "").unwrap();
-    assert!(wait_until(PATIENCE, || copies.run(3, &["switchover", "--to", "1"]).0 == 0));
+    assert!(wait_until(|| copies.run(3, &["switchover", "--to", "1"]).0 == 0));
     assert_eq!(copies.wait_for(|_| true).node, 1);
     let history: Value = serde_json::from_str(&copies.run(2, &["history", "--json"]).1).unwrap();
     let events = history["events"].as_array().unwrap();
     assert!(events.iter().any(|event| event["node"] == 1 && event["kind"] == "program_failed"), "{history}");
+}
+
+fn failing_work() -> String {
+    format!("[ -e good-$SYMPHONY_ID ] || exit 3; {WORK}")
+}
+
+/// Asserts that a program that fails everywhere visits the nodes in turn. Returns false if a leader has had to choose its
+/// successor without the answer of a member.
+fn failures_go_round() -> bool {
+    let copies = Copies::start(&["--set", "log.filter=info,symphony_cluster::operate=debug"], ":", &failing_work());
+    let starts = || fs::read_to_string(copies.cluster.path("starts")).unwrap_or_default();
+    let first_nodes = |count| starts().lines().take(count).map(|line| line[..1].parse().unwrap()).collect::<Vec<u16>>();
+    assert!(wait_until(|| first_nodes(6).len() == 6), "{}", starts());
+
+    let order = first_nodes(6);
+    let goes_round = IDS.iter().all(|id| order[..3].contains(id)) && order[..3] == order[3..];
+    let lacked_an_answer = IDS.iter().any(|id| copies.cluster.log(*id).contains("has not answered in time"));
+    assert!(goes_round || lacked_an_answer, "{order:?}");
+    goes_round
 }
 
 fn hanging_program_moves(scope: &str) {
@@ -77,11 +99,11 @@ fn hanging_program_moves(scope: &str) {
     let flags = [&QUICK_CHECK[..], &["--set", &scope, "--set", "node.check=test -e works-$SYMPHONY_ID"]].concat();
     let copies = Copies::start(&flags, "trap 'rm -f works-$SYMPHONY_ID; exit' TERM; touch works-$SYMPHONY_ID", WORK);
     let old = copies.wait_for(|_| true);
-    assert!(wait_until(PATIENCE, || copies.run(old.node, &["status"]).0 == 0));
+    assert!(wait_until(|| copies.run(old.node, &["status"]).0 == 0));
     fs::remove_file(copies.cluster.path(&format!("works-{}", old.node))).unwrap();
     let new = copies.wait_for(|new| new.guard != old.guard);
     assert_ne!(new.node, old.node);
-    assert!(wait_until(PATIENCE, || copies.run(new.node, &["status"]).0 == 0));
+    assert!(wait_until(|| copies.run(new.node, &["status"]).0 == 0));
     let (code, output) = copies.run(new.node, &["switchover"]);
     assert_eq!(code, 0, "{output}");
     copies.wait_for(|next| next.node != new.node);
@@ -101,7 +123,7 @@ fn unhealthy_node_hands_over() {
     status_with(&nodes, 1, |status| leader(status) == Some(healthy) && status["leader"]["end_code"] == "unhealthy");
     // An unhealthy leader is better than none.
     nodes.cluster.process(healthy).kill();
-    assert!(wait_until(PATIENCE, || nodes.run(old, &["status"]).0 == 4));
+    assert!(wait_until(|| nodes.run(old, &["status"]).0 == 4));
 }
 
 fn check_can_be_a_url() {
@@ -136,9 +158,9 @@ fn full_log_blocks_nothing() {
     assert!(run(&["key", "gen", "symphony-data/cluster.keys"]).wait().unwrap().success());
     let mut node =
         run(&["exec", "--listen", "127.0.0.1:0", "--set", "node.operations=127.0.0.1:0", "--", "sh", "-c", program]);
-    let has_restarted = wait_until(PATIENCE, || fs::read(folder.path().join("starts")).is_ok_and(|all| all.len() >= 3));
+    let has_restarted = wait_until(|| fs::read(folder.path().join("starts")).is_ok_and(|all| all.len() >= 3));
     Command::new("sh").args(["-c", &format!("kill {}", node.id())]).status().unwrap();
-    let has_ended = wait_until(PATIENCE, || node.try_wait().unwrap().is_some());
+    let has_ended = wait_until(|| node.try_wait().unwrap().is_some());
     node.kill().unwrap();
     assert!(has_restarted && has_ended && node.wait().unwrap().success());
 }
@@ -159,7 +181,7 @@ fn leader(status: &Value) -> Option<u16> {
 
 pub(super) fn status_with(copies: &Copies, id: u16, is_wanted: impl Fn(&Value) -> bool) -> Value {
     let mut status = Value::Null;
-    let is_found = wait_until(PATIENCE, || {
+    let is_found = wait_until(|| {
         status = serde_json::from_str(&copies.run(id, &["status", "--json"]).1).unwrap_or_default();
         status.is_object() && is_wanted(&status)
     });

@@ -4,12 +4,8 @@ use std::collections::BTreeSet;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use symphony_tests::{
-    fleet::Fleet,
-    proxy::Proxy,
-    servers::wait_until,
-    symphony::{PATIENCE, until},
-};
+use symphony_test_support::{until, wait_until};
+use symphony_tests::{fleet::Fleet, proxy::Proxy};
 use tokio::task::block_in_place;
 
 use super::{
@@ -77,7 +73,7 @@ pub(super) async fn vanished_result() {
 
     // The leader searches once a minute, and acts at the second time.
     let has_alert = || !world.shop.shelves.borrow().requests.is_empty();
-    assert!(block_in_place(|| wait_until(2 * PATIENCE, has_alert)));
+    assert!(block_in_place(|| wait_until(has_alert)));
     assert_eq!(world.reported_prices().await, [80]);
 }
 

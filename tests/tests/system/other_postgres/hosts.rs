@@ -4,14 +4,11 @@ use std::{net::TcpListener, time::Duration};
 
 use symphony::config::Sources;
 use symphony_adapters::database::{Database, Outcome};
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
     database::{incoming, open_as_leader},
     proxy::Proxy,
-    servers::{
-        free_port,
-        postgres::{PASSWORD, Postgres},
-    },
-    symphony::until,
+    servers::postgres::{PASSWORD, Postgres},
 };
 
 use super::{assert_stores, database_name, execute, number};

@@ -5,11 +5,12 @@ use std::{fs, path::Path};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
+use symphony_test_support::until;
 use symphony_tests::{
-    cluster::{Cluster, GRACE, TOKEN},
+    cluster::{Cluster, TOKEN},
     database::incoming,
     servers::postgres::Postgres,
-    symphony::{Visitor, until},
+    symphony::Visitor,
 };
 
 use super::{check::assert_fault, execute, number};
@@ -73,7 +74,7 @@ async fn assert_alarm_on_restart_with_other_file(prepare: impl AsyncFnOnce(&Path
     for id in 1..=3 {
         until("a promoted leader", || leader_at(id)).await;
     }
-    third.stop(GRACE);
+    third.stop();
     until("a leader among the others", async || leader_at(1).await.filter(|leader| *leader != 3)).await;
     prepare(cluster.folder()).await;
     fs::write(cluster.folder().join("database.url"), "sqlite:other.db").unwrap();

@@ -2,10 +2,8 @@
 
 use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
 use symphony_adapters::database::Database;
-use symphony_tests::{
-    servers::{pgbouncer::PgBouncer, postgres::Postgres},
-    symphony::until,
-};
+use symphony_test_support::until;
+use symphony_tests::servers::{pgbouncer::PgBouncer, postgres::Postgres};
 
 use super::{assert_refused, assert_stores, check::assert_fault};
 

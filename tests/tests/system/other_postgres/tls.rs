@@ -1,10 +1,8 @@
 //! Which certificates of a server are accepted.
 
 use symphony_adapters::{database::Database, tls::Tls};
-use symphony_tests::{
-    servers::{certificates::Certificates, postgres::Postgres},
-    symphony::until,
-};
+use symphony_test_support::until;
+use symphony_tests::servers::{certificates::Certificates, postgres::Postgres};
 
 use super::assert_stores;
 

@@ -2,7 +2,8 @@
 
 use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
 use symphony_protocols::broker::request::AskError;
-use symphony_tests::contract::broker::{SOON, ready};
+use symphony_test_support::{PATIENCE, until};
+use symphony_tests::contract::broker::ready;
 
 use super::*;
 
@@ -25,7 +26,7 @@ pub(super) fn run() {
         until("the alarm", async || check(&url, QUEUE, &tls, true).await.into_iter().find(is_blocked)).await;
         // The first request may be confirmed before the connection is blocked.
         let asker = ready(&url, QUEUE).await;
-        let ask = async || asker.server().unwrap().ask("work?".into(), SOON).await.err();
+        let ask = async || asker.server().unwrap().ask("work?".into(), PATIENCE).await.err();
         until("a blocked request", async || ask().await.filter(|it| matches!(it, AskError::Disconnected(_)))).await;
         let manager = roles.start_manager();
         roles.stores(1).await;

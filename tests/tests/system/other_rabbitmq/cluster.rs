@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use symphony_adapters::broker::Broker;
+use symphony_test_support::until;
 use symphony_tests::contract::broker::ready;
 use tokio::time::sleep;
 

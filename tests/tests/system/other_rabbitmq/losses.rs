@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use symphony_adapters::http::pipeline::{PipelineReport, StageName};
+use symphony_test_support::until;
 use symphony_tests::contract::broker::{ready, settles_at};
 use tokio::net::TcpListener;
 use tokio_util::sync::{CancellationToken, DropGuard};

@@ -1,6 +1,7 @@
 //! A policy that allows two redeliveries, for all queues.
 
 use sqlx::{Connection as _, SqliteConnection};
+use symphony_test_support::until;
 use symphony_tests::contract::broker::{next, ready, settles_at};
 
 use super::*;

@@ -13,10 +13,8 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_protocols::broker::request::{Ask, AskError, BODY_LEN_MAX};
-use symphony_tests::{
-    contract::broker::{SOON, ready},
-    proxy::Proxy,
-};
+use symphony_test_support::{PATIENCE, until};
+use symphony_tests::{contract::broker::ready, proxy::Proxy};
 use tokio::task::JoinHandle;
 
 use super::*;
@@ -51,7 +49,7 @@ async fn answer(url: &str, queue: &str) -> (Arc<Echo>, JoinHandle<()>) {
 }
 
 async fn ask(broker: &Arc<dyn Broker>, request: impl Into<Bytes>) -> Result<Bytes, AskError> {
-    broker.server().unwrap().ask(request.into(), SOON).await
+    broker.server().unwrap().ask(request.into(), PATIENCE).await
 }
 
 async fn ask_briefly(broker: &Arc<dyn Broker>, request: &'static str) -> Result<Bytes, AskError> {

@@ -1,6 +1,7 @@
 //! Accounts with few rights.
 
 use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
+use symphony_test_support::{free_port, until};
 
 use super::*;
 
@@ -61,6 +62,6 @@ pub(super) async fn the_check_names_what_is_missing_and_changes_nothing(node: &R
     assert_eq!(flaws(&node.url_of("limited", "unreadable"), QUEUE, true).await.1, 3, "neither read nor write");
     assert_eq!(flaws(&node.url_of("limited", "purged"), QUEUE, true).await, (0, 1), "a closed virtual host");
     assert_eq!(flaws(&node.url_of("nobody", "empty"), QUEUE, true).await, (0, 1), "an unknown user");
-    let one_away = url.replace('@', &format!("@127.0.0.1:{},", symphony_tests::servers::free_port()));
+    let one_away = url.replace('@', &format!("@127.0.0.1:{},", free_port()));
     assert_eq!(flaws(&one_away, "filled", true).await, (1, 0));
 }

@@ -3,10 +3,11 @@
 use std::fs;
 
 use serde_json::Value;
+use symphony_test_support::wait_until;
 use symphony_tests::{
     contract::block_on,
-    servers::{postgres::Postgres, smtp::SmtpServer, wait_until},
-    symphony::{PATIENCE, Symphony, Visitor},
+    servers::{postgres::Postgres, smtp::SmtpServer},
+    symphony::{Symphony, Visitor},
 };
 
 use super::{
@@ -45,7 +46,7 @@ pub(super) fn on_postgresql(sections: &[Section]) {
     let place = Place::new();
     let server = SmtpServer::start();
     // The reader has run `serve` on SQLite before.
-    place.serve().stop(PATIENCE);
+    place.serve().stop();
 
     let (_shop, shop) = place.shop("--products 40 --set shop.price_change_every=500ms");
     let site = format!("[[scraper.sites]]\nname = 'shop'\nstart = ['{shop}']\n");
@@ -70,7 +71,7 @@ fn check_mail(place: &Place, server: &SmtpServer, serve: &Symphony) {
     let visitor = Visitor::bearing(&fs::read_to_string(place.path("symphony-data/api.token")).unwrap());
 
     let alert = || server.received().into_iter().find(|mail| mail.contains("/app/items/"));
-    assert!(wait_until(2 * PATIENCE, || alert().is_some()), "{:?}", server.received());
+    assert!(wait_until(|| alert().is_some()), "{:?}", server.received());
     let mail = alert().unwrap();
     assert!(mail.starts_with("symphony@example.org -> you@example.org"), "{mail}");
     let [subject, text, html] = read(place, &mail);

@@ -3,12 +3,8 @@
 use std::fs;
 
 use serde_json::Value;
-use symphony_tests::{
-    contract::block_on,
-    feeds::supplier::Supplier,
-    servers::wait_until,
-    symphony::{PATIENCE, Visitor, until},
-};
+use symphony_test_support::{until, wait_until};
+use symphony_tests::{contract::block_on, feeds::supplier::Supplier, symphony::Visitor};
 
 use super::{
     markdown::{Page, Section, repository},
@@ -37,7 +33,7 @@ pub(super) fn uploads_workbooks(sections: &[Section]) {
     take("acme-2.xlsx");
     place.run(&upload);
     let has_alert = || running.process.output().contains("Bürostuhl „Linus“: €1,299.50 → €1,039.60, −20 %");
-    assert!(wait_until(PATIENCE, has_alert), "{}", running.process.output());
+    assert!(wait_until(has_alert), "{}", running.process.output());
 }
 
 pub(super) fn fetches_a_link(sections: &[Section]) {
@@ -58,7 +54,7 @@ pub(super) fn fetches_a_link(sections: &[Section]) {
         until("a conditional request", async || (supplier.answers(304) > 0).then_some(())).await;
         supplier.lock().list = Some(list(180));
         let has_alert = || place.run("symphony alerts test").contains("Pump: €200 → €180, −10");
-        assert!(wait_until(PATIENCE, has_alert), "{}", serve.log());
+        assert!(wait_until(has_alert), "{}", serve.log());
     });
 }
 

@@ -8,11 +8,11 @@ use symphony_adapters::{
     database::{Database, Leader, Token},
     item::Item,
 };
+use symphony_test_support::{free_port, until, wait_until};
 use symphony_tests::{
-    board,
     contract::block_on,
-    servers::{free_port, postgres, wait_until},
-    symphony::{PATIENCE, Stand, Symphony, Visitor, until},
+    servers::postgres,
+    symphony::{Stand, Symphony, Visitor},
 };
 
 use super::markdown::{Page, Section, repository};
@@ -67,7 +67,7 @@ impl Place {
     pub(super) fn serve_until(&self, text: &str) -> Symphony {
         let variables = ["WEB", "MANAGER"].map(|role| format!("SYMPHONY_{role}__LISTEN=127.0.0.1:{}", free_port()));
         let process = self.start("serve", &format!("{} exec symphony serve", variables.join(" ")), &[]);
-        assert!(wait_until(PATIENCE, || process.output().contains(text)), "{}", process.log());
+        assert!(wait_until(|| process.output().contains(text)), "{}", process.log());
         process
     }
 
@@ -87,9 +87,8 @@ impl Place {
 
     /// The same for a command with options.
     pub(super) fn dev_as(&self, command: &str) -> RunningPipeline {
-        let _ports = crate::DEFAULT_PORTS.lock();
         let mut process = self.start("dev", &format!("exec {command}"), &[]);
-        let is_up = wait_until(PATIENCE, || !process.is_running() || process.table().is_some());
+        let is_up = wait_until(|| !process.is_running() || process.table().is_some());
         assert!(is_up && process.is_running(), "{}{}", process.output(), process.log());
         let table = process.table().unwrap();
         let authority = |name: &str| table[name].split('/').nth(2).unwrap().to_owned();
@@ -182,7 +181,7 @@ pub(crate) fn tracks_prices(sections: &[Section]) {
     for command in sections.iter().flat_map(|section| &section.commands).map(|command| fill(command)) {
         if command == "symphony serve" {
             let _serve = place.serve();
-            assert!(wait_until(PATIENCE, || place.run("symphony export").contains("EUR")));
+            assert!(wait_until(|| place.run("symphony export").contains("EUR")));
         } else {
             assert!(place.run(&command).contains("EUR"), "{command}");
         }
@@ -234,7 +233,7 @@ pub(crate) fn founds_a_cluster(sections: &[Section]) {
         status["leader"]["id"].as_u64().unwrap_or_else(|| panic!("{status}"))
     };
     let first = leader_at(1);
-    nodes[usize::try_from(first).unwrap() - 1].stop(PATIENCE);
+    nodes[usize::try_from(first).unwrap() - 1].stop();
     assert_ne!(leader_at(first % 3 + 1), first);
 }
 
@@ -246,13 +245,12 @@ pub(crate) fn runs_a_hook(sections: &[Section]) {
     let script = sections[0].blocks.concat().replace("symphony node", "exec symphony node");
     let node = place.start("node", &script, &variables);
     let page = Page::read("docs/hook.md");
-    assert!(wait_until(PATIENCE, || node.output().contains(page.block("text"))), "{}{}", node.output(), node.log());
+    assert!(wait_until(|| node.output().contains(page.block("text"))), "{}{}", node.output(), node.log());
 }
 
 /// The page must name every member of a real report, and the manager must be able to read its item.
 pub(crate) fn reads_a_report(sections: &[Section]) {
     let place = Place::new();
-    let _ports = crate::DEFAULT_PORTS.lock();
     place.run(&sections[0].blocks.concat());
     let report: serde_json::Value = serde_json::from_str(&place.run("cat demo-data/ftp/*.json")).unwrap();
     let names = |object: &serde_json::Value| object.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
@@ -293,12 +291,12 @@ pub(crate) fn changes_the_key(sections: &[Section]) {
         ("SYMPHONY_NODE__OPERATIONS", address()),
     ];
     let node = place.start("node", "exec symphony node", &variables);
-    assert!(wait_until(PATIENCE, || node.log().contains("starting")), "{}", node.log());
+    assert!(wait_until(|| node.log().contains("starting")), "{}", node.log());
     let has_started = || place.path("symphony-data/node.state").exists();
-    assert!(wait_until(PATIENCE, has_started), "{}", node.log());
+    assert!(wait_until(has_started), "{}", node.log());
     let shown = place.run(&sections[0].blocks.concat().replace("PID", &node.id().to_string()));
     assert!(shown.contains("switch"), "it does not name the next step: {shown}");
-    assert!(wait_until(PATIENCE, || node.log().contains("keys were read again")), "{}", node.log());
+    assert!(wait_until(|| node.log().contains("keys were read again")), "{}", node.log());
 }
 
 /// Creates two dead letters, starts `dev`, and runs the commands on them.
@@ -400,7 +398,7 @@ pub(crate) fn emulates_a_board(sections: &[Section]) {
     );
     // The script builds the firmware, with all programs of the toolchain.
     let mut cluster = place.start("board", &script, &[("PATH", env::var("PATH").unwrap())]);
-    cluster.succeed_within(board::PATIENCE);
+    cluster.succeed();
 }
 
 /// Finds three free UDP ports that end in 1, 2 and 3, and returns their common leading digits.

@@ -7,11 +7,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use symphony_tests::{
-    mailbox::Mailbox,
-    servers::{free_port, wait_until},
-    symphony::{PATIENCE, Symphony},
-};
+use symphony_test_support::{free_port, wait_until};
+use symphony_tests::{mailbox::Mailbox, symphony::Symphony};
 use tokio::runtime::Runtime;
 
 use super::{
@@ -101,12 +98,12 @@ impl Reader {
         let server = [("host", "127.0.0.1"), ("port", &port), ("encryption", "none"), ("to", "you@example.org")];
         browser.follow(named("Settings"));
         browser.press(named("Save and send a test"), &server);
-        assert!(wait_until(PATIENCE, || !mailbox.mails_after(0).is_empty()), "{}", browser.text());
+        assert!(wait_until(|| !mailbox.mails_after(0).is_empty()), "{}", browser.text());
 
         fs::write(self.place.path("site/desk-lamp.html"), LAMP.replace("49.00", "39.00")).unwrap();
         browser.follow("Watchlist");
         browser.press(named("Check now"), &[("product", &self.with_local_hosts("lamps.example-desk-lamp"))]);
-        assert!(wait_until(PATIENCE, || !mailbox.mails_after(1).is_empty()), "no alert: {}", self.serve.log());
+        assert!(wait_until(|| !mailbox.mails_after(1).is_empty()), "no alert: {}", self.serve.log());
 
         let mail = mailbox.mails_after(1).remove(0);
         let received = format!("Subject: {}\n\n{}", mail.subject, mail.text);
@@ -124,7 +121,7 @@ impl Reader {
         let (_mail, rule) = alerts.block("toml").split_once("\n\n").unwrap();
         fs::write(self.place.path("symphony.toml"), [SETTINGS, rule].concat()).unwrap();
 
-        self.serve.stop(PATIENCE);
+        self.serve.stop();
         self.serve = self.place.serve_until("Ctrl-C");
     }
 
@@ -180,7 +177,7 @@ fn history_link(mail: &str) -> &str {
 
 /// Reloads a page until it has all these texts.
 fn wait_for_page(browser: &mut Browser, url: &str, texts: &[&str]) {
-    let has_texts = wait_until(PATIENCE, || {
+    let has_texts = wait_until(|| {
         browser.open(url);
         shows(browser, texts)
     });
@@ -194,7 +191,7 @@ fn shows(browser: &Browser, texts: &[&str]) -> bool {
 /// Repeats the commands until they print what is shown, because items are stored in the background.
 fn check_output(place: &Place, commands: &str, shown: &str) {
     let mut printed = String::new();
-    let matches = wait_until(PATIENCE, || {
+    let matches = wait_until(|| {
         printed = place.run(commands);
         cells(&printed) == cells(shown)
     });

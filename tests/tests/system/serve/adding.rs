@@ -4,7 +4,8 @@ use axum::response::{Html, IntoResponse as _};
 use libtest_mimic::Trial;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
-use symphony_tests::{contract::block_on, fleet::shop::Shop, servers::trial, symphony::until};
+use symphony_test_support::until;
+use symphony_tests::{contract::block_on, fleet::shop::Shop, servers::trial};
 use tempfile::TempDir;
 
 use super::{PASSWORD, Serve, cookie};

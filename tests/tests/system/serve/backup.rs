@@ -11,11 +11,11 @@ use libtest_mimic::Trial;
 use sqlx::{Connection as _, SqliteConnection};
 use symphony_adapters::database::Database;
 use symphony_protocols::secret::current_user;
+use symphony_test_support::wait_until;
 use symphony_tests::{
     contract::block_on,
     database::{incoming, open_as_leader},
-    servers::{impossible, trial, wait_until},
-    symphony::PATIENCE,
+    servers::{impossible, trial},
 };
 use tempfile::TempDir;
 
@@ -128,7 +128,7 @@ async fn an_interrupted_restore_leaves_nothing() {
         command.args(["restore", "--replace", "-"]).current_dir(folder).stdin(Stdio::piped());
         let mut restore = command.spawn().unwrap();
         let _open_pipe = restore.stdin.take();
-        assert!(wait_until(PATIENCE, has_part));
+        assert!(wait_until(has_part));
         Command::new("sh").args(["-c", &format!("kill -{signal} {}", restore.id())]).status().unwrap();
         assert!(!restore.wait().unwrap().success());
     };

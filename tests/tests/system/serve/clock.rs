@@ -4,6 +4,7 @@ use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::json;
 use symphony_adapters::unix_time::now_ms;
+use symphony_test_support::until;
 use symphony_tests::{
     contract::block_on,
     fleet::shop::Shop,
@@ -11,7 +12,6 @@ use symphony_tests::{
         clock::{FakeClock, HOUR, YEAR},
         trial,
     },
-    symphony::until,
 };
 
 use super::Serve;

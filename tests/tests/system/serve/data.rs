@@ -5,6 +5,7 @@ use std::{fs, path::Path};
 use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::{Value, json};
+use symphony_test_support::{until, wait_until};
 use symphony_tests::{
     contract::block_on,
     servers::{
@@ -12,9 +13,9 @@ use symphony_tests::{
         postgres::{self, Postgres},
         rabbitmq,
         shared::VirtualHost,
-        trial, wait_until,
+        trial,
     },
-    symphony::{PATIENCE, Symphony, until},
+    symphony::Symphony,
 };
 
 use super::{PASSWORD, PRODUCTS, Serve, cookie, run, shop};
@@ -94,16 +95,14 @@ async fn it_opens_the_data_of_dev() {
     let products = format!("shop.products={PRODUCTS}");
     let cases = [(own.path(), &[&*shop][..], "127.0.0.1", "active"), (demonstration.path(), &[], "shop", "paused")];
     for (folder, address, name, state) in cases {
-        let ports = crate::DEFAULT_PORTS.lock();
         let mut dev = Symphony::start(PROGRAM, folder, "dev", ["dev", "--set", &products].iter().chain(address), &[]);
         // Until `dev` has written this file, a command would ask whichever program has the default port.
-        assert!(wait_until(PATIENCE, || folder.join("symphony-data/api.token").exists()));
-        drop(ports);
+        assert!(wait_until(|| folder.join("symphony-data/api.token").exists()));
         let site = || serde_json::from_str::<Value>(&run(folder, &["site", "show", name, "--json"]).ok()?).ok();
         let has_run = || site().is_some_and(|site| site["last_run"].is_object());
-        assert!(wait_until(PATIENCE, has_run));
+        assert!(wait_until(has_run));
         assert!(Serve::refusal(folder, &[]).contains("another process"));
-        dev.stop(PATIENCE);
+        dev.stop();
 
         // The second start finds what the first has made of the declarations.
         let first = Serve::start(folder, &[]);

@@ -3,11 +3,8 @@
 use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::{Value, json};
-use symphony_tests::{
-    contract::block_on,
-    servers::{free_port, trial},
-    symphony::until,
-};
+use symphony_test_support::{free_port, until};
+use symphony_tests::{contract::block_on, servers::trial};
 
 use super::Serve;
 

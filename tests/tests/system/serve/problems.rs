@@ -4,12 +4,8 @@ use axum::{http::StatusCode, response::IntoResponse as _};
 use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::{Value, json};
-use symphony_tests::{
-    contract::block_on,
-    fleet::shop::Shop,
-    servers::{free_port, trial},
-    symphony::until,
-};
+use symphony_test_support::{free_port, until};
+use symphony_tests::{contract::block_on, fleet::shop::Shop, servers::trial};
 
 use super::{Serve, run};
 

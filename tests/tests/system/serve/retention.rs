@@ -4,7 +4,8 @@ use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::json;
 use symphony_adapters::database::Database;
-use symphony_tests::{contract::block_on, feeds::upload, servers::trial, symphony::until};
+use symphony_test_support::until;
+use symphony_tests::{contract::block_on, feeds::upload, servers::trial};
 
 use super::Serve;
 

@@ -11,7 +11,8 @@ use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::json;
 use symphony_adapters::unix_time::now_ms;
-use symphony_tests::{contract::block_on, fleet::shop::Shop, servers::trial, symphony::until};
+use symphony_test_support::until;
+use symphony_tests::{contract::block_on, fleet::shop::Shop, servers::trial};
 
 use super::Serve;
 

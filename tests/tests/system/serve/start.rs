@@ -6,15 +6,15 @@ use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::json;
 use symphony_adapters::database::Database;
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::Cluster,
     contract::block_on,
     servers::{
-        free_port,
         postgres::{PROGRAMS, Postgres},
         trial,
     },
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
 use super::{DATABASE, Serve, damage, run};

@@ -1,10 +1,8 @@
 //! Publishes and acknowledgements that happen at the same time.
 
-use std::time::Duration;
-
 use futures_util::{FutureExt as _, future::join_all};
+use symphony_test_support::in_time;
 use tempfile::{TempDir, tempdir};
-use tokio::time::timeout;
 
 use super::EmbeddedBroker;
 use crate::broker::{Broker as _, BrokerError, Delivery, Message};
@@ -33,7 +31,7 @@ async fn receive(broker: &EmbeddedBroker, count: usize) -> Vec<Delivery> {
     let mut consumer = broker.consume(count.try_into().unwrap()).await.unwrap();
     let mut deliveries = Vec::new();
     while deliveries.len() < count {
-        deliveries.push(timeout(Duration::from_secs(60), consumer.next()).await.unwrap());
+        deliveries.push(in_time(consumer.next()).await.unwrap());
     }
     deliveries
 }

@@ -34,6 +34,8 @@ async fn wait_on(mut clock: impl FnMut() -> BootTime, wait: Duration) {
 
 #[cfg(test)]
 mod tests {
+    use symphony_test_support::in_time;
+
     use super::*;
 
     #[tokio::test]
@@ -43,7 +45,7 @@ mod tests {
         let mut readings = [start, start, start + hour].into_iter();
 
         let wait = wait_on(|| readings.next().unwrap(), hour);
-        tokio::time::timeout(Duration::from_secs(60), wait).await.unwrap();
+        in_time(wait).await.unwrap();
         assert_eq!(readings.next(), None);
     }
 }

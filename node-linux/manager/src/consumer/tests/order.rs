@@ -1,5 +1,7 @@
 //! Later messages wait for an earlier one that is not stored.
 
+use symphony_test_support::eventually;
+
 use super::*;
 
 /// Returns a message with an item of a site.

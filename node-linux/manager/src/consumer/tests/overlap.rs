@@ -1,5 +1,7 @@
 //! Two batches in flight.
 
+use symphony_test_support::eventually;
+
 use super::*;
 
 /// Starts a consumer whose leader does not store the batch with the message `m00`.

@@ -1,6 +1,7 @@
 //! Messages about runs between the items.
 
 use symphony_model::run::RunMessage;
+use symphony_test_support::eventually;
 
 use super::*;
 

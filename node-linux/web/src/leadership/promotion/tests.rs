@@ -8,12 +8,11 @@ use symphony_protocols::{
     http::{Bearer, Health},
     lease::{BootTime, Lease},
 };
+use symphony_test_support::{eventually, in_time};
 use tokio::sync::Semaphore;
 
 use super::*;
-use crate::leadership::testing::{LEASE, eventually, status};
-
-const PATIENCE: Duration = Duration::from_secs(10);
+use crate::leadership::testing::{LEASE, status};
 
 /// A fake fence. The test sets how often a promotion fails, and when it may succeed.
 #[derive(Clone)]
@@ -175,7 +174,7 @@ async fn a_fence_that_an_older_copy_of_the_database_has_forgotten_is_raised_agai
         node.handle.fenced(&Token { term: 4, holder: 1 });
         let mut at = door.at.subscribe();
         let raised = at.wait_for(|at| at.as_ref().map(|leader| leader.token.clone()) == token(4));
-        timeout(PATIENCE, raised).await.unwrap().unwrap();
+        in_time(raised).await.unwrap().unwrap();
         promoted_becomes(&node, token(4)).await;
     }
 }
@@ -187,7 +186,7 @@ async fn a_winner_behind_the_fence_asks_for_a_later_term_and_is_promoted_in_it()
         door.at.send_replace(Some(Leader { token: Token { term: fence, holder: 2 }, url: "http://two".into() }));
         let mut node = start_with(door);
         node.election.send_replace(won(4));
-        let raised = timeout(PATIENCE, node.raised.recv()).await.unwrap();
+        let raised = in_time(node.raised.recv()).await.unwrap();
         assert_eq!((raised, node.handle.current().promoted), (Some(asked), None), "fence at {fence}");
         node.election.send_replace(status(asked, None));
         node.election.send_replace(won(asked + 1));

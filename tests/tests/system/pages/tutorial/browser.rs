@@ -2,10 +2,11 @@
 
 use reqwest::{RequestBuilder, header};
 use scraper::{ElementRef, Html};
+use symphony_test_support::PATIENCE;
 use symphony_tests::{
     contract::block_on,
     html::{default_entries, select, text},
-    symphony::{PATIENCE, Visitor},
+    symphony::Visitor,
 };
 use url::{Url, form_urlencoded};
 

@@ -3,10 +3,11 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::until_ready,
-    servers::{certificates::Certificates, free_port},
-    symphony::{Symphony, Visitor, until},
+    servers::certificates::Certificates,
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;

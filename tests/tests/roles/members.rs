@@ -8,11 +8,8 @@ mod web;
 
 use std::fs;
 
-use symphony_tests::{
-    cluster::GRACE,
-    nodes::{IDS, NodeCluster},
-    symphony::until,
-};
+use symphony_test_support::until;
+use symphony_tests::nodes::{IDS, NodeCluster};
 
 use crate::PROGRAM;
 
@@ -37,7 +34,7 @@ async fn a_cluster_grows_and_loses_a_dead_member_and_its_leader_stays() {
     cluster.process(dead).signal("KILL");
     let members = cluster.ask(4, &["member", "remove", &dead.to_string()]);
     assert_eq!(members.lines().count(), 4, "{members}");
-    cluster.process(leader.1).stop(GRACE);
+    cluster.process(leader.1).stop();
     let rest = [follower, 4];
     let next = until("the next leader", async || {
         let next = cluster.leader(&rest).await;
@@ -48,7 +45,7 @@ async fn a_cluster_grows_and_loses_a_dead_member_and_its_leader_stays() {
     let told = || fs::read_to_string(cluster.path(&format!("value-{}", next.1))).ok();
     until("the value in the hook", async || told().filter(|value| value == "set-point 42")).await;
     for id in rest {
-        cluster.process(id).stop(GRACE);
+        cluster.process(id).stop();
     }
 }
 
@@ -80,5 +77,5 @@ async fn commands_say_why_they_refuse_and_what_they_wait_for() {
     cluster.join(4, 1);
     until("the advice", async || cluster.log(4).find("symphony member add 4 127.0.0.1:")).await;
     assert_eq!(cluster.get(4, "/readyz").await.unwrap().0, 503);
-    cluster.process(4).stop(GRACE);
+    cluster.process(4).stop();
 }

@@ -13,14 +13,13 @@ use symphony_adapters::http::{
     Bearer, WebClient,
     api::{ItemsRequest, LeaderInfo},
 };
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
     database::incoming,
-    servers::free_port,
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
-use super::GRACE;
 use crate::PROGRAM;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,7 +72,7 @@ async fn after_a_recovery_the_database_refuses_the_former_members() {
     let mut former = [2, 3].map(|id| web.start(id, &[]));
     until("the refusal", async || former.iter().find_map(|node| node.log().find("the database belongs to"))).await;
     for node in &mut former {
-        node.stop(GRACE);
+        node.stop();
     }
 
     // Without their state files, they add themselves under new ids.

@@ -1,11 +1,11 @@
 //! Reinstalled, recovered and misconfigured nodes do not become a second cluster unnoticed.
 
+use symphony_test_support::until;
 use symphony_tests::{
     machines::Machines,
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
-use super::GRACE;
 use crate::PROGRAM;
 
 /// Runs a cluster, loses all of it, and recovers the state of node 1.
@@ -31,7 +31,7 @@ async fn reinstalled_nodes_join_the_recovered_one_and_restart_under_their_new_id
     let mut second = machines.start(2, &[]);
     let joined = machines.ready(2).await;
     assert_eq!((joined.origin, joined.node), (origin, 4));
-    second.stop(GRACE);
+    second.stop();
     let _second = machines.start(2, &[]);
     assert_eq!(machines.ready(2).await.node, 4);
 
@@ -99,7 +99,7 @@ async fn a_node_that_has_run_alone_refuses_to_start_beside_others() {
     let machines = Machines::new(PROGRAM);
     let mut alone = machines.start(1, &["node.members=[]"]);
     machines.ready(1).await;
-    alone.stop(GRACE);
+    alone.stop();
     let join = format!("node.join={}", machines.url(2));
     for (settings, ignored) in [(&[][..], "node.members"), (&["node.members=[]", &join], "node.join")] {
         let mut refused = machines.start(1, settings);
@@ -116,8 +116,8 @@ async fn a_node_that_began_alone_grew_and_shrank_starts_with_the_list() {
     let mut second = machines.start(2, &[]);
     assert_eq!(machines.ready(2).await.origin, origin);
     machines.ask(1, "member remove 2");
-    second.stop(GRACE);
-    first.stop(GRACE);
+    second.stop();
+    first.stop();
 
     let _first = machines.start(1, &[]);
     assert_eq!(machines.ready(1).await.members.len(), 1);
@@ -133,7 +133,7 @@ async fn a_joiner_that_restarts_without_the_list_of_members_keeps_to_its_cluster
     machines.ask(2, "key gen other.keys");
     let mut joiner = machines.start(2, &["node.keys=other.keys"]);
     until("its datagrams", async || survivor.log().find("datagrams are refused")).await;
-    joiner.stop(GRACE);
+    joiner.stop();
     survivor.kill();
 
     let (_former, joiner) = (machines.start(3, &[]), machines.start(2, &[]));

@@ -2,30 +2,25 @@
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::{fs, path::Path, process::Stdio, time::Duration};
+use std::{fs, path::Path, process::Stdio};
 
 use reqwest::{Client, Method, RequestBuilder};
 use serde_json::{Value, json};
+use symphony_test_support::{PATIENCE, in_time, until};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
     process::{Child, Command},
-    time::timeout,
 };
-
-/// Longest wait for an expected event.
-const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Returns a command without variables. Spaces separate the arguments.
 fn symphony(folder: &Path, arguments: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_symphony"));
-    command.args(arguments.split(' ')).current_dir(folder).env_clear().kill_on_drop(true);
-    command
+    crate::program::command(folder, &Vec::from_iter(arguments.split(' ')))
 }
 
 /// Asserts that a command succeeds, and returns its standard output and standard error.
 async fn succeed(command: &mut Command) -> [String; 2] {
-    let output = timeout(PATIENCE, command.output()).await.unwrap().unwrap();
+    let output = in_time(command.output()).await.unwrap().unwrap();
     let texts = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert!(output.status.success(), "{command:?}: {texts:?}");
     texts
@@ -55,8 +50,7 @@ impl Dev {
     async fn start() -> Self {
         symphony_adapters::tls::install_provider();
         let folder = tempfile::tempdir().unwrap();
-        let arguments = "dev --data . --set shop.products=2 --set node.election_timeout_min=2s \
-                         --set node.election_timeout_max=4s";
+        let arguments = "dev --data . --set shop.products=2";
         let process = symphony(folder.path(), arguments).stdout(Stdio::piped()).spawn().unwrap();
         let mut dev = Self { process, folder, manager: String::new() };
         let started = async {
@@ -70,9 +64,9 @@ impl Dev {
             // The token is written before the manager answers.
             client().get(format!("{}/healthz", dev.manager)).send().await.unwrap();
             let ask = || dev.request(Method::GET, "/v1/leader").send();
-            crate::poll::until("a leader", async || ask().await.unwrap().status() == 200).await;
+            until("a leader", async || ask().await.unwrap().status() == 200).await;
         };
-        timeout(PATIENCE, started).await.unwrap();
+        in_time(started).await.unwrap();
         dev
     }
 

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use symphony_tests::symphony::Symphony;
 
-use super::{PASS_TIME_MAX, open, start};
+use super::{open, start};
 
 #[tokio::test]
 async fn a_pass_waits_for_the_lists_in_the_ftp_folder() {
@@ -12,7 +12,7 @@ async fn a_pass_waits_for_the_lists_in_the_ftp_folder() {
     let rows: String = (0..500).map(|number| format!("A{number},Item {number},9.90 EUR\n")).collect();
     upload(folder.path(), &format!("sku,name,price\n{rows}"));
     // The list is fetched long after the report of the run.
-    pass(folder.path(), &["--set=ftp.age_min=10s"]).succeed_within(PASS_TIME_MAX);
+    pass(folder.path(), &["--set=ftp.age_min=10s"]).succeed();
 
     let count = sqlx::query_scalar("SELECT count(*) FROM items WHERE site = 'my-supplier'");
     assert_eq!(count.fetch_one(&mut open(folder.path()).await).await.ok(), Some(500));
@@ -25,15 +25,15 @@ fn a_refused_list_fails_only_the_pass_that_reads_it() {
     let mut first = pass(folder.path(), &[]);
     assert_eq!(first.wait(), Some(1));
     assert!(first.log().contains("acme.csv is refused"), "{}", first.log());
-    pass(folder.path(), &[]).succeed_within(PASS_TIME_MAX);
+    pass(folder.path(), &[]).succeed();
 }
 
 #[test]
 fn a_pass_survives_a_damaged_state_but_not_a_lost_database() {
     let folder = tempfile::tempdir().unwrap();
-    pass(folder.path(), &[]).succeed_within(PASS_TIME_MAX);
+    pass(folder.path(), &[]).succeed();
     fs::write(folder.path().join("data/node-2.state"), "").unwrap();
-    pass(folder.path(), &[]).succeed_within(PASS_TIME_MAX);
+    pass(folder.path(), &[]).succeed();
 
     fs::remove_file(folder.path().join("data/symphony.db")).unwrap();
     assert_eq!(pass(folder.path(), &[]).wait(), Some(1));

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use symphony_tests::{machines::Machines, symphony::until};
+use symphony_test_support::until;
+use symphony_tests::machines::Machines;
 
 use crate::PROGRAM;
 
@@ -39,7 +40,7 @@ async fn commands_find_another_member_and_need_no_scheme() {
     let [mut first, _second, _third] = machines.running().await;
     machines.ask(1, "value set known");
     until("the addresses on node 1", async || (machines.ready(1).await.version > 1).then_some(())).await;
-    first.stop(super::GRACE);
+    first.stop();
     assert_eq!(machines.ask(1, &format!("value get --url {}", machines.address(2))), "known\n");
     // Only the state file names the others.
     assert_eq!(machines.ask(1, "value get --set node.members=[]"), "known\n");

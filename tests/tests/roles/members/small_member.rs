@@ -10,7 +10,8 @@ use std::{
 use symphony_raft::{
     Command, Config, DATAGRAM_SIZE_MAX, Instant, Member, Node, NodeId, Output, PersistentState, Timing,
 };
-use symphony_tests::{machines::Machines, nodes::cluster_id, symphony::until};
+use symphony_test_support::until;
+use symphony_tests::{machines::Machines, nodes::cluster_id};
 
 use crate::PROGRAM;
 

@@ -4,9 +4,10 @@ use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 
 use serde_json::{Value, json};
 use sqlx::{Connection as _, SqliteConnection};
+use symphony_test_support::{CALM_ELECTIONS, until};
 use symphony_tests::{
     nodes::{IDS, NodeCluster, TOKEN},
-    symphony::{PATIENCE, Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -98,7 +99,7 @@ async fn pauses_and_the_history_survive_restarts() {
     }
 
     // All nodes stop, and the last leader is not restarted.
-    cluster.process(3).stop(PATIENCE);
+    cluster.process(3).stop();
     for id in [1, 2] {
         let file = cluster.path(&format!("{id}.state.history"));
         until("the saved history", async || {
@@ -137,7 +138,7 @@ async fn a_frozen_leader_adds_its_side_to_the_history() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_status_shows_the_alarm_of_a_node_that_has_lost_its_state() {
     let mut cluster = NodeCluster::running(PROGRAM).await;
-    cluster.process(3).stop(PATIENCE);
+    cluster.process(3).stop();
     fs::remove_file(cluster.path("3.state")).unwrap();
     cluster.start(3);
     status_with(&cluster, 1, |status| member(status, 3)["state"] == "retired").await;
@@ -161,8 +162,8 @@ async fn the_history_keeps_the_latest_500_changes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn beside_dev_the_commands_need_no_options() {
     let folder = tempfile::tempdir().unwrap();
-    let arguments = "dev --set shop.products=5 --set node.election_timeout_min=2s --set node.election_timeout_max=4s";
-    let mut dev = Symphony::start(PROGRAM, folder.path(), "dev", arguments.split(' '), &[]);
+    let arguments = ["dev", "--set=shop.products=5"].iter().chain(&CALM_ELECTIONS);
+    let mut dev = Symphony::start(PROGRAM, folder.path(), "dev", arguments, &[]);
     // Until `dev` has started, a command would ask whichever program has the default port.
     until("the start", async || Visitor::new().try_get(&dev.table()?["control"]).await).await;
     let succeed = async |command| until(command, async || success(run(folder.path(), command))).await;
@@ -196,7 +197,7 @@ async fn beside_dev_the_commands_need_no_options() {
     database.close().await.unwrap();
     switchover.wait();
     succeed("status").await;
-    dev.stop(PATIENCE);
+    dev.stop();
 }
 
 fn assert_vote_comes_before_victory(replay: &Value, change: &Value) {

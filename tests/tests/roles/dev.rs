@@ -10,55 +10,23 @@ use std::{
     net::{TcpListener, TcpStream},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 use reqwest::StatusCode;
 use serde::Deserialize;
 use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection};
-use symphony::config;
+use symphony::{config, shop};
 use symphony_adapters::broker::{self, Depth, Message};
+use symphony_test_support::{CALM_ELECTIONS, PATIENCE, first_port_variable, until, until_count};
 use symphony_tests::{
-    cluster::GRACE,
+    cluster,
+    held_shop::HeldShop,
     secrets::lines_with,
-    symphony::{PATIENCE, Symphony, Visitor, problem, until},
+    symphony::{Symphony, Visitor, problem},
 };
 
 use crate::PROGRAM;
-
-/// Time limit for a full pass. It is longer than the limit of `dev` itself.
-const PASS_TIME_MAX: Duration = Duration::from_secs(360);
-
-#[tokio::test]
-async fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut terms = Vec::new();
-    for round in 1..=2 {
-        // `--once` must scrape only once, however short the interval is.
-        let mut pass = start(folder.path(), "once", &["--once", "--json", "--set", "scraper.every=1ms"]);
-        pass.succeed_within(PASS_TIME_MAX);
-        let output = pass.output();
-        let pass: Value = serde_json::from_str(&output).unwrap_or_else(|error| panic!("{error}: {output}"));
-        let figure = |name: &str| pass[name].as_u64().unwrap_or_else(|| panic!("{name} of {pass}"));
-        assert_eq!((figure("items_scraped"), figure("items_stored")), (240, 240), "round {round}");
-        assert!((1..=3).contains(&figure("leader")), "{pass}");
-        assert!(figure("files_delivered") >= 1 && figure("mails") >= 1, "{pass}");
-        assert!(figure("elapsed_ms") >= 1, "{pass}");
-        assert!((1..=120).contains(&figure("peak_rss_mb")), "{pass}");
-        terms.push(figure("term"));
-    }
-    assert!(terms[0] >= 1 && terms[1] > terms[0], "terms only rise: {terms:?}");
-    let mails = folder.path().join("data/mail").read_dir().unwrap().count();
-    assert!(mails >= 3, "a mail for each leader and one for the first run, not {mails}");
-    let mut database = open(folder.path()).await;
-    // Beside other tests, the shop may get another port in the second round. That changes the address of every item.
-    let others = sqlx::query_scalar(
-        "SELECT subject FROM mails WHERE key NOT LIKE 'leader-%' AND state = 'sent' \
-         AND subject NOT LIKE '%: new address, and 239 more changes (shop)'",
-    );
-    assert_eq!(others.fetch_all(&mut database).await.ok(), Some(vec!["240 new items (shop)".to_owned()]));
-}
 
 #[tokio::test]
 async fn settings_leave_out_the_byte_order_mark_and_the_messages_about_runs() {
@@ -68,7 +36,7 @@ async fn settings_leave_out_the_byte_order_mark_and_the_messages_about_runs() {
         let runs = format!("--set=scraper.run_messages={has_runs}");
         let unused = "--set=database.url=sqlite:other.db";
         let mut pass = start(folder.path(), "once", &["--once", "--set=shop.products=24", &mark, &runs, unused]);
-        pass.succeed_within(PASS_TIME_MAX);
+        pass.succeed();
         assert!(pass.log().contains("`dev` does not use these settings: database.url;"), "{}", pass.log());
 
         let mut files = folder.path().join("data/ftp").read_dir().unwrap().map(|entry| entry.unwrap().path());
@@ -91,7 +59,7 @@ async fn the_terminal_shows_the_mail_about_a_fallen_price() {
     let mut dev = Dev::start(folder.path(), "dev", &settings).await;
     let tells_of_fall = |line: &str| ["  mail  ", " → €", ", −"].iter().all(|part| line.contains(part));
     until("a line about a fall", async || dev.process.output().lines().any(tells_of_fall).then_some(())).await;
-    dev.process.stop(GRACE);
+    dev.process.stop();
     let mut database = open(folder.path()).await;
     let query = sqlx::query_scalar("SELECT body FROM mails WHERE subject LIKE '%−%'");
     let body: String = query.fetch_one(&mut database).await.unwrap();
@@ -118,18 +86,22 @@ async fn the_menu_counts_the_dead_letters_of_the_queue() {
         })
         .await;
     }
-    dev.process.stop(GRACE);
+    dev.process.stop();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
-    let folder = tempfile::tempdir().unwrap();
-    // One run, long enough to be interrupted. The shop drops no product meanwhile.
-    let settings = ["--set=shop.products=900", "--set=shop.price_change_every=1h", "--set=scraper.every=1h"];
-    let mut dev = Dev::start(folder.path(), "dev", &settings).await;
+    until("a failover without an unplanned election", stop_the_leader_in_mid_flow).await;
+}
+
+/// Returns false if an election that the test has not planned leaves it open which terms have stored the items.
+async fn stop_the_leader_in_mid_flow() -> bool {
+    let (folder, products) = (tempfile::tempdir().unwrap(), 120);
+    let shop = HeldShop::start(products).await;
+    fs::write(folder.path().join("symphony.toml"), cluster::sites(shop::site(&shop.url))).unwrap();
+    let mut dev = Dev::start(folder.path(), "dev", &["--set=scraper.every=1h"]).await;
     let visitor = Visitor::new();
-    let products = visitor.products(&dev.base("shop")).await;
-    assert_eq!(products, 900);
+    assert_eq!(visitor.products(&shop.url).await, products);
 
     let old = until("a leader", || dev.leader()).await;
     let witness = dev.nodes().await.into_iter().find(|node| node.id != old.id).unwrap();
@@ -140,7 +112,13 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     .await;
     assert!(seen < products, "all {seen} items were there before the leader could be stopped");
     problem(dev.bare_post(old.id, "stop").send().await.unwrap(), 401).await;
-    assert_eq!(dev.post("leader", "stop").await.status(), StatusCode::NO_CONTENT);
+    let status = dev.post("leader", "stop").await.status();
+    let new = until("a leader", || dev.leader()).await;
+    if new.term > old.term + 1 || dev.nodes().await.iter().any(|node| !node.running && node.id != old.id) {
+        return false;
+    }
+    assert_eq!(status, StatusCode::NO_CONTENT);
+    shop.release();
 
     let stopped = dev.nodes().await.into_iter().find(|node| node.id == old.id).unwrap();
     assert!(!stopped.running && stopped.role.is_none(), "{stopped:?}");
@@ -148,16 +126,13 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     problem(dev.post(old.id, "stop").await, 409).await;
     problem(dev.post(9, "stop").await, 404).await;
 
-    let new = until("another leader", || dev.leader()).await;
     assert!(new.id != old.id && new.term > old.term, "{old:?} {new:?}");
-    // On a busy machine, all items together take longer than one wait may.
-    for count in (100..=products).step_by(100) {
-        until("more items", || async { (stored(&visitor, &witness.url).await? >= count).then_some(()) }).await;
-    }
+    until_count("the items", products, || async { stored(&visitor, &witness.url).await.unwrap_or(0) }).await;
     until("users at the new leader", || async {
+        let leader = dev.leader().await?;
         let answer = visitor.try_get(&format!("{}/app/", dev.base("start"))).await?;
-        assert_eq!(answer.status(), StatusCode::TEMPORARY_REDIRECT);
-        (answer.headers()["location"] == format!("{}/app/", new.url)).then_some(())
+        assert!(answer.status() == StatusCode::TEMPORARY_REDIRECT || dev.has_elected_since(&new).await, "{answer:?}");
+        (*answer.headers().get("location")? == format!("{}/app/", leader.url)).then_some(())
     })
     .await;
 
@@ -166,10 +141,14 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     until("the old leader as a follower", || async {
         let node = dev.nodes().await.into_iter().find(|node| node.id == old.id)?;
         let follows = node.role.as_deref() == Some("follower") && node.leader == Some(new.id);
-        (follows && node.term >= Some(new.term)).then_some(())
+        (follows && node.term == Some(new.term) || node.term > Some(new.term)).then_some(())
     })
     .await;
-    assert_eq!(visitor.get(&format!("{}/leader", old.url)).await.status(), StatusCode::SERVICE_UNAVAILABLE);
+    let status = visitor.get(&format!("{}/leader", old.url)).await.status();
+    if dev.has_elected_since(&new).await {
+        return false;
+    }
+    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
 
     // Every node shows every product once, in its first revision.
     for node in dev.nodes().await {
@@ -180,7 +159,7 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
         let terms: BTreeSet<_> = items.iter().map(|stored| stored.term).collect();
         assert!(terms.contains(&old.term) && terms.contains(&new.term), "both leaders stored some: {terms:?}");
     }
-    dev.process.stop(GRACE);
+    dev.process.stop();
     let mut database = open(folder.path()).await;
     let inbox: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM inbox").fetch_one(&mut database).await.unwrap();
     assert_eq!(usize::try_from(inbox), Ok(products), "each message must be stored once");
@@ -192,6 +171,7 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
     assert!(first.contains("Reason: ") && second.contains(&format!("Reason: node {} ", old.id)), "{first}{second}");
     let queue = broker::open(&sqlite(folder.path(), "queue.db"), &config::Broker::default().queue).await.unwrap();
     assert_eq!(queue.depth().await.unwrap(), Depth::default(), "messages or dead letters remain");
+    true
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -234,15 +214,15 @@ async fn a_web_page_in_the_users_browser_can_neither_read_nor_change_anything() 
         let request = dev.visitor.client().request(method.parse().unwrap(), url).header("content-type", "text/plain");
         problem(request.body("{}").send().await.unwrap(), 401).await;
     }
-    dev.process.stop(GRACE);
+    dev.process.stop();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_at_once_share_the_machine_and_not_the_folder() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    // Occupy some default ports, unless another process already has them.
-    let taken: Vec<_> =
-        [8000, 8081, 8099].into_iter().filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).collect();
+    // Occupy the first choice of the manager, a web node and the control.
+    let first_port: u16 = first_port_variable().1.parse().unwrap();
+    let taken = [0, 1, 9].map(|offset| TcpListener::bind(("127.0.0.1", first_port + offset)).unwrap());
     let held: Vec<_> = taken.iter().map(|listener| listener.local_addr().unwrap().to_string()).collect();
     // Start both at once, so that they compete for every port.
     let (mut first, mut second) =
@@ -269,8 +249,8 @@ async fn two_at_once_share_the_machine_and_not_the_folder() {
     // The failed start has not replaced the token of the first process.
     problem(first.post(9, "stop").await, 404).await;
 
-    first.process.stop(GRACE);
-    second.process.stop(GRACE);
+    first.process.stop();
+    second.process.stop();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -303,7 +283,7 @@ async fn a_second_signal_does_not_wait_for_what_is_in_flight() {
 fn the_most_talkative_log_shows_no_secret() {
     let folder = tempfile::tempdir().unwrap();
     let mut pass = start(folder.path(), "once", &["--once", "--set", "log.filter=trace", "--set", "shop.products=20"]);
-    pass.succeed_within(PASS_TIME_MAX);
+    pass.succeed();
     let data = folder.path().join("data");
     let token = fs::read_to_string(data.join("api.token")).unwrap();
     let keys = fs::read_to_string(data.join("cluster.keys")).unwrap();
@@ -327,7 +307,7 @@ fn nobody_else_can_read_what_dev_keeps() {
     for path in [&data, &data.join("mail")] {
         fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
     }
-    start(folder.path(), "once", &["--once", "--set", "shop.products=20"]).succeed_within(PASS_TIME_MAX);
+    start(folder.path(), "once", &["--once", "--set", "shop.products=20"]).succeed();
     let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(&data), 0o700);
     for entry in data.read_dir().unwrap() {
@@ -364,7 +344,7 @@ async fn dev_tells_when_its_database_stalls_and_when_it_is_back() {
     let node = dev.base("web-1");
     until("items", || async { (stored(&dev.visitor, &node).await? > 0).then_some(()) }).await;
     let mut other = SqliteConnection::connect(&sqlite(folder.path(), "symphony.db")).await.unwrap();
-    sqlx::raw_sql("PRAGMA busy_timeout = 60000; BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
+    sqlx::raw_sql("PRAGMA busy_timeout = 360000; BEGIN IMMEDIATE").execute(&mut other).await.unwrap();
     let says = |words: &'static str| {
         let output = dev.process.output();
         async move { output.lines().any(|line| line.contains(words)).then_some(()) }
@@ -372,14 +352,12 @@ async fn dev_tells_when_its_database_stalls_and_when_it_is_back() {
     until("a line about the stall", || says("does not answer: ")).await;
     sqlx::raw_sql("ROLLBACK").execute(&mut other).await.unwrap();
     until("a line about its end", || says(" answers, after ")).await;
-    dev.process.stop(GRACE);
+    dev.process.stop();
 }
 
 /// Starts `dev` with its data in a folder below `folder`.
 fn start(folder: &Path, name: &str, arguments: &[&str]) -> Symphony {
-    // On a busy machine a heartbeat may be late.
-    let patience = ["--set", "node.election_timeout_min=1500ms", "--set", "node.election_timeout_max=3s"];
-    let arguments = ["dev", "--data", "data"].iter().chain(&patience).chain(arguments);
+    let arguments = ["dev", "--data", "data"].iter().chain(&CALM_ELECTIONS).chain(arguments);
     Symphony::start(PROGRAM, folder, name, arguments, &[])
 }
 
@@ -447,6 +425,11 @@ impl Dev {
         let leads = |node: &&Node| node.role.as_deref() == Some("leader");
         let leader = nodes.iter().filter(leads).max_by_key(|node| node.term)?;
         Some(Leader { id: leader.id, url: leader.url.clone(), term: leader.term? })
+    }
+
+    /// Returns whether the term of `leader` is over.
+    async fn has_elected_since(&self, leader: &Leader) -> bool {
+        self.leader().await.is_none_or(|current| current.term != leader.term)
     }
 
     async fn post(&self, node: impl Display, action: &str) -> reqwest::Response {

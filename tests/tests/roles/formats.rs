@@ -6,10 +6,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use symphony::keys::{self, KeyFileError};
 use symphony_adapters::store::{self, Store};
-use symphony_tests::{
-    servers::free_port,
-    symphony::{PATIENCE, Symphony, Visitor, until},
-};
+use symphony_test_support::{free_port, until};
+use symphony_tests::symphony::{Symphony, Visitor};
 
 use crate::PROGRAM;
 
@@ -30,7 +28,7 @@ impl Node {
         let http = format!("127.0.0.1:{}", free_port());
         let node = Self { folder: tempfile::tempdir().unwrap(), http };
         node.command("key", "key gen keys").succeed();
-        node.start().await.stop(PATIENCE);
+        node.start().await.stop();
         node
     }
 
@@ -90,7 +88,7 @@ async fn a_value_without_a_format_is_read_and_gets_one_at_its_end() {
     assert_eq!(node.get("/v1/value").await, (200, json!("note")));
     assert_eq!(node.ask(Method::PUT, "/v1/value", json!("new")).await.0, 200);
     assert_eq!(node.get("/v1/value").await, (200, json!("new")));
-    process.stop(PATIENCE);
+    process.stop();
     assert!(node.stored_value().ends_with(b"\x03newV\x01"));
 }
 
@@ -103,7 +101,7 @@ async fn a_later_value_is_neither_read_nor_overwritten() {
     for (status, problem) in [set, node.get("/v1/value").await, node.add_observer().await] {
         assert_eq!((status, &problem["type"]), (409, &json!(LATER)));
     }
-    process.stop(PATIENCE);
+    process.stop();
     let mut recovery = node.command("recover", "member recover --yes");
     assert!(recovery.wait() == Some(1) && recovery.log().contains("later version"), "{}", recovery.log());
     assert_eq!(node.stored_value(), later);
@@ -139,7 +137,7 @@ async fn a_history_without_a_format_is_read_and_gets_one() {
     let node = Node::new().await;
     let released = r#"[{"term":1,"leader":1,"began_ms":77,"takeover":null,"end":null}]"#;
     fs::write(node.path("state.history"), released).unwrap();
-    node.start().await.stop(PATIENCE);
+    node.start().await.stop();
     let saved: Value = serde_json::from_slice(&fs::read(node.path("state.history")).unwrap()).unwrap();
     assert_eq!((&saved[0]["began_ms"], &saved[0]["format"]), (&json!(77), &json!(1)), "{saved}");
 }
@@ -150,7 +148,7 @@ async fn a_later_history_stays_as_it_is_and_the_node_leads() {
         let node = Node::new().await;
         fs::write(node.path("state.history"), later).unwrap();
         let mut process = node.start().await;
-        process.stop(PATIENCE);
+        process.stop();
         assert_eq!(fs::read_to_string(node.path("state.history")).unwrap(), later);
         assert!(process.log().contains("later version"), "{}", process.log());
     }
@@ -160,7 +158,7 @@ async fn a_later_history_stays_as_it_is_and_the_node_leads() {
 async fn a_damaged_history_is_set_aside() {
     let node = Node::new().await;
     fs::write(node.path("state.history"), "[{\"te").unwrap();
-    node.start().await.stop(PATIENCE);
+    node.start().await.stop();
     assert_eq!(fs::read_to_string(node.path("state.history.damaged")).unwrap(), "[{\"te");
     assert!(fs::read_to_string(node.path("state.history")).unwrap().contains(r#""end_code":"stopped""#));
 }
@@ -188,7 +186,7 @@ async fn each_unknown_field_gets_one_warning_and_their_number_is_limited() {
         let tenure = json!({"term": 1, "leader": 1, "began_ms": 1, "colour": 1, format!("field_{number}"): 1});
         assert_eq!(node.ask(Method::POST, "/v1/node/history", json!([tenure, tenure])).await.0, 200);
     }
-    process.stop(PATIENCE);
+    process.stop();
     let log = process.log();
     assert_eq!((log.matches("colour").count(), log.matches("field_").count()), (1, 63), "{log}");
 }

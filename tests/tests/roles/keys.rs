@@ -7,11 +7,10 @@ use symphony_raft::{
     Boot, DATAGRAM_SIZE_MAX, Key, KeyRing, NodeId, Session,
     secure::{Endpoints, Envelope, HandshakeHeader, Header, Kind},
 };
+use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    cluster::GRACE,
     nodes::{IDS, NodeCluster, cluster_id},
-    servers::free_port,
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
 use crate::PROGRAM;
@@ -87,7 +86,7 @@ async fn the_key_is_changed_and_no_election_is_disturbed() {
     send_handshake(&cluster, Key::new(new.id(), [0xEE; 32]));
     until("another key is refused", async || (cluster.refused(1, "forged").await == 1).then_some(())).await;
     for id in IDS {
-        cluster.process(id).stop(GRACE);
+        cluster.process(id).stop();
     }
 }
 
@@ -124,7 +123,7 @@ async fn a_node_with_a_wrong_key_never_joins_and_disturbs_nobody() {
     cluster.process(3).signal("HUP");
     let reason = "3.keys: none of its keys is in use here";
     until(reason, async || cluster.log(3).contains(reason).then_some(())).await;
-    cluster.process(3).stop(GRACE);
+    cluster.process(3).stop();
     cluster.start(3);
     cluster.leader(&IDS).await;
     undisturbed(&cluster);
@@ -164,7 +163,7 @@ async fn a_node_that_lost_its_state_says_so_and_sends_nothing() {
     let mut cluster = NodeCluster::running(PROGRAM).await;
     let (_, leader) = cluster.leader(&IDS).await;
     let lost = if leader == 3 { 2 } else { 3 };
-    cluster.process(lost).stop(GRACE);
+    cluster.process(lost).stop();
     let others = |told: [String; 3]| IDS.into_iter().zip(told).filter(|(id, _)| *id != lost).collect::<Vec<_>>();
     let before = others(cluster.told());
     fs::remove_file(cluster.path(&format!("{lost}.state"))).unwrap();
@@ -179,7 +178,7 @@ async fn a_node_that_lost_its_state_says_so_and_sends_nothing() {
         let (_, metrics) = cluster.get(lost, "/metrics").await.unwrap();
         let raised = format!("symphony_alarm{{node=\"{lost}\",kind=\"retired\"}} 1");
         assert!(metrics.contains(&raised), "{metrics}");
-        cluster.process(lost).stop(GRACE);
+        cluster.process(lost).stop();
     }
     assert_eq!(others(cluster.told()), before, "the other nodes saw a change of leadership");
 }
@@ -198,5 +197,5 @@ async fn a_web_node_too_reads_its_keys_again() {
     node.signal("HUP");
     until("the keys are read again", async || node.log().contains("also receives with key 2").then_some(())).await;
     assert!(is_ready().await.is_some());
-    node.stop(GRACE);
+    node.stop();
 }

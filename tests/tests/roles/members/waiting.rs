@@ -2,13 +2,13 @@
 
 use reqwest::Response;
 use serde_json::Value;
+use symphony_test_support::until;
 use symphony_tests::{
     cluster::Cluster,
     machines::Machines,
-    symphony::{Symphony, Visitor, until},
+    symphony::{Symphony, Visitor},
 };
 
-use super::GRACE;
 use crate::PROGRAM;
 
 /// Returns the data of the next event; none at the end of the stream, which must not be cut off.
@@ -43,7 +43,7 @@ async fn leads_and_stops(url: &str, mut stream: Response, mut node: Symphony) {
     let endless = format!("{url}/leader?wait=1h&for=1h");
     let waiter = tokio::spawn(async move { visitor.try_get(&endless).await.map(|answer| answer.status()) });
     next_event(&mut events(url).await).await.unwrap();
-    node.stop(GRACE);
+    node.stop();
     while next_event(&mut stream).await.is_some() {}
     assert!(waiter.await.unwrap().is_none_or(|status| status == 503));
     assert!(!node.log().contains("did not finish in time"), "{}", node.log());

@@ -1,6 +1,6 @@
 //! Draws the products of one shop, and what happens to them, from a seed.
 
-use std::fmt;
+use std::{env, fmt, ops::Range};
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use serde_json::{Value, json};
@@ -174,4 +174,11 @@ pub(super) fn title(product: usize, size: usize) -> String {
 /// Returns the manufacturer's number, by which the offers of two sites match.
 pub(super) fn mpn(product: usize, size: usize) -> String {
     format!("AC{product}7{size}")
+}
+
+/// Returns the seeds that an environment variable names.
+pub(super) fn seeds(variable: &str) -> Option<Range<u64>> {
+    let text = env::var(variable).ok()?;
+    let (first, end) = text.split_once("..").expect("seeds are a range such as 7..8");
+    Some(first.parse().unwrap()..end.parse().unwrap())
 }
