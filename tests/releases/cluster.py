@@ -83,15 +83,15 @@ class Shop(http.server.BaseHTTPRequestHandler):
 
 
 class Cluster:
-    """Three web nodes, a manager, a scraper and an FTP server. Its settings are those of the first release."""
+    """Web nodes, a manager, a scraper and an FTP server. Its settings are those of the first release."""
 
-    def __init__(self, folder, database):
+    def __init__(self, folder, database, nodes=NODES):
         self.folder, self.database, self.running = Path(folder), database, {}
         self.port = {name: free_port() for name in (*NODES, "manager", "scraper", "ftp", "ftp control")}
         self.shop = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Shop)
         self.shop.price = 10
         address = {name: f"127.0.0.1:{port}" for name, port in self.port.items()}
-        members = ", ".join(f'{{ id = {node}, address = "{address[node]}" }}' for node in NODES)
+        members = ", ".join(f'{{ id = {node}, address = "{address[node]}" }}' for node in nodes)
         (self.folder / "symphony.toml").write_text(f"""
             api.token = "{TOKEN}"
             broker.url = "sqlite:queue.db"
@@ -112,7 +112,7 @@ class Cluster:
             election_timeout_max = "2s"
             [manager]
             listen = "{address["manager"]}"
-            web = {json.dumps([f"http://{address[node]}" for node in NODES])}
+            web = {json.dumps([f"http://{address[node]}" for node in nodes])}
             ftp_every = "1s"
             [scraper]
             operations = "{address["scraper"]}"

@@ -6,6 +6,7 @@ mod metrics;
 mod prerequisites;
 mod readers;
 mod recordings;
+mod releases;
 mod upgrade;
 mod whole_runs;
 

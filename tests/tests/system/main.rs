@@ -35,6 +35,7 @@ mod previews;
 mod rabbitmq;
 mod readiness;
 mod readings;
+mod releases;
 mod restore;
 mod retention;
 mod round_trip;
@@ -99,6 +100,7 @@ fn main() -> ExitCode {
         rabbitmq::trials(),
         readiness::trials(),
         readings::trials(),
+        releases::trials(),
         restore::trials(),
         retention::trials(),
         round_trip::trials(),
