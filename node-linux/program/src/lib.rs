@@ -14,6 +14,7 @@ mod commands;
 mod data_folder;
 mod dev;
 mod dual_stack;
+mod first_port;
 mod launcher;
 pub mod logging;
 mod loopback;

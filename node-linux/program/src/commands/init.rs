@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 
 use self::folder::Folder;
 use super::cert::{self, CertError, CertName};
-use crate::output;
+use crate::{first_port::FirstPort, output};
 
 /// Addresses of the services in docker-compose.yml.
 const BROKER: &str = "rabbitmq:5671";
@@ -49,10 +49,8 @@ pub(crate) struct InitOptions {
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u8).range(1..=7))]
     #[arg(conflicts_with_all = ["groups", "host"])]
     nodes: Option<u8>,
-    /// With --nodes, search for free ports from this one on
-    #[arg(long, value_name = "PORT", env = "SYMPHONY_FIRST_PORT", default_value_t = 7401)]
-    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
-    first_port: u16,
+    #[command(flatten)]
+    first_port: FirstPort,
     /// Group that may read a service's folder, as SERVICE=GID; may be repeated [default: only the owner]
     #[arg(long = "group", value_name = "SERVICE=GID", value_parser = parse_group)]
     groups: Vec<(String, u32)>,
@@ -89,10 +87,8 @@ const SERVICES: [&str; 10] =
 const BOARD: &str = "board";
 
 pub(crate) fn run(options: &InitOptions) -> ExitCode {
-    match options
-        .nodes
-        .map_or_else(|| write_all(options), |count| nodes::write(&options.out, count, options.first_port))
-    {
+    let first_port = options.first_port.get().unwrap_or(nodes::FIRST_PORT);
+    match options.nodes.map_or_else(|| write_all(options), |count| nodes::write(&options.out, count, first_port)) {
         Ok(report) => output::print(&report),
         Err(error) => output::fail(error),
     }
@@ -260,7 +256,13 @@ mod tests {
     use super::*;
 
     fn options(out: &Path) -> InitOptions {
-        InitOptions { out: out.to_owned(), nodes: None, first_port: 7401, groups: Vec::new(), host: "localhost".into() }
+        InitOptions {
+            out: out.to_owned(),
+            nodes: None,
+            first_port: FirstPort::default(),
+            groups: Vec::new(),
+            host: "localhost".into(),
+        }
     }
 
     /// Every file below a folder, with its content.

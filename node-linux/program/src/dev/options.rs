@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use url::Url;
 
-use super::ports::Ports;
-use crate::{data_folder, options::Options};
+use crate::{data_folder, first_port::FirstPort, options::Options};
 
 #[derive(Debug, Args)]
 pub(crate) struct DevOptions {
@@ -18,10 +17,8 @@ pub(crate) struct DevOptions {
     /// Folder of all data
     #[arg(long, value_name = "DIR", default_value = data_folder::DEFAULT)]
     pub(crate) data: PathBuf,
-    /// Listen at ten ports from this one on, instead of 8000 and the other usual ones
-    #[arg(long, value_name = "PORT", env = "SYMPHONY_FIRST_PORT")]
-    #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(Ports::FIRST_MAX)))]
-    pub(crate) first_port: Option<u16>,
+    #[command(flatten)]
+    pub(crate) first_port: FirstPort,
     /// Stop after one full pass; exit code 0, or 1 if a site was not read in full or something did not arrive
     #[arg(long)]
     pub(crate) once: bool,

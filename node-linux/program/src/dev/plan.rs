@@ -90,7 +90,7 @@ impl Plan {
             return Err(LaunchError::FolderOfServe(data.clone()));
         }
         data_folder::prepare(data)?;
-        let ports = Ports::new(options.first_port);
+        let ports = Ports::new(options.first_port.get());
         let shop = take(ports.shop).await?;
         let manager = take(ports.manager).await?;
         let control = take(ports.control).await?;

@@ -17,9 +17,6 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// The highest first port that leaves room for all parts.
-    pub(super) const FIRST_MAX: u16 = u16::MAX - 9;
-
     const USUAL: Self = Self {
         manager: 8000,
         web: [8081, 8082, 8083],
@@ -69,7 +66,7 @@ mod tests {
     #[test]
     fn the_ports_are_those_of_the_manual_or_ten_in_a_row() {
         assert_eq!(all(&Ports::new(None)), [8000, 8081, 8082, 8083, 7401, 7402, 7403, 8093, 2121, 8099]);
-        assert_eq!(all(&Ports::new(Some(Ports::FIRST_MAX))), Vec::from_iter(65526..=65535));
+        assert_eq!(all(&Ports::new(Some(crate::first_port::MAX))), Vec::from_iter(65526..=65535));
     }
 
     #[tokio::test]

@@ -10,6 +10,9 @@ use symphony_cluster::keys;
 
 use super::{Folder, InitError, io_error, random_secret};
 
+/// The search for free ports usually begins here.
+pub(super) const FIRST_PORT: u16 = 7401;
+
 /// The file that commands such as `symphony status` read in the working directory.
 const CLIENT_FILE: &str = "symphony.toml";
 
