@@ -118,19 +118,18 @@ async fn send_command(State(election): State<Election>, command: Command) -> Res
 
 #[cfg(test)]
 mod tests {
-    use std::{collections::BTreeMap, time::Duration};
+    use std::collections::BTreeMap;
 
     use serde_json::Value;
     use symphony_protocols::{driver::Driver, http, state_file::Store, udp};
     use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, Timing};
-    use tokio::{net::TcpListener, time::Instant};
+    use symphony_test_support::{in_time, until};
+    use tokio::net::TcpListener;
     use tokio_util::sync::CancellationToken;
 
     use super::*;
 
     const TOKEN: &str = "token-of-the-tests";
-
-    const PATIENCE: Duration = Duration::from_secs(60);
 
     /// Long enough that a leader survives when the machine pauses for half a second.
     const TIMING: Timing = Timing {
@@ -187,36 +186,50 @@ mod tests {
         nodes
     }
 
-    /// Waits until all nodes report the same leader over HTTP, and `wanted` accepts it.
-    async fn leader(nodes: &BTreeMap<u64, ApiNode>, wanted: impl Fn(u64) -> bool) -> u64 {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            let mut seen = Vec::new();
-            for node in nodes.values() {
-                seen.push(node.view().await["leader"].as_u64());
-            }
-            if let Some(leader) = seen[0]
-                && seen.iter().all(|other| *other == Some(leader))
-                && wanted(leader)
-            {
-                return leader;
-            }
-            assert!(Instant::now() < deadline, "{seen:?}");
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
+    /// A leader that all nodes report over HTTP.
+    #[derive(Clone, Copy)]
+    struct Leader {
+        id: u64,
+        term: u64,
     }
 
-    /// Repeats a command while the node answers 409: a successor must have answered the leader first.
-    async fn until_accepted(node: &ApiNode, command: &str) {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            match node.ask(command, Some(TOKEN)).await {
-                202 => return,
-                status => assert_eq!(status, 409),
-            }
-            assert!(Instant::now() < deadline, "{command} is refused: {}", node.view().await);
-            tokio::time::sleep(Duration::from_millis(5)).await;
+    async fn agreed_leader(nodes: &BTreeMap<u64, ApiNode>) -> Option<Leader> {
+        let mut views = BTreeMap::new();
+        for (id, node) in nodes {
+            views.insert(*id, node.view().await);
         }
+        let id = views[&1]["leader"].as_u64()?;
+        let term = views[&1]["term"].as_u64()?;
+        if !views.values().all(|view| view["leader"] == id && view["term"] == term) {
+            return None;
+        }
+        assert!(views[&id]["id"] == id && views[&id]["role"] == "leader", "{views:?}");
+        Some(Leader { id, term })
+    }
+
+    /// Moves the leadership to node `to`. Repeats the command, because a successor must have answered the leader first.
+    async fn transfer_to(nodes: &BTreeMap<u64, ApiNode>, to: u64) {
+        until("the transfer", async || {
+            let leader = agreed_leader(nodes).await?;
+            if leader.id == to {
+                return Some(());
+            }
+            let status = nodes[&leader.id].ask(&format!("transfer?to={to}"), Some(TOKEN)).await;
+            assert!([202, 409].contains(&status), "{status}");
+            None
+        })
+        .await;
+    }
+
+    /// Asks a follower to hand over, and returns the status. Asks again if an election may have made it the leader.
+    async fn transfer_by_a_follower(nodes: &BTreeMap<u64, ApiNode>) -> u16 {
+        until("a request without an election", async || {
+            let leader = agreed_leader(nodes).await?;
+            let follower = &nodes[&(leader.id % 3 + 1)];
+            let status = follower.ask("transfer", Some(TOKEN)).await;
+            (follower.view().await["term"] == leader.term).then_some(status)
+        })
+        .await
     }
 
     /// The first change makes the value longer, which a leader must not do as it leaves.
@@ -224,45 +237,41 @@ mod tests {
     async fn the_first_change_can_remove_the_leader() {
         let folder = tempfile::tempdir().unwrap();
         let nodes = cluster(folder.path()).await;
-        let first = leader(&nodes, |_| true).await;
+        let first = until("a leader", || agreed_leader(&nodes)).await.id;
 
         let mut status = nodes[&(first % 3 + 1)].driver.status();
-        let deadline = Instant::now() + PATIENCE;
-        while status.borrow().members.len() == 3 {
-            assert!(Instant::now() < deadline, "the leader is not removed");
+        until("the removal of the leader", async || {
             for node in nodes.values() {
                 node.client.delete(format!("{}/v1/members/{first}", node.url)).bearer_auth(TOKEN).send().await.unwrap();
             }
-        }
+            status.borrow().members.len() < 3
+        })
+        .await;
 
         let has_successor = status.wait_for(|status| status.leader.is_some_and(|id| u64::from(id.0) != first));
-        assert!(!tokio::time::timeout(PATIENCE, has_successor).await.unwrap().unwrap().value.is_empty());
+        assert!(!in_time(has_successor).await.unwrap().unwrap().value.is_empty());
     }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn an_operator_moves_the_leadership_with_the_token_alone() {
         let folder = tempfile::tempdir().unwrap();
         let nodes = cluster(folder.path()).await;
-        let first = leader(&nodes, |_| true).await;
+        let first = until("a leader", || agreed_leader(&nodes)).await.id;
         for command in ["transfer", "pause", "resume"] {
             assert_eq!(nodes[&first].ask(command, None).await, 401);
             assert_eq!(nodes[&first].ask(command, Some("another-token-of-16")).await, 401);
         }
-        let second = first % 3 + 1;
-        assert_eq!(nodes[&second].ask("transfer", Some(TOKEN)).await, 409, "it does not lead");
+        assert_eq!(transfer_by_a_follower(&nodes).await, 409, "it does not lead");
         assert_eq!(nodes[&first].ask("transfer?to=me", Some(TOKEN)).await, 400);
-        until_accepted(&nodes[&first], &format!("transfer?to={second}")).await;
-        leader(&nodes, |leader| leader == second).await;
-        let view = nodes[&second].view().await;
-        assert_eq!((&view["id"], &view["role"]), (&Value::from(second), &Value::from("leader")), "{view}");
+        let second = first % 3 + 1;
+        transfer_to(&nodes, second).await;
 
         assert_eq!(nodes[&second].ask("pause", Some(TOKEN)).await, 202);
-        let third = leader(&nodes, |leader| leader != second).await;
+        let third = until("a successor", async || agreed_leader(&nodes).await.filter(|it| it.id != second)).await.id;
         let refused = nodes[&third].ask(&format!("transfer?to={second}"), Some(TOKEN)).await;
         assert_eq!(refused, 409, "it does not campaign");
         assert_eq!(nodes[&second].ask("resume", Some(TOKEN)).await, 202);
-        until_accepted(&nodes[&third], &format!("transfer?to={second}")).await;
-        leader(&nodes, |leader| leader == second).await;
+        transfer_to(&nodes, second).await;
         for node in nodes.into_values() {
             node.driver.stop().await.unwrap();
         }

@@ -69,18 +69,17 @@ mod tests {
     use std::{collections::BTreeMap, net::SocketAddr};
 
     use symphony_protocols::{
-        driver::{Driver, Status},
+        driver::Driver,
         http::{Health, operations, serve},
         state_file::Store,
         udp,
     };
     use symphony_raft::{ClusterId, Command, Config, Key, KeyRing, Member, NodeId, Timing as ElectionTiming};
-    use tokio::{net::TcpListener, time::timeout};
+    use symphony_test_support::until;
+    use tokio::net::{TcpListener, TcpStream};
     use tokio_util::sync::CancellationToken;
 
     use super::*;
-
-    const PATIENCE: Duration = Duration::from_secs(120);
 
     /// Tolerates a machine that pauses for a second or two.
     const TIMING: Timing = Timing {
@@ -110,11 +109,6 @@ mod tests {
             self.address = listener.local_addr().unwrap();
             tokio::spawn(serve(listener, operations(&Health::new()), self.server.clone()));
         }
-
-        async fn see(&self, condition: impl FnMut(&Status) -> bool) -> Status {
-            let mut status = self.driver.status();
-            timeout(PATIENCE, status.wait_for(condition)).await.expect("it did not come to be").unwrap().clone()
-        }
     }
 
     async fn cluster(folder: &std::path::Path) -> BTreeMap<u16, WatchedNode> {
@@ -143,17 +137,22 @@ mod tests {
         nodes
     }
 
+    /// Returns the node that leads with a lease.
+    fn leader_among(nodes: &BTreeMap<u16, WatchedNode>) -> Option<u16> {
+        nodes.iter().find(|(_, node)| node.driver.status().borrow().lease.is_some()).map(|(id, _)| *id)
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn a_leader_that_cannot_serve_hands_over_and_does_not_campaign_until_it_can() {
         let folder = tempfile::tempdir().unwrap();
         let mut nodes = cluster(folder.path()).await;
-        let leader = nodes[&1].see(|status| status.leader.is_some()).await.leader.unwrap().0;
-        nodes[&leader].see(Status::is_leader).await;
+        let leader = until("a leader", async || leader_among(&nodes)).await;
         nodes[&leader].server.cancel();
-        nodes[&leader].see(|status| !status.is_leader()).await;
-        let next =
-            nodes[&leader].see(|status| status.leader.is_some_and(|next| next.0 != leader)).await.leader.unwrap().0;
-        nodes[&next].see(Status::is_leader).await;
+        until("the end of the server", async || TcpStream::connect(nodes[&leader].address).await.is_err()).await;
+        // A node can also lose its term to a busy machine. Only after this time has its watchdog certainly expired.
+        sleep(TIMING.patience + Duration::from_secs(1)).await;
+        until("the handover", async || !nodes[&leader].driver.status().borrow().is_leader()).await;
+        let next = until("a successor", async || leader_among(&nodes).filter(|next| *next != leader)).await;
 
         // An operator cannot make it the successor.
         nodes[&leader].driver.command(Command::Resume).await.unwrap();
@@ -161,15 +160,13 @@ mod tests {
         assert!(nodes[&next].driver.command(take_back).await.is_err(), "it would campaign");
 
         nodes.get_mut(&leader).unwrap().serve().await;
-        let returns = async {
-            while !nodes[&leader].driver.status().borrow().is_leader() {
-                for node in nodes.values() {
-                    // Nodes that do not lead refuse this. So does the leader, until the node campaigns again.
-                    let _ = node.driver.command(take_back).await;
-                }
-                sleep(Duration::from_millis(50)).await;
+        until("its return", async || {
+            for node in nodes.values() {
+                // Nodes that do not lead refuse this. So does the leader, until the node campaigns again.
+                let _ = node.driver.command(take_back).await;
             }
-        };
-        timeout(PATIENCE, returns).await.expect("it never leads again");
+            nodes[&leader].driver.status().borrow().is_leader()
+        })
+        .await;
     }
 }
