@@ -17,7 +17,8 @@ ROOT = Path(__file__).resolve().parent.parent
 # The packages with features, and their folders.
 PACKAGES = {"symphony-protocols": ROOT / "adapters/protocols", "symphony-adapters": ROOT / "adapters"}
 # As in .ci/steps/lint, so that nothing is compiled again.
-CLIPPY = ["clippy", "--workspace", "--all-targets", "--locked", "--message-format=json", "--", "-D", "warnings"]
+CLIPPY = ["clippy", "--workspace", "--all-targets", "--features=symphony-tests/full", "--locked"]
+CLIPPY += ["--message-format=json", "--", "-D", "warnings"]
 
 # The file of each library, by its name and version.
 Libraries = dict[tuple[str, str], Path]

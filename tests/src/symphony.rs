@@ -84,7 +84,8 @@ impl Symphony {
     }
 
     /// See [`Process::own_log`].
-    pub(crate) fn own_log(&self) -> String {
+    #[must_use]
+    pub fn own_log(&self) -> String {
         self.process.own_log()
     }
 

@@ -81,7 +81,8 @@ impl Process {
     }
 
     /// Returns the log without the lines of earlier processes that had the same file.
-    pub(crate) fn own_log(&self) -> String {
+    #[must_use]
+    pub fn own_log(&self) -> String {
         self.log().split_off(self.log_start)
     }
 }

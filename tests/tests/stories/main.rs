@@ -32,7 +32,7 @@ use crate::{
     story::Story,
 };
 
-/// The seeds of a plain `cargo test`.
+/// The seeds of `cargo timed-tests`.
 const USUAL_SEEDS: Range<u64> = 0..3;
 
 /// Consecutive seeds that share a machine, and so its incidents. Each has shops of its own.
