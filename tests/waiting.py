@@ -15,7 +15,7 @@ DEADLINE = 60 * int(os.environ.get("PATIENCE", "1"))
 def free_port():
     """Returns a loopback port that is free for TCP and UDP, and reserves it until this process ends.
 
-    It shares the range and the lock files with `free_port` in support/src/ports.rs, whose tests may run at the same time.
+    It shares the range and the lock files with `free_port` in support/src/ports.rs, which may run at the same time.
     The range is below the ports of outgoing connections, so that a restarted process gets its port back.
     """
     folder = Path(tempfile.gettempdir(), f"symphony-ports-{os.geteuid()}")

@@ -3,6 +3,8 @@
 The release is not compiled: COMMIT.api describes it, and `tests/releases/libraries COMMIT describe` writes that file.
 The comparison takes every change of a signature for a break. If one is harmless, such as a parameter that accepts more
 types, put the reported line into COMMIT.compatible, below a comment with the reason.
+
+Rustdoc does not say whether a future or an `impl Trait` is `Send`. For that, `libraries` compiles old programs.
 """
 
 import json

@@ -5,6 +5,7 @@ a public path, so it stays the same when the type moves to another module or cra
 """
 
 import json
+import re
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
@@ -26,6 +27,7 @@ REQUIRES = "requires "
 SAME_AS = "is the same as "
 # Begins the name of a type that appears in a signature, but has no public path.
 UNNAMED = "(unnamed)::"
+CONSTANT_ARGUMENT = re.compile(r"(?:<|[,;] )([A-Z][A-Z_\d]*)(?=[,>\]])")
 # The compiler implements these, but stable Rust cannot name them.
 UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 
@@ -110,6 +112,12 @@ def facts(libraries: Iterable[str], describe: Describer, released: Facts) -> Fac
     for part in (writer.definition, writer.trait_implementations):
         for item in writer.reached:
             found[writer.names[item]].update(() if item in hidden else part(item))
+
+    # The value of a constant is a part of each type that has it as an argument, such as `Config<PEERS_MAX>`.
+    arguments = {name for own in found.values() for fact in own for name in re.findall(CONSTANT_ARGUMENT, fact)}
+    for item, name in names.items():
+        if item.kind == "constant" and item.name in arguments:
+            found[name].add(f"= {item.inner['const']['value']}")
     return found
 
 
@@ -302,6 +310,7 @@ class Writer:
             case "function":
                 header = item.inner["header"]
                 qualifiers = "async " * header["is_async"] + "unsafe " * header["is_unsafe"]
+                qualifiers += "extern " * (header["abi"] != "Rust")
                 yield f"{qualifiers}fn{name}{self.signature(item.inner['sig'])}{self.generics(item.inner['generics'])}"
                 yield from [f"const fn{name}"] * header["is_const"]
             case "constant" | "assoc_const":
