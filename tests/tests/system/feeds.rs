@@ -102,11 +102,14 @@ fn second_half_of_the_changes(url: &str) -> (String, &'static str) {
     let half = LONG / 2;
     if url.starts_with("sqlite:") {
         let refuse = "BEGIN SELECT RAISE(ABORT, 'held back'); END";
-        (format!("CREATE TRIGGER held BEFORE INSERT ON changes WHEN NEW.id > {half} {refuse}"), "DROP TRIGGER held")
+        (
+            format!("CREATE TRIGGER held BEFORE INSERT ON changes_packed WHEN NEW.id > {half} {refuse}"),
+            "DROP TRIGGER held",
+        )
     } else {
         (
-            format!("ALTER TABLE changes ADD CONSTRAINT held CHECK (id <= {half})"),
-            "ALTER TABLE changes DROP CONSTRAINT held",
+            format!("ALTER TABLE changes_packed ADD CONSTRAINT held CHECK (id <= {half})"),
+            "ALTER TABLE changes_packed DROP CONSTRAINT held",
         )
     }
 }
@@ -114,8 +117,9 @@ fn second_half_of_the_changes(url: &str) -> (String, &'static str) {
 /// Runs a statement as soon as the nodes leave it the lock.
 async fn execute(url: &str, statement: &str) {
     until(statement, async || {
-        let mut session = AnyConnection::connect(url).await.ok()?;
-        sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut session).await.ok()
+        let mut session = AnyConnection::connect(url).await.unwrap();
+        let result = sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut session).await;
+        result.inspect_err(|error| assert!(error.to_string().contains("lock"), "{error}")).is_ok()
     })
     .await;
 }
