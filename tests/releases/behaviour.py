@@ -39,6 +39,8 @@ OWN_EVENTS = {"percentage": {"price_fell": 10, "per_product": True}, "each-varia
 COMMANDS = ["status", "site ls", "site show deleted", "site show unknown", "feed show list-cut", "alerts test"]
 # Times, counters and words for people. Only their presence is compared.
 VOLATILE = re.compile(r"(.*_)?at(_ms)?|.*since_ms|every_ms|text|remedy|page|term|message_id|trace_id")
+# The real length of the days decides these: the usual price is the one that has lasted longest.
+TIMED_PATHS = {".verdict.seen_ms", ".verdict.recent.usual"}
 # Rows of JSON, by the history and the part of the output.
 Observations = dict[str, dict[str, list[Any]]]
 
@@ -188,7 +190,7 @@ def live_histories(old: Path, new: Path, folder: Path) -> list[Observations]:
 def leaves(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     """Yields the values in JSON by their paths."""
     name = path.rpartition(".")[2]
-    if VOLATILE.fullmatch(name) or (name == "id" and isinstance(value, int)):
+    if VOLATILE.fullmatch(name) or path in TIMED_PATHS or (name == "id" and isinstance(value, int)):
         yield path, bool(value)
     elif isinstance(value, dict) and value:
         for key, inner in sorted(value.items()):
