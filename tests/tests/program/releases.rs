@@ -16,11 +16,10 @@ use symphony_adapters::store;
 use symphony_raft::{NodeId, Term};
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    servers::files::FileServer,
+    servers::{files::FileServer, serve_router},
     symphony::{Symphony, Visitor},
 };
-use tokio::net::TcpListener;
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 
 use self::fixture::{Fixture, proxy_variables, send, until_answered};
 use crate::PROGRAM;
@@ -119,26 +118,26 @@ struct Outside {
     /// The shop answers only after this is cancelled, so that no check changes the release's data before.
     opening: CancellationToken,
     alerts: Arc<Mutex<Vec<String>>>,
+    _server: AbortOnDropHandle<()>,
 }
 
 impl Outside {
     async fn start() -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let outside = Self { url, opening: CancellationToken::new(), alerts: Arc::default() };
+        let opening = CancellationToken::new();
+        let alerts = Arc::<Mutex<Vec<String>>>::default();
 
-        let opening = outside.opening.clone();
+        let awaited = opening.clone();
         let product = move |Path(name): Path<String>| async move {
-            opening.cancelled().await;
+            awaited.cancelled().await;
             let offer = json!({"@type": "Offer", "price": PRICES[2], "priceCurrency": "EUR"});
             let data = json!({"@type": "Product", "name": name, "offers": offer});
             Html(format!(r#"<script type="application/ld+json">{data}</script>"#))
         };
-        let alerts = Arc::clone(&outside.alerts);
-        let receive = move |alert: String| async move { alerts.lock().unwrap().push(alert) };
+        let received = Arc::clone(&alerts);
+        let receive = move |alert: String| async move { received.lock().unwrap().push(alert) };
         let routes =
             Router::new().route("/robots.txt", get("")).route("/{name}", get(product)).route("/", post(receive));
-        tokio::spawn(axum::serve(listener, routes).into_future());
-        outside
+        let (url, server) = serve_router(routes).await;
+        Self { url, opening, alerts, _server: server }
     }
 }

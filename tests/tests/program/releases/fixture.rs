@@ -1,4 +1,4 @@
-//! The files that a release has written, and what it has answered about them. tests/releases/fixtures.py makes them.
+//! The files that a release has written, and its API responses about them. tests/releases/fixtures.py makes them.
 
 use std::{
     cell::RefCell,

@@ -10,10 +10,10 @@ use symphony_adapters::{ftp::FtpSettings, item::Item};
 use symphony_test_support::free_port;
 use symphony_tests::{
     cluster::TOKEN,
-    servers::files::FileServer,
+    servers::{files::FileServer, serve_router},
     symphony::{Symphony, Visitor},
 };
-use tokio::net::TcpListener;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::fixture::{Fixture, assert_contains, proxy_variables, send, until_answered};
 use crate::PROGRAM;
@@ -25,7 +25,7 @@ const TABLES: [(&str, &str); 3] = [("inbox", "message_id"), ("file_ledger", "pat
 const OLD_TITLE: &str = "Kännchen 7<";
 const NEW_TITLE: &str = "Kanne 7<";
 
-/// Asserts that the stored data are whole, that the scraper knows what it has published, and that the queue is delivered.
+/// Asserts that the stored data are whole, that the scraper publishes no item again, and that the queue is delivered.
 pub(super) async fn assert_goes_on(fixture: &Fixture, database: &str, ftp: &FileServer) {
     let release = &fixture.release;
     let url = write_settings(fixture, database, ftp);
@@ -45,7 +45,7 @@ pub(super) async fn assert_goes_on(fixture: &Fixture, database: &str, ftp: &File
     }
 
     let waiting = waiting_items(&fixture.folder).await;
-    let proxy = serve_shop(fixture).await;
+    let (proxy, _shop) = serve_shop(fixture).await;
     Symphony::start(PROGRAM, &fixture.folder, "scraper", ["scraper", "--once"], &proxy_variables(&proxy)).succeed();
     assert_eq!(waiting_items(&fixture.folder).await, waiting + 1, "the journal of release {release}");
 
@@ -87,12 +87,9 @@ fn write_settings(fixture: &Fixture, database: &str, ftp: &FileServer) -> String
 }
 
 /// Serves the page that the release has read last, with one other title. Returns the URL of this proxy.
-async fn serve_shop(fixture: &Fixture) -> String {
+async fn serve_shop(fixture: &Fixture) -> (String, AbortOnDropHandle<()>) {
     let page = fixture.expected["page"].as_str().unwrap().replace(OLD_TITLE, NEW_TITLE);
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, Router::new().route("/", get(Html(page)))).into_future());
-    url
+    serve_router(Router::new().route("/", get(Html(page)))).await
 }
 
 async fn assert_files_are_whole(fixture: &Fixture, visitor: &Visitor, url: &str) {
