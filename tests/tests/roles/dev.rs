@@ -96,7 +96,8 @@ async fn every_item_arrives_once_though_the_leader_is_stopped_in_mid_flow() {
 
 /// Returns false if an election that the test has not planned leaves it open which terms have stored the items.
 async fn stop_the_leader_in_mid_flow() -> bool {
-    let (folder, products) = (tempfile::tempdir().unwrap(), 900);
+    let folder = tempfile::tempdir().unwrap();
+    let products = 900;
     let shop = HeldShop::start(products).await;
     fs::write(folder.path().join("symphony.toml"), cluster::sites(shop::site(&shop.url))).unwrap();
     let mut dev = Dev::start(folder.path(), "dev", &["--set=scraper.every=1h"]).await;

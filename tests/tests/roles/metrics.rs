@@ -11,7 +11,8 @@ use crate::PROGRAM;
 #[tokio::test(flavor = "multi_thread")]
 #[cfg_attr(target_os = "macos", ignore = "needs `symphony exec`")]
 async fn the_program_serves_the_help_lines_of_every_crate() {
-    let (folder, visitor) = (tempfile::tempdir().unwrap(), Visitor::new());
+    let folder = tempfile::tempdir().unwrap();
+    let visitor = Visitor::new();
     let dev = Symphony::start(
         PROGRAM,
         folder.path(),
