@@ -52,7 +52,8 @@ pub enum Alarm {
     /// This node knows no leader, and its document no longer lists it. It does not count for any majority.
     Removed,
     /// The leader's work has failed on this node, so the node leaves it to the others for a while. Only a driver raises
-    /// this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed.
+    /// this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed; and before the first
+    /// call, when that begins.
     WorkFailed(WorkFailure),
     /// A member is not at its configured address, so datagrams do not reach it. Only a driver raises this alarm. A
     /// replayed datagram can raise it for a member that is silent.
@@ -60,6 +61,32 @@ pub enum Alarm {
         /// The member, which may be this node.
         node: NodeId,
     },
+    /// A member is dead, cut off, or has another key, so the next failure may end all work. Only a driver raises this
+    /// alarm: on the leader, and on a node that has no leader. The member has then been silent for 20 of the longest
+    /// election timeouts, and for at least 30 seconds.
+    MemberSilent {
+        /// The member.
+        node: NodeId,
+    },
+    /// `replace_member` was called on this node 20 of the longest election timeouts ago, and the old member is still
+    /// listed. Only a driver raises this alarm. It ends when the old member or the new one is removed.
+    ReplacementUnfinished {
+        /// The member that is being replaced.
+        old: NodeId,
+    },
+}
+
+impl Alarm {
+    /// Returns whether this alarm says that the messages of a peer are ignored.
+    pub(crate) fn ignores(self, id: NodeId) -> bool {
+        match self {
+            Self::Impostor { peer }
+            | Self::PeerRolledBack { peer }
+            | Self::MembersDiffer { peer }
+            | Self::PeerTooOld { peer } => peer == id,
+            _ => false,
+        }
+    }
 }
 
 /// How the leader's work has failed.
@@ -73,8 +100,11 @@ pub enum WorkFailure {
     Panic,
     /// The program has dropped the call that runs it.
     Dropped,
-    /// The watchdog has expired during an exclusive lease.
+    /// The watchdog has expired, so the node does not lead until it is fed again.
     Hung,
+    /// The driver was told to expect work, but the program has not begun the call that runs it. The node has waited for
+    /// as long as for a [silent member](Alarm::MemberSilent).
+    NotBegun,
 }
 
 /// Why a node has retired.
@@ -146,6 +176,15 @@ impl core::fmt::Display for Alarm {
                 "node {} is not at its configured address; move it back, or give all members the new address",
                 node.0
             ),
+            Self::MemberSilent { node } => {
+                write!(f, "node {} is silent; check that it runs, its network and its key, or replace it", node.0)
+            }
+            Self::ReplacementUnfinished { old } => write!(
+                f,
+                "the replacement of node {} is not finished; start the new member and repeat `replace_member` on the \
+                 leader, or give up with `remove_member` for the new member",
+                old.0
+            ),
         }
     }
 }
@@ -157,6 +196,7 @@ impl core::fmt::Display for WorkFailure {
             Self::Panic => "it panicked",
             Self::Dropped => "the program dropped the call that runs it",
             Self::Hung => "the watchdog expired",
+            Self::NotBegun => "the program has not begun the call that runs it",
         })
     }
 }

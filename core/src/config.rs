@@ -171,7 +171,8 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
     }
 
     /// Checks and returns the configuration of a node that joins a cluster. `known` are members that it can ask for the
-    /// others, at least one. The cluster must add the node: see [`crate::Node::change`].
+    /// others. With none, it waits until the leader speaks to it. The cluster must add the node: see
+    /// [`crate::Node::change`].
     ///
     /// # Errors
     /// [`ConfigError`]: the first mistake found.

@@ -67,6 +67,15 @@
 //! Work that cannot be fenced, such as driving a motor, needs time to stop before another node begins. Use
 //! [`Config::with_exclusive_leases`] for it.
 //!
+//! # Storing the state
+//!
+//! Store the bytes of [`PersistentState::encode`], which have a checksum, and read them with
+//! [`PersistentState::decode`]. With serde, for example with postcard, store a [`StoredState`].
+//!
+//! **Do not serialize a bare [`PersistentState`].** That form lacks the time for which the node has promised not to
+//! vote. If the node restarts with shorter timeouts, it can then help to elect a second leader during the lease of the
+//! first.
+//!
 //! # On a microcontroller
 //!
 //! Any target with 64-bit integers will do, down to Cortex-M0. The size of a [`Node`] grows with `PEERS_MAX`, the
@@ -81,7 +90,8 @@
 //! default there is none.
 //!
 //! If members will change, give all nodes room for the largest cluster. A node that has missed changes learns them from
-//! a member that it does not know yet, so send datagrams for such a member to the address that its own came from.
+//! a member that it does not know yet, so send datagrams for such a member to the address that its own came from: see
+//! [`Node::receive`].
 //! [`PersistentState::recover`] rescues a cluster that has lost its majority permanently.
 //!
 //! # Features
@@ -103,10 +113,11 @@
 //!   waits for.
 //! - `document`, `election::document`: the members and one shared value; the eight rules by which they change without a
 //!   log.
-//! - `persistence`, `state`: holds back messages until the state is saved; the state itself.
+//! - `persistence`, `state`, `stored`: holds back messages until the state is saved; the state itself; its form for serde.
 //! - `message`: messages between nodes, and their encoding.
 //! - `secure`, `keys`: handshake, encryption, replay window; specifies every byte of a datagram.
-//! - `supervisor`: what both drivers decide about failed work, the watchdog, addresses and the replacement of a member.
+//! - `supervisor`: what both drivers decide about failed work, the watchdog, the shared value, silent or moved members,
+//!   and replacements.
 //! - `record`: feature `record`, the only part that allocates: records every input of the election, and replays them.
 
 #![no_std]
@@ -145,6 +156,7 @@ mod rng;
 pub mod secure;
 mod state;
 mod stats;
+mod stored;
 #[doc(hidden)]
 pub mod supervisor;
 mod time;
@@ -163,10 +175,11 @@ pub use limits::{DATAGRAM_SIZE_MAX, MEMBERS_MAX};
 pub use message::{Body, Message, Verdict};
 #[cfg(feature = "messages")]
 pub use message::{decode, encode};
-pub use node::{Node, Output};
+pub use node::{Node, Output, Receipt};
 pub use promise::PROMISE_ASSUMED;
 pub use state::{KnownPeer, PersistentState};
 pub use stats::{Reason, Stats};
-pub use supervisor::members::MemberError;
+pub use stored::StoredState;
+pub use supervisor::{members::MemberError, value::ValueError};
 pub use time::{Duration, Instant};
 pub use types::{Boot, ClusterId, Incarnation, MemberKind, NodeId, Role, Session, Term};

@@ -2,6 +2,7 @@
 
 mod receive;
 
+pub use self::receive::Receipt;
 #[cfg(not(feature = "record"))]
 use crate::election::Election;
 #[cfg(feature = "record")]

@@ -18,6 +18,14 @@ use crate::{
 ///
 /// Store it so that a crash at any moment leaves either the old or the new state. A node whose state is lost must not
 /// start again under the same id, because it may vote twice in one term.
+///
+/// # How to store it
+///
+/// Use [`Self::encode`] and [`Self::decode`]. With serde, use [`crate::StoredState`].
+///
+/// **The serde form of this type itself loses the promise**, and `==` does not show that. It remains for programs that
+/// have stored it. A node that restarts from it with a shorter [`crate::Timing::election_timeout_min`] can vote during
+/// the lease of the old leader, so that two nodes work at once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct PersistentState<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
@@ -184,8 +192,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     /// It is unknown in a state of release 0.2 or earlier. The node then waits for [`crate::PROMISE_ASSUMED`], or until
     /// it has heard from every other voter that it has no leader.
     ///
-    /// [`Self::encode`] stores the promise, but serde does not, and `==` ignores it. A program that uses serde stores
-    /// it beside the state, and restores it with [`Self::with_promise`].
+    /// [`Self::encode`] and [`crate::StoredState`] store the promise. The serde form of this type does not, and `==`
+    /// ignores it.
     #[must_use]
     pub fn promise(&self) -> Option<Duration> {
         self.promise.is_known().then(|| self.promise.length())

@@ -1,34 +1,58 @@
 //! The decisions that the drivers for tokio and embassy share. This module is no part of the released interface.
 
 mod address;
+mod handover;
 pub(crate) mod members;
+mod replacement;
+mod silence;
+mod told;
+pub(crate) mod value;
 mod work;
 
-pub use self::members::MemberTask;
-use self::{address::Addresses, work::Work};
-use crate::{Alarm, Command, CommandError, Duration, Instant, Node, NodeId, Retirement, Role, WorkFailure};
+use core::ops::ControlFlow;
+
+use self::{address::Addresses, handover::Handover, replacement::Replacements, silence::Silence, work::Work};
+pub use self::{
+    members::MemberTask,
+    told::ToldTime,
+    value::{ConfirmTask, WriteTask},
+};
+use crate::{
+    Alarm, Command, CommandError, Duration, Instant, MemberError, MemberKind, Node, Receipt, Retirement, Role,
+    WorkFailure,
+};
 
 /// What a program whose node has retired must do.
 pub const RETIREMENT_ADVICE: &str = "erase its state, start it with `join` and an id that was never used in this \
                                      cluster, and call `replace_member` on the other members";
 
-/// Keeps the leadership away from a node whose work fails or hangs, and raises the alarms that need a driver's
-/// knowledge. `P` and `V` are the node's `PEERS_MAX` and `VALUE_MAX`.
+/// The election timeouts after which a call that changes the members or the value gives up.
+const PATIENCE_TIMEOUTS: u32 = 20;
+
+/// The result of one step of a task. It breaks when the task is done. Otherwise the driver takes the next step after
+/// the next [`crate::Event::Committed`], or after this time.
+pub type Progress<E> = Result<ControlFlow<(), Duration>, E>;
+
+/// Keeps the leadership away from a node whose work fails or hangs, finishes replacements, and raises the alarms that
+/// need a driver's knowledge. `P` and `V` are the node's `PEERS_MAX` and `VALUE_MAX`.
 ///
 /// The driver passes all commands through it, and calls [`Self::update`] before it polls the node.
 #[derive(Debug)]
 pub struct Supervisor<const P: usize, const V: usize> {
     work: Work,
+    handover: Handover,
     addresses: Addresses,
+    silence: Silence<P>,
+    replacements: Replacements<P>,
     watchdog: Watchdog,
-    /// The end of the lease in which the watchdog has expired. The program sees no renewal beyond it.
+    /// The program sees no renewal of the lease beyond this time, and the supervisor releases the lease then.
     lease_limit: Instant,
     /// The program has given [`Command::Pause`].
     wants_pause: bool,
     /// The program has given [`Command::SetReluctant`].
     wants_reluctance: bool,
-    /// The node has been made reluctant because of its work.
-    is_resting: bool,
+    /// Until when the node has been made reluctant because of its work.
+    reluctant_until: Option<Instant>,
     alarms: [Option<Alarm>; 2],
     reported: [Option<Alarm>; 2],
 }
@@ -47,12 +71,15 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         let timeout = node.election.settings().timing.election_timeout_max;
         Self {
             work: Work::new(timeout),
+            handover: Handover::new(),
             addresses: Addresses::new(timeout),
+            silence: Silence::new(timeout),
+            replacements: Replacements::new(),
             watchdog: Watchdog::Off,
             lease_limit: Instant::MAX,
             wants_pause: false,
             wants_reluctance: false,
-            is_resting: false,
+            reluctant_until: None,
             alarms: [None; 2],
             reported: [None; 2],
         }
@@ -60,26 +87,28 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
 
     /// Gives the node the commands that are due, and updates the alarms.
     pub fn update(&mut self, node: &mut Node<P, V>, now: Instant) {
+        self.work.note_role(now, node.role() == Role::Leader);
         self.check_watchdog(node, now);
         self.check_lease_limit(node, now);
         self.move_work(node, now);
+        self.replacements.update(node, now);
 
-        // A program that shuts down pauses its node, and then drops its work.
-        let may_drop = self.wants_pause || node.state().is_retired();
-        let failure = self.work.recent_failure(now).filter(|failure| !(may_drop && *failure == WorkFailure::Dropped));
+        let failure = self.work_failure(node, now);
         let moved = self.addresses.update(node, now);
         self.alarms = [failure.map(Alarm::WorkFailed), moved.map(|node| Alarm::AddressChanged { node })];
+        self.silence.update(node, now, moved);
     }
 
     /// Returns when [`Self::update`] is due at the latest.
     #[must_use]
     pub fn next_update(&self) -> Instant {
         let watchdog = if let Watchdog::Fed { until } = self.watchdog { until } else { Instant::MAX };
-        let rest = if self.is_resting { self.work.rests_until() } else { Instant::MAX };
-        watchdog.min(rest).min(self.lease_limit)
+        watchdog.min(self.reluctant_until.unwrap_or(Instant::MAX)).min(self.lease_limit)
     }
 
     /// Carries out a command of the program. It cannot end a pause or a reluctance that the supervisor has begun.
+    ///
+    /// For [`Command::ReleaseLease`], the driver calls [`Self::release_lease`] instead.
     pub fn handle_command(
         &mut self,
         node: &mut Node<P, V>,
@@ -101,25 +130,65 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         node.handle_command(now, command)
     }
 
-    /// Records that the program has begun a call that runs work.
-    pub fn call_began(&mut self) {
+    /// Releases the held lease, as soon as the time that the work was told is over.
+    pub fn release_lease(&mut self, node: &mut Node<P, V>, now: Instant, told: ToldTime) -> Result<(), CommandError> {
+        if now < told.until() {
+            // A hardware timer may still drive an output.
+            self.lease_limit = self.lease_limit.min(told.until());
+            return Ok(());
+        }
+        node.handle_command(now, Command::ReleaseLease)
+    }
+
+    /// Takes the next step of a change of the members. A replacement goes on after the caller has given up.
+    pub fn change_members(
+        &mut self,
+        node: &mut Node<P, V>,
+        now: Instant,
+        task: &mut MemberTask,
+    ) -> Progress<MemberError> {
+        let progress = task.step(node, now);
+        self.replacements.note(node, now, task, progress.err());
+        progress
+    }
+
+    /// Records that the program will begin a call that runs work. Until then, the node leads only if no other can.
+    pub const fn expect_call(&mut self, now: Instant) {
+        self.work.expect_call(now);
+    }
+
+    /// Records that the program has begun a call whose work has no result. Its end is no failure.
+    pub const fn plain_call_began(&mut self) {
+        self.work.plain_call_began();
+    }
+
+    /// Records that the program has begun a call that runs work that can fail.
+    pub const fn call_began(&mut self) {
         self.work.call_began();
     }
 
     /// Records that the program has dropped such a call.
     pub fn call_dropped(&mut self, now: Instant) {
-        self.work.call_dropped(now);
+        self.work.call_dropped();
+        self.work_failed(now, WorkFailure::Dropped);
     }
 
     /// Records a failure of the work, and returns the backoff before the work may start again on this node.
     pub fn work_failed(&mut self, now: Instant, failure: WorkFailure) -> Duration {
+        self.handover.allow_step_down();
         self.work.failed(now, failure)
     }
 
-    /// Returns whether the node leaves the leadership to others, because its work has failed.
+    /// Returns whether the node leaves the leadership to others because of its work.
     #[must_use]
     pub const fn is_resting(&self) -> bool {
-        self.is_resting
+        self.reluctant_until.is_some()
+    }
+
+    /// Returns whether the call that [`Self::expect_call`] has announced is still to come.
+    #[must_use]
+    pub const fn awaits_call(&self) -> bool {
+        self.work.awaits_call_since().is_some()
     }
 
     /// Lets the node lead for the next `patience`.
@@ -127,7 +196,6 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         let was_expired = self.is_watchdog_expired();
         self.watchdog = Watchdog::Fed { until: now + patience };
         if was_expired {
-            self.work.hang_ended();
             give(node, now, self.pause_command());
         }
     }
@@ -144,9 +212,13 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         Some(lease?.min(self.lease_limit - now)).filter(|left| *left > Duration::ZERO)
     }
 
-    /// Records an authentic datagram of `peer`, and whether it came from another address than the configured one.
-    pub fn heard(&mut self, now: Instant, peer: NodeId, is_elsewhere: bool) {
-        self.addresses.heard(now, peer, is_elsewhere);
+    /// Records an authentic datagram, and whether it came from another address than the configured one.
+    pub fn heard(&mut self, now: Instant, receipt: Receipt, is_elsewhere: bool) {
+        // A member that has moved gets no replies, so none of its datagrams is fresh.
+        self.addresses.heard(now, receipt.sender, is_elsewhere);
+        if receipt.is_fresh {
+            self.silence.heard(receipt.sender);
+        }
     }
 
     /// Records whether this node has another address than the configured one.
@@ -155,16 +227,18 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     }
 
     /// Returns the alarms that go on, including those of the node.
-    pub fn alarms<'a>(&self, node: &'a Node<P, V>) -> impl Iterator<Item = Alarm> + use<'a, P, V> {
-        node.alarms().chain(self.alarms.into_iter().flatten())
+    pub fn alarms(&self, node: &Node<P, V>) -> impl Iterator<Item = Alarm> {
+        let about_members = self.silence.alarms().chain(self.replacements.alarms());
+        node.alarms().chain(self.alarms.into_iter().flatten()).chain(about_members)
     }
 
     /// Returns the next alarm of the supervisor that was not reported yet.
     pub fn poll_alarm(&mut self) -> Option<Alarm> {
-        self.alarms.into_iter().zip(&mut self.reported).find_map(|(alarm, reported)| {
+        let alarm = self.alarms.into_iter().zip(&mut self.reported).find_map(|(alarm, reported)| {
             let is_new = core::mem::replace(reported, alarm) != alarm;
             alarm.filter(|_| is_new)
-        })
+        });
+        alarm.or_else(|| self.silence.poll_alarm()).or_else(|| self.replacements.poll_alarm())
     }
 
     fn check_watchdog(&mut self, node: &mut Node<P, V>, now: Instant) {
@@ -173,13 +247,14 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         }
         self.watchdog = Watchdog::Expired;
         if let Some(left) = self.limit_lease(now, node.held_lease(now)) {
+            // Hung work never returns, so its lease must run out.
             self.lease_limit = now + left;
-            self.work.hang_began();
+            self.work.defer(now);
         }
         give(node, now, self.pause_command());
     }
 
-    /// Releases the lease on behalf of hung work, once all the time that the work was promised is over.
+    /// Releases the lease on behalf of work that has hung or failed, once the time that it was told is over.
     fn check_lease_limit(&mut self, node: &mut Node<P, V>, now: Instant) {
         if now >= self.lease_limit {
             give(node, now, Command::ReleaseLease);
@@ -190,22 +265,45 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     }
 
     fn move_work(&mut self, node: &mut Node<P, V>, now: Instant) {
-        let must_rest = now < self.work.rests_until();
-        if must_rest && node.role() == Role::Leader {
-            hand_over_in_turn(node, now);
-        }
-        if self.is_resting != must_rest {
-            self.is_resting = must_rest;
+        let pause_before = self.pause_command();
+        let reluctance_before = self.reluctance_command();
+
+        self.handover.update(node, now, &self.work);
+        self.reluctant_until = Some(self.handover.reluctance_end(node, &self.work)).filter(|end| now < *end);
+
+        if self.reluctance_command() != reluctance_before {
             give(node, now, self.reluctance_command());
         }
+        if self.pause_command() != pause_before {
+            give(node, now, self.pause_command());
+        }
+    }
+
+    /// Returns the failure that needs an alarm.
+    fn work_failure(&self, node: &Node<P, V>, now: Instant) -> Option<WorkFailure> {
+        if self.is_watchdog_expired() {
+            return Some(WorkFailure::Hung);
+        }
+
+        let should_work = !self.wants_pause && !node.state().is_retired();
+        if let Some(since) = self.work.awaits_call_since() {
+            // A witness may run the same program as the voters, and skip the call.
+            let is_voter = node.document().own.kind == MemberKind::Voter;
+            let is_overdue = now - since >= self.silence.limit();
+            return (should_work && is_voter && is_overdue).then_some(WorkFailure::NotBegun);
+        }
+
+        // A program that shuts down pauses its node, and then drops its work.
+        self.work.recent_failure(now).filter(|failure| should_work || *failure != WorkFailure::Dropped)
     }
 
     fn pause_command(&self) -> Command {
-        if self.wants_pause || self.is_watchdog_expired() { Command::Pause } else { Command::Resume }
+        let must_pause = self.wants_pause || self.is_watchdog_expired() || self.handover.is_stepping_down();
+        if must_pause { Command::Pause } else { Command::Resume }
     }
 
     const fn reluctance_command(&self) -> Command {
-        Command::SetReluctant(self.wants_reluctance || self.is_resting)
+        Command::SetReluctant(self.wants_reluctance || self.is_resting())
     }
 }
 
@@ -216,22 +314,6 @@ pub fn settled_retirement<const P: usize, const V: usize>(node: &Node<P, V>, can
         return None;
     }
     node.alarms().find_map(|alarm| if let Alarm::Retired(reason) = alarm { Some(reason) } else { None })
-}
-
-/// Hands over to the member with the next id that can take over. With the election's own choice, two members whose
-/// work fails slowly could pass it back and forth beside a healthy third.
-fn hand_over_in_turn<const P: usize, const V: usize>(node: &mut Node<P, V>, now: Instant) {
-    let own = node.id();
-    let distance = |id: &NodeId| id.0.wrapping_sub(own.0);
-    let mut tried = own;
-    loop {
-        let untried = node.peers(now).map(|peer| peer.id).filter(|id| distance(id) > distance(&tried));
-        let Some(next) = untried.min_by_key(distance) else { return };
-        if node.handle_command(now, Command::Transfer(Some(next))) != Err(CommandError::NoSuccessor) {
-            return;
-        }
-        tried = next;
-    }
 }
 
 /// Gives a command that only a retired node refuses.

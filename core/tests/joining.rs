@@ -24,6 +24,17 @@ fn a_joiner_whose_only_known_member_is_down_follows_the_leader() {
 }
 
 #[test]
+fn a_joiner_that_names_no_member_waits_for_the_leader() {
+    let (mut cluster, leader) = Cluster::elected(3);
+    cluster.join(4, Member::voter(leader));
+    cluster.members_of.insert(4, Vec::new());
+    cluster.start(4);
+
+    cluster.change(leader, set(Member::voter(4)));
+    cluster.run_until(|cluster| cluster.voters_of(4).len() == 4);
+}
+
+#[test]
 fn a_joiner_that_expects_an_origin_does_not_revive_the_old_cluster() {
     let mut cluster = recovered();
     let origin = cluster.node(3).document().origin();

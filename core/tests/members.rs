@@ -182,7 +182,7 @@ fn a_witness_that_alone_has_the_latest_document_gives_it_to_the_others() {
 }
 
 #[test]
-fn a_node_that_joins_needs_members_to_ask() {
+fn a_node_that_joins_needs_its_own_id_and_room_for_the_members_that_it_names() {
     let join = |id, known: &[Member]| {
         Config::<2>::join(ClusterId([1; 16]), NodeId(id), known, Timing::LOCAL, keys(), 1).map(|config| {
             Node::new(config, PersistentState::new([1; 8]), symphony_raft::Instant::from_secs(1)).document().version()

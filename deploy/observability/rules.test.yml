@@ -98,6 +98,8 @@ tests:
       - { series: 'symphony_alarm{node="3", kind="peer_too_old"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="2", kind="clock_went_back"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="3", kind="work_failed"}', values: 0 1x200 }
+      - { series: 'symphony_member_silent{node="1"}', values: 0 1x200 }
+      - { series: 'symphony_replacement_unfinished{node="2"}', values: 0 1x200 }
       - { series: 'symphony_state_unsaved{node="3"}', values: 0 1x200 }
       - { series: 'symphony_datagrams_refused_total{node="3", reason="forged"}', values: 0+3x200 }
       - { series: 'symphony_unauthorized_requests_total{instance="web1:8080"}', values: 0+2x200 }
@@ -128,6 +130,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, node: "3", kind: work_failed }
             exp_annotations: { summary: "The leader's work has failed or hung on node 3. Its log says why." }
+      - eval_time: 5s
+        alertname: MemberSilent
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "1" }
+            exp_annotations: { summary: Node 1 misses a member. Its log and symphony status name it. }
+      - eval_time: 5s
+        alertname: ReplacementUnfinished
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "2" }
+            exp_annotations: { summary: The replacement of a member is not finished. The log of node 2 names it. }
       - eval_time: 5s
         alertname: ClockWentBack
         exp_alerts:

@@ -79,6 +79,16 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "The leader's work has failed or hung on node {{ $labels.node }}. Its log says why." }
 
+      - alert: MemberSilent
+        expr: symphony_member_silent == 1
+        labels: { severity: warning }
+        annotations: { summary: "Node {{ $labels.node }} misses a member. Its log and symphony status name it." }
+
+      - alert: ReplacementUnfinished
+        expr: symphony_replacement_unfinished == 1
+        labels: { severity: warning }
+        annotations: { summary: "The replacement of a member is not finished. The log of node {{ $labels.node }} names it." }
+
       - alert: ClockWentBack
         expr: symphony_alarm{kind="clock_went_back"} == 1
         labels: { severity: warning }

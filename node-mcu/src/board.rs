@@ -49,13 +49,15 @@ pub struct Status<'a> {
 
 impl Status<'_> {
     /// Returns how much longer, from now on, this node is certain to be the only leader: see [`Node::lease`].
+    ///
+    /// A hand-over can end that time early. Work that loads a timer takes [`crate::driver::Lease::remaining`].
     #[must_use]
     pub fn lease(&self) -> Option<Duration> {
         let now = now();
         self.supervisor.limit_lease(now, self.node.lease(now))
     }
 
-    /// Returns the alarms that go on: those of the node, and those about its work and about addresses.
+    /// Returns the alarms that go on: those of the node, and those about its work and about other members.
     pub fn alarms(&self) -> impl Iterator<Item = Alarm> {
         self.supervisor.alarms(self.node)
     }

@@ -15,6 +15,7 @@ mod handle;
 mod lease;
 mod members;
 mod shared;
+mod value;
 mod work;
 
 use core::{cell::RefCell, ops::Range};

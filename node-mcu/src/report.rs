@@ -61,7 +61,8 @@ impl Report {
         }
     }
 
-    pub(crate) fn update(&mut self, Status { node, failed_saves, .. }: &Status<'_>) {
+    pub(crate) fn update(&mut self, status: &Status<'_>) {
+        let node = status.node;
         let stats = node.stats();
         self.state = if node.state().is_retired() { StateKind::Retired } else { StateKind::Saved };
         (self.id, self.origin) = (Some(node.id()), node.document().origin());
@@ -72,8 +73,8 @@ impl Report {
             boot: node.state().boot().0,
             datagrams_accepted: stats.datagrams_accepted,
             datagrams_refused: stats.datagrams_refused,
-            failed_saves: *failed_saves,
-            alarm: node.alarms().next(),
+            failed_saves: status.failed_saves,
+            alarm: status.alarms().next(),
         });
     }
 }

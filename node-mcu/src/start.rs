@@ -66,6 +66,7 @@ impl Settings {
             cluster: self.cluster,
             timing: self.timing,
             join: self.join,
+            expects_work: false,
             has_handle: false,
         }
     }

@@ -14,16 +14,19 @@ mod open;
 mod operator;
 mod recording;
 mod routes;
+mod steps;
 mod tally;
 mod tenure;
 mod timer;
+mod told;
+mod value;
 mod work;
 
 use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, thread};
 
 use symphony_raft::{
     Alarm, ChangeError, Command, CommandError, Config, DocumentVersion, KeyRing, Member, MemberChange, MemberError,
-    Node, NodeId, PeerView, Retirement, Role, supervisor::RETIREMENT_ADVICE,
+    Node, NodeId, PeerView, Retirement, Role, ValueError, supervisor::RETIREMENT_ADVICE,
 };
 use thiserror::Error;
 use tokio::{
@@ -44,12 +47,13 @@ pub use end_code::EndCode;
 use event_loop::{EventLoop, Links};
 pub use hold::{Holders, LeaseHold};
 pub use leadership::Leadership;
-use members::MemberStep;
 pub use open::{OpenError, Settings, cluster_id};
 pub use operator::{Inspection, PeerContact, Recording};
 use routes::{Addresses, Resolved};
+use steps::StepRequest;
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
 use timer::Timer;
+use told::Told;
 use work::WorkReport;
 
 /// The election, as one node sees it.
@@ -63,7 +67,8 @@ pub struct Status {
     pub role: Role,
     /// The leader of the term.
     pub leader: Option<NodeId>,
-    /// While it lasts, this node is certain to be the only leader.
+    /// While it lasts, this node is certain to be the only leader. A hand-over can end it early: work that sets a timer
+    /// takes [`Leadership::remaining`].
     pub lease: Option<Lease>,
     /// When this node was elected, while it leads.
     pub elected_at: Option<BootTime>,
@@ -71,7 +76,7 @@ pub struct Status {
     pub reason: String,
     /// The members.
     pub members: Vec<Member>,
-    /// The shared value. It may not be committed.
+    /// The shared value. It is committed when the work of [`Driver::try_while_leading`] starts, but not at all times.
     pub value: Vec<u8>,
     /// Why the state cannot be saved. Such a node neither votes nor leads.
     pub store_error: Option<String>,
@@ -154,6 +159,9 @@ pub enum DriverError {
     /// The address of a new member is malformed.
     #[error("node {} needs an address of the form HOST:PORT", .0.0)]
     Address(NodeId),
+    /// The shared value was not committed.
+    #[error(transparent)]
+    Value(#[from] ValueError),
 }
 
 /// A running node. If it is dropped, the node stops at once; use [`Self::resign`] before to hand the leadership over.
@@ -172,6 +180,7 @@ pub struct Commander {
     reports: mpsc::UnboundedSender<WorkReport>,
     status: watch::Receiver<Status>,
     retirement: watch::Receiver<Option<Retirement>>,
+    told: Arc<Told>,
     listen: SocketAddr,
     has_exclusive_leases: bool,
     pause_file: Arc<Mutex<PathBuf>>,
@@ -179,6 +188,9 @@ pub struct Commander {
 
 impl Commander {
     /// Carries out a command.
+    ///
+    /// [`Command::ReleaseLease`] waits neither for a [`LeaseHold`] nor for running work, which is dropped. Only a time
+    /// that [`Leadership::remaining`] has returned still holds. The driver for embassy lets the work finish instead.
     pub async fn command(&self, command: Command) -> Result<(), DriverError> {
         Ok(self.ask(|answer| Request::Command { command, answer }).await??)
     }
@@ -190,6 +202,8 @@ impl Commander {
 
     /// Changes the members, the shared value, or both: see [`Node::change`]. Refuses with
     /// [`ChangeError::InProgress`] if the document is no longer `base`, so that no other change is overwritten.
+    ///
+    /// It neither waits for a majority, nor for a new leader to be ready. [`Self::write_value`] does both.
     pub async fn change(
         &self,
         base: DocumentVersion,
@@ -206,7 +220,8 @@ impl Commander {
 
     /// Confirms that this node can serve as leader for the next `patience`.
     ///
-    /// When that time is over, the node hands the leadership over, and campaigns again only after the next call.
+    /// When that time is over, the node hands the leadership over, raises [`Alarm::WorkFailed`], and campaigns again
+    /// only after the next call. So feed it on followers too, and not only from the work.
     /// An exclusive lease is no longer renewed, so the hand-over waits for hung work only until the lease has run out.
     /// Without a first call, there is no watchdog.
     pub async fn feed_watchdog(&self, patience: std::time::Duration) -> Result<(), DriverError> {
@@ -235,7 +250,7 @@ enum Request {
     Watchdog { patience: std::time::Duration },
     RestDisk,
     Route { id: NodeId, addresses: Resolved, answer: oneshot::Sender<()> },
-    Members(MemberStep),
+    Step(StepRequest),
     View { answer: oneshot::Sender<ClusterView> },
     Hold { answer: oneshot::Sender<Option<LeaseHold>> },
     Change { proposal: Proposal, answer: oneshot::Sender<Result<DocumentVersion, ChangeError>> },
@@ -303,7 +318,14 @@ impl Driver {
         let (requests, asked) = mpsc::channel(8);
         let (reports, reported) = mpsc::unbounded_channel();
         let (retired, retirement) = watch::channel(None);
-        let links = Links { requests: asked, reports: reported, status: status_sender, retirement: retired };
+        let told = Arc::new(Told::new(clock));
+        let links = Links {
+            requests: asked,
+            reports: reported,
+            status: status_sender,
+            retirement: retired,
+            told: Arc::clone(&told),
+        };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(DriverError::Start)?;
         let (socket, timer) = {
             let _context = runtime.enter();
@@ -319,6 +341,7 @@ impl Driver {
             reports,
             status,
             retirement,
+            told,
             listen,
             has_exclusive_leases,
             pause_file: Arc::new(Mutex::new(pause_file)),
@@ -332,7 +355,7 @@ impl Driver {
         self.commander.status.clone()
     }
 
-    /// Carries out a command.
+    /// Carries out a command: see [`Commander::command`].
     pub async fn command(&self, command: Command) -> Result<(), DriverError> {
         self.commander().command(command).await
     }

@@ -24,6 +24,8 @@ pub(crate) fn describe() {
     describe_gauge!("symphony_state_unsaved", "1 if the node cannot save its persistent state, else 0.");
     describe_gauge!("symphony_record_unsaved", "Deprecated name of symphony_state_unsaved.");
     describe_gauge!("symphony_alarm", "1 while the election has an alarm of this kind, else 0.");
+    describe_gauge!("symphony_member_silent", "1 while the node misses a member, else 0.");
+    describe_gauge!("symphony_replacement_unfinished", "1 while the replacement of a member is overdue, else 0.");
     describe_counter!("symphony_alarms_total", "Alarms that the election has raised.");
     describe_counter!("symphony_datagrams_accepted_total", "Datagrams that were accepted.");
     describe_counter!("symphony_datagrams_refused_total", "Datagrams that were refused.");

@@ -57,7 +57,7 @@ pub(crate) struct Oracle {
     pub(crate) runs: Vec<Run>,
     /// The longest time between two steps of the work.
     pub(crate) gap: Duration,
-    /// The end of the lease that the latest work was promised, unless it has given that up.
+    /// The end of the lease that the latest work was promised, unless it has ended in order.
     claim: Option<Instant>,
     latest_step: Option<(u16, Instant)>,
 }
@@ -127,7 +127,6 @@ impl Cluster {
 
     pub(crate) fn drop_call(&self, id: u16) {
         self.calls[&id].abort();
-        self.oracle().claim = None;
     }
 
     pub(crate) fn oracle(&self) -> MutexGuard<'_, Oracle> {
@@ -157,11 +156,13 @@ async fn work(node: u16, oracle: &Mutex<Oracle>, lease: Leadership) -> Result<()
         }
     };
 
-    oracle.lock().unwrap().claim = None;
     match fault {
         Some(Fault::Panic) => panic!("{ERROR_TEXT}"),
         Some(_) => Err(ERROR_TEXT),
-        None => Ok(()),
+        None => {
+            oracle.lock().unwrap().claim = None;
+            Ok(())
+        }
     }
 }
 

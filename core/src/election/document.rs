@@ -139,6 +139,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         has_answered && self.now - peer.answered_heartbeat_at < self.settings.timing.election_timeout_max
     }
 
+    /// Returns whether the peer with this id [answers](Self::answers).
+    pub(crate) fn is_answered_by(&self, id: NodeId) -> bool {
+        self.peers.iter().any(|peer| peer.member.id == id && self.answers(peer))
+    }
+
+    /// Returns the latest document that this node, as a leader, has known to be committed.
+    pub(crate) const fn committed(&self) -> DocumentVersion {
+        self.committed
+    }
+
     /// Publishes the inherited document again under this leader's term, once per leadership.
     ///
     /// An earlier leader may have left an uncommitted change on a few nodes. Versions are ordered by term first, so
@@ -226,7 +236,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Returns whether the document has this leader's term, and a majority of its voters has confirmed it. The leader
     /// counts itself once it has saved the document.
-    fn is_committed(&self) -> bool {
+    pub(crate) fn is_committed(&self) -> bool {
         let Document { version, own, .. } = self.document();
         let own_vote = own.kind.has_vote() && self.persistence.saved_document() == *version;
         let others = self.peers.iter().filter(|peer| peer.member.kind.has_vote() && peer.has_document).count();

@@ -5,11 +5,23 @@ use crate::{
     alarm::RecurringAlarm,
     document::{Document, DocumentVersion},
     error::DatagramError,
-    secure::{Content, FromStranger, Handshake, HandshakeResult, Source},
+    secure::{Content, FromStranger, Handshake, HandshakeResult, Received, Source},
     stats::count,
     time::Instant,
     types::NodeId,
 };
+
+/// A datagram that a node has accepted: see [`Node::receive`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct Receipt {
+    /// The node that made the datagram.
+    pub sender: NodeId,
+    /// Whether the present run of the sender made the datagram for the present run of this node, and it has not arrived
+    /// before. Otherwise it may be a recording, such as the handshake request of an earlier run.
+    pub is_fresh: bool,
+}
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
     /// Processes a datagram, which is decrypted in place. Pass only the bytes that were received.
@@ -17,8 +29,19 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// # Errors
     /// [`DatagramError`]: the datagram was ignored. That is normal now and then, for example during handshakes.
     pub fn handle_datagram(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
+        self.receive(now, datagram).map(drop)
+    }
+
+    /// Does what [`Self::handle_datagram`] does, and returns who sent the datagram and whether it is fresh.
+    ///
+    /// Use it if you learn the addresses of members from their datagrams. Only a fresh datagram may replace an address.
+    /// A member that restarts elsewhere begins with one that is not fresh, so send handshakes to that source as well.
+    ///
+    /// # Errors
+    /// Those of [`Self::handle_datagram`].
+    pub fn receive(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
         let now = self.advance(now);
-        let result = match self.receive(now, datagram) {
+        let result = match self.receive_from_peer(now, datagram) {
             Err(DatagramError::Sender) => self.receive_from_stranger(now, datagram),
             result => result,
         };
@@ -27,29 +50,33 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         result
     }
 
-    fn receive(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
-        let received = self.channels.decrypt(now, local(&self.election), datagram)?;
-        let (from, source) = (received.from, received.source);
-        match received.content {
+    fn receive_from_peer(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
+        let Received { from, content, source } = self.channels.decrypt(now, local(&self.election), datagram)?;
+        let peer = *self.state().peers.get(from).ok_or(DatagramError::Sender)?;
+        let is_fresh = match content {
             Content::Message(message) => {
                 self.election.receive(from, message);
                 self.declare_capacity(now, from);
+                true
             }
             Content::Document(bytes) => {
-                let peer = self.state().peers.get(from).ok_or(DatagramError::Sender)?;
                 self.receive_document(now, peer.id, bytes)?;
                 self.declare_capacity(now, from);
+                true
             }
             Content::Handshake(request) if source.is_request => {
                 self.channels.handle_request(now, local(&self.election), from, source, &request);
                 self.note_lease_kind(from, source);
+                // The replay window covers only the known run of the peer, and only since this node's start.
+                source.sender == peer.incarnation && source.knows_receiver
             }
             Content::Handshake(reply) => {
-                self.receive_reply(from, source, &reply);
+                let result = self.receive_reply(from, source, &reply);
                 self.note_lease_kind(from, source);
+                matches!(result, HandshakeResult::Accepted { .. })
             }
-        }
-        Ok(())
+        };
+        Ok(Receipt { sender: peer.id, is_fresh })
     }
 
     /// Declares this node's capacity to a peer that leads and has written a document, as it does before any change.
@@ -66,7 +93,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// A joining node without an origin cannot tell that cluster from the one before a recovery. So the members that it
     /// has named get time to answer, and a recovered one does that even before it has added the node. Afterwards the
     /// node listens only to a leader, because its own vote could revive a cluster that has none.
-    fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<(), DatagramError> {
+    fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
         let received = self.channels.decrypt_from_stranger(now, local(&self.election), datagram);
         let ((id, content), own_origin) = (received.ok_or(DatagramError::Sender)?, self.document().origin);
         match content {
@@ -86,7 +113,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             FromStranger::Message => {}
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
         }
-        Ok(())
+        // A stranger has no replay window.
+        Ok(Receipt { sender: id, is_fresh: false })
     }
 
     fn receive_document(&mut self, now: Instant, from: NodeId, bytes: &[u8]) -> Result<(), DatagramError> {
@@ -114,9 +142,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         Ok(())
     }
 
-    fn receive_reply(&mut self, from: usize, source: Source, reply: &Handshake) {
+    fn receive_reply(&mut self, from: usize, source: Source, reply: &Handshake) -> HandshakeResult {
         self.election.end_isolation();
-        match self.channels.handle_reply(local(&self.election), from, source, reply, self.election.has_just_started()) {
+        let has_just_started = self.election.has_just_started();
+        let result = self.channels.handle_reply(local(&self.election), from, source, reply, has_just_started);
+        match result {
             HandshakeResult::Refused => {}
             HandshakeResult::Accepted { is_new } => {
                 if self.document().origin == 0 {
@@ -128,6 +158,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             }
             HandshakeResult::Retired => self.election.retire(),
         }
+        result
     }
 
     /// Tells the election which kind of lease the sender of a handshake has, if it is the peer's known incarnation.

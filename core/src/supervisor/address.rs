@@ -3,13 +3,11 @@
 //! Another source address proves nothing by itself: address translation causes that too. So the member must also fail
 //! to answer this leader, or there must be no leader.
 
+use super::silence::SILENCE_TIMEOUTS;
 use crate::{Duration, Instant, Node, NodeId};
 
 /// The election timeouts for which a peer must keep sending from elsewhere. One that has just started answers sooner.
 const CONFIRMATION_TIMEOUTS: u32 = 4;
-
-/// The election timeouts after which a silent peer is forgotten. One that hears nobody sends at least every eight.
-const SILENCE_TIMEOUTS: u32 = 20;
 
 #[derive(Debug)]
 pub(super) struct Addresses {

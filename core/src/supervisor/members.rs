@@ -2,12 +2,8 @@
 
 use core::{fmt, ops::ControlFlow};
 
-use crate::{
-    Change, ChangeError, DocumentVersion, Duration, Instant, Member, MemberChange, MemberKind, Node, NodeId, Role,
-};
-
-/// The election timeouts after which a task gives up.
-const PATIENCE_TIMEOUTS: u32 = 20;
+use super::{PATIENCE_TIMEOUTS, Progress};
+use crate::{Change, ChangeError, Instant, Member, MemberChange, MemberKind, Node, NodeId, Role};
 
 /// Why a driver has not finished a change of the members. A part of it may be done, and the call is safe to repeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +12,8 @@ const PATIENCE_TIMEOUTS: u32 = 20;
 pub enum MemberError {
     /// This node does not lead, or hands over. Make the call on the leader.
     NotLeader,
-    /// The new member has not answered. It stays in the list, and gets its vote when it answers. Nobody was removed.
+    /// The new member has not answered. It stays in the list, and gets its vote when it answers. A member that it
+    /// replaces is removed only then.
     NoAnswer(NodeId),
     /// A member cannot be replaced under its own id.
     SameId,
@@ -28,8 +25,8 @@ pub enum MemberError {
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct MemberTask {
-    add: Option<Member>,
-    remove: Option<NodeId>,
+    pub(super) add: Option<Member>,
+    pub(super) remove: Option<NodeId>,
     /// When this node took the first step, as a leader.
     began_at: Option<Instant>,
 }
@@ -43,22 +40,19 @@ impl MemberTask {
         Ok(Self { add, remove, began_at: None })
     }
 
-    /// Takes the next step. Returns the wait before the one after, or breaks when all is committed.
-    ///
-    /// `committed` is the version of the latest [`crate::Event::Committed`].
-    pub fn step<const P: usize, const V: usize>(
+    /// Takes the next step. Breaks when all is committed.
+    pub(super) fn step<const P: usize, const V: usize>(
         &mut self,
         node: &mut Node<P, V>,
         now: Instant,
-        committed: Option<DocumentVersion>,
-    ) -> Result<ControlFlow<(), Duration>, MemberError> {
+    ) -> Progress<MemberError> {
         let version = node.document().version();
         let next = self.next_change(node);
         let is_leader = node.role() == Role::Leader;
 
         // A leader that has removed itself hands over as soon as that is committed.
         let is_current = if is_leader { version.term == node.term() } else { self.began_at.is_some() };
-        if next == Ok(None) && committed == Some(version) && is_current {
+        if next == Ok(None) && node.election.committed() == version && is_current {
             return Ok(ControlFlow::Break(()));
         }
         if !is_leader {

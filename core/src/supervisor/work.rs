@@ -1,9 +1,22 @@
-//! The failures of a node's work, and the backoff that follows from them.
+//! The failures of a node's work, and the waits that follow from them.
+//!
+//! | wait | length | meanwhile the node |
+//! |---|---|---|
+//! | *backoff* | 1 to 64 election timeouts | does not start the work, and leads only if no other can |
+//! | *deferral* | 2 to 32 times as long as the work took to fail | does not take the work from a leader of lower priority |
 
 use crate::{Duration, Instant, WorkFailure};
 
 /// The longest backoff, in election timeouts. Each retry may cost an election, and so wears the flash of boards.
 const BACKOFF_TIMEOUTS_MAX: u32 = 64;
+
+/// The longest deferral, as a multiple of the failed attempt. Work that always fails after 35 s is then tried every
+/// 19 minutes.
+const DEFERRAL_FACTOR_MAX: u32 = 32;
+
+/// Work that runs for longer has not waited for a timeout, but has worked. Linux gives up a TCP connection after about
+/// 15 minutes.
+const ATTEMPT_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// How long a failure is shown after its backoff, so that monitoring sees it.
 const ALARM_TIME: Duration = Duration::from_secs(600);
@@ -12,58 +25,121 @@ const ALARM_TIME: Duration = Duration::from_secs(600);
 pub(super) struct Work {
     /// The longest election timeout, which is also the first backoff.
     timeout: Duration,
-    /// The running calls; none before the first.
-    calls: Option<u32>,
-    is_hung: bool,
+    calls: Calls,
+    leading_since: Option<Instant>,
     failure: Option<WorkFailure>,
     backoff: Duration,
     retry_at: Instant,
+    deferral_factor: u32,
+    defers_until: Instant,
+}
+
+/// The calls that run work that can fail.
+#[derive(Clone, Copy, Debug)]
+enum Calls {
+    /// The program may never make one.
+    Unknown,
+    Expected {
+        since: Instant,
+    },
+    Running(u32),
 }
 
 impl Work {
     pub(super) const fn new(timeout: Duration) -> Self {
-        Self { timeout, calls: None, is_hung: false, failure: None, backoff: Duration::ZERO, retry_at: Instant::MIN }
+        Self {
+            timeout,
+            calls: Calls::Unknown,
+            leading_since: None,
+            failure: None,
+            backoff: Duration::ZERO,
+            retry_at: Instant::MIN,
+            deferral_factor: 1,
+            defers_until: Instant::MIN,
+        }
     }
 
-    pub(super) fn call_began(&mut self) {
-        self.calls = Some(self.calls.unwrap_or(0).saturating_add(1));
+    pub(super) const fn expect_call(&mut self, now: Instant) {
+        self.calls = Calls::Expected { since: now };
     }
 
-    pub(super) fn call_dropped(&mut self, now: Instant) {
-        self.calls = self.calls.map(|calls| calls.saturating_sub(1));
-        self.failed(now, WorkFailure::Dropped);
+    pub(super) const fn awaits_call_since(&self) -> Option<Instant> {
+        if let Calls::Expected { since } = self.calls { Some(since) } else { None }
     }
 
-    pub(super) const fn hang_began(&mut self) {
-        self.is_hung = true;
+    pub(super) const fn plain_call_began(&mut self) {
+        if let Calls::Expected { .. } = self.calls {
+            self.calls = Calls::Unknown;
+        }
     }
 
-    pub(super) const fn hang_ended(&mut self) {
-        self.is_hung = false;
+    pub(super) const fn call_began(&mut self) {
+        let running = if let Calls::Running(running) = self.calls { running } else { 0 };
+        self.calls = Calls::Running(running.saturating_add(1));
+    }
+
+    pub(super) const fn call_dropped(&mut self) {
+        if let Calls::Running(running) = self.calls {
+            self.calls = Calls::Running(running.saturating_sub(1));
+        }
+    }
+
+    pub(super) fn note_role(&mut self, now: Instant, is_leader: bool) {
+        self.leading_since = is_leader.then_some(self.leading_since.unwrap_or(now));
+    }
+
+    /// Returns since when this node leads; none if it does not.
+    pub(super) const fn leading_since(&self) -> Option<Instant> {
+        self.leading_since
     }
 
     /// Returns the backoff. It doubles, unless the node has had no failure for as long as the longest backoff.
     pub(super) fn failed(&mut self, now: Instant, failure: WorkFailure) -> Duration {
-        let longest = self.timeout * BACKOFF_TIMEOUTS_MAX;
-        if now - self.retry_at > longest {
+        self.defer(now);
+
+        if now - self.retry_at > self.longest_backoff() {
             self.backoff = Duration::ZERO;
         }
-
-        self.backoff = (self.backoff * 2).max(self.timeout).min(longest);
+        self.backoff = (self.backoff * 2).max(self.timeout).min(self.longest_backoff());
         self.retry_at = now + self.backoff;
         self.failure = Some(failure);
         self.backoff
     }
 
-    /// Returns until when others should lead. That has no end while the program has dropped all its calls.
-    pub(super) fn rests_until(&self) -> Instant {
-        if self.calls == Some(0) { Instant::MAX } else { self.retry_at }
+    /// Begins a deferral, because an attempt has failed or hung.
+    pub(super) fn defer(&mut self, now: Instant) {
+        // A follower that drops its call has wasted no time.
+        let Some(leading_since) = self.leading_since else { return };
+        let attempt = now - leading_since.max(self.retry_at);
+        if now - self.defers_until > ATTEMPT_MAX {
+            // The earlier failures are long ago.
+            self.deferral_factor = 1;
+        }
+
+        if attempt <= ATTEMPT_MAX {
+            self.deferral_factor = (self.deferral_factor * 2).min(DEFERRAL_FACTOR_MAX);
+            // A second call may fail just after the first, which has then begun a backoff.
+            self.defers_until = self.defers_until.max(now + attempt * self.deferral_factor);
+        }
+    }
+
+    pub(super) fn longest_backoff(&self) -> Duration {
+        self.timeout * BACKOFF_TIMEOUTS_MAX
+    }
+
+    /// Returns until when this node cannot work. That has no end while a call is expected, or all were dropped.
+    pub(super) const fn rests_until(&self) -> Instant {
+        match self.calls {
+            Calls::Expected { .. } | Calls::Running(0) => Instant::MAX,
+            Calls::Unknown | Calls::Running(_) => self.retry_at,
+        }
+    }
+
+    pub(super) const fn defers_until(&self) -> Instant {
+        self.defers_until
     }
 
     pub(super) fn recent_failure(&self, now: Instant) -> Option<WorkFailure> {
-        if self.is_hung {
-            return Some(WorkFailure::Hung);
-        }
         self.failure.filter(|_| now < self.rests_until() + ALARM_TIME)
     }
 }
@@ -78,6 +154,21 @@ mod tests {
         for (quiet, backoff) in [(0, 1), (0, 2), (5, 4), (0, 8), (0, 16), (0, 32), (0, 64), (64, 64), (65, 1)] {
             let now = work.rests_until() + Duration::from_secs(quiet);
             assert_eq!(work.failed(now, WorkFailure::Error), Duration::from_secs(backoff));
+        }
+    }
+
+    #[test]
+    fn the_deferral_doubles_up_to_its_limit_and_starts_over_after_half_an_hour_of_work() {
+        let mut work = Work::new(Duration::from_secs(1));
+        let failures = [(35, 70), (35, 140), (10, 80), (35, 560), (35, 1120), (1800, 57_600), (1801, 0), (35, 70)];
+        for (attempt, deferral) in failures {
+            let elected_at = work.defers_until().max(work.rests_until());
+            work.note_role(elected_at, true);
+
+            let now = elected_at + Duration::from_secs(attempt);
+            work.failed(now, WorkFailure::Error);
+            work.note_role(now, false);
+            assert_eq!(work.defers_until() - now, Duration::from_secs(deferral), "after {attempt} s");
         }
     }
 }

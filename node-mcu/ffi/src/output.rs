@@ -120,7 +120,10 @@ impl From<Alarm> for sy_alarm {
             Alarm::DocumentTooLarge { peer } => (SY_ALARM_DOCUMENT_TOO_LARGE, Some(peer)),
             Alarm::Removed => (SY_ALARM_REMOVED, None),
             // Only a `Supervisor` raises these, and the C library has none.
-            Alarm::WorkFailed(_) | Alarm::AddressChanged { .. } => return Self::default(),
+            Alarm::WorkFailed(_)
+            | Alarm::AddressChanged { .. }
+            | Alarm::MemberSilent { .. }
+            | Alarm::ReplacementUnfinished { .. } => return Self::default(),
             _ => return Self::default(),
         };
         Self { kind: kind as i32, peer: id_or_nobody(peer) }

@@ -28,6 +28,9 @@ pub struct Config<'a> {
     /// A node with erased flash joins a running cluster, which must add it: see [`super::Handle::add_member`]. Then
     /// `members` needs only this node and one member.
     pub join: bool,
+    /// The firmware will call [`super::Handle::try_while_leading`] or [`super::Handle::while_leading`]. Until it does,
+    /// for example during a self-test, the node leads only if no other can. Off by default.
+    pub expects_work: bool,
     /// Off for [`crate::run`], which has no handle through which work could hold a lease, or an address be corrected.
     pub(crate) has_handle: bool,
 }
@@ -36,7 +39,16 @@ impl<'a> Config<'a> {
     /// Returns the configuration of a node that founds a cluster together with the other `members`.
     #[must_use]
     pub const fn new(id: NodeId, members: &'a [(Member, SocketAddrV4)], keys: KeyRing) -> Self {
-        Self { id, members, keys, cluster: example::CLUSTER, timing: example::ETHERNET, join: false, has_handle: true }
+        Self {
+            id,
+            members,
+            keys,
+            cluster: example::CLUSTER,
+            timing: example::ETHERNET,
+            join: false,
+            expects_work: false,
+            has_handle: true,
+        }
     }
 
     /// Checks the configuration, and returns the part that the election needs.

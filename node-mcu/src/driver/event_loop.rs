@@ -48,6 +48,9 @@ impl<'d> EventLoop<'d> {
             Transport::open(stack, link.buffers, link.outbox, own, config.peers()).map_err(StartError::Port)?;
 
         let shared = link.shared.insert(Shared::new(Node::new(election, state, now())));
+        if config.expects_work {
+            shared.supervisor.borrow_mut().expect_call(now());
+        }
         for (member, _) in config.members.iter().filter(|_| !config.join) {
             if !shared.node.borrow().document().members().any(|saved| saved == *member) {
                 log::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
@@ -142,17 +145,20 @@ impl<'d> EventLoop<'d> {
 
     fn handle_datagram(&mut self, datagram: &mut [u8], source: SocketAddrV4) {
         let mut node = self.shared.node.borrow_mut();
-        let result = node.handle_datagram(now(), datagram);
-        let evidence = match result.inspect_err(|error| self.refusals.log(*error)) {
-            Ok(()) => Evidence::AuthenticDatagram,
+        match node.receive(now(), datagram).inspect_err(|error| self.refusals.log(*error)) {
+            Ok(receipt) => {
+                let evidence = if receipt.is_fresh { Evidence::FreshDatagram } else { Evidence::AuthenticDatagram };
+                self.transport.learn(receipt.sender, source, evidence, node.state().peers());
+
+                let is_elsewhere = self.has_handle && self.transport.is_elsewhere(receipt.sender, source);
+                self.shared.supervisor.borrow_mut().heard(now(), receipt, is_elsewhere);
+            }
             // Only a datagram in the name of a peer gets this error.
-            Err(DatagramError::Session) => Evidence::RefusedDatagram,
-            Err(_) => return,
-        };
-        let Ok(sender) = Envelope::read(datagram).map(|envelope| envelope.header.from) else { return };
-        self.transport.learn(sender, source, evidence, node.state().peers());
-        if self.has_handle && evidence == Evidence::AuthenticDatagram {
-            self.shared.supervisor.borrow_mut().heard(now(), sender, self.transport.is_elsewhere(sender, source));
+            Err(DatagramError::Session) => {
+                let Ok(envelope) = Envelope::read(datagram) else { return };
+                self.transport.learn(envelope.header.from, source, Evidence::RefusedDatagram, node.state().peers());
+            }
+            Err(_) => {}
         }
     }
 

@@ -1,5 +1,7 @@
 //! The application's side of a node.
 
+use core::convert::Infallible;
+
 use embassy_futures::yield_now;
 use embassy_time::Duration;
 use symphony_raft::{Command, CommandError, KeyRing};
@@ -27,17 +29,24 @@ impl<'d> Handle<'d> {
     /// It cannot stop code that blocks, tasks that the work has spawned, or hardware such as a pin or a DMA transfer.
     /// Fence those with [`Lease::token`], or give [`Lease::remaining`] to a hardware timer.
     pub async fn while_leading(&self, mut work: impl AsyncFnMut(Lease<'d>)) -> ! {
+        self.shared.change(|supervisor, _| supervisor.plain_call_began());
+        let mut never_fails = async |lease| {
+            work(lease).await;
+            Ok::<(), Infallible>(())
+        };
+
         let mut previous = None;
         loop {
             let lease = Lease::next(self.shared, previous).await;
             previous = Some(lease);
-            lease.run(&mut work).await;
+            lease.run(&mut never_fails).await;
         }
     }
 
     /// Gives the node a command, such as [`Command::Transfer`] or [`Command::Pause`].
     ///
-    /// [`Command::ReleaseLease`] asks running work to finish, as a hand-over does, and takes effect afterwards.
+    /// [`Command::ReleaseLease`] asks running work to finish, as a hand-over does, and takes effect afterwards. The
+    /// driver for tokio drops the work instead.
     ///
     /// # Errors
     /// [`CommandError`]: nothing has changed.
@@ -60,7 +69,8 @@ impl<'d> Handle<'d> {
 
     /// Confirms that this node can serve as leader for the next `patience`.
     ///
-    /// When that time is over, the node hands the leadership over, and campaigns again only after the next call.
+    /// When that time is over, the node hands the leadership over, raises [`symphony_raft::Alarm::WorkFailed`], and
+    /// campaigns again only after the next call. So feed it on followers too, and not only from the work.
     /// The lease is no longer renewed, so the hand-over waits for hung work only until the lease has run out.
     /// Without a first call, there is no such watchdog. It is independent of [`crate::Board::feed_watchdog`].
     pub fn feed_watchdog(&self, patience: Duration) {

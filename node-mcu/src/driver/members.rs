@@ -1,9 +1,8 @@
 //! Adds, removes and replaces members.
 
-use core::{net::SocketAddrV4, ops::ControlFlow};
+use core::net::SocketAddrV4;
 
 use embassy_futures::yield_now;
-use embassy_time::Timer;
 use symphony_raft::{ChangeError, Member, MemberError, NodeId, supervisor::MemberTask};
 
 use super::Handle;
@@ -32,6 +31,9 @@ impl Handle<'_> {
     }
 
     /// Does what [`Self::add_member`] does for `new`, and then removes `old`. The two may have the same address.
+    ///
+    /// Call it on every member. Each remembers the call until `old` is gone, so whoever leads finishes it, also after an
+    /// error. Meanwhile they raise [`symphony_raft::Alarm::ReplacementUnfinished`]. To give up, remove `new`.
     pub async fn replace_member(&self, old: NodeId, new: Member, address: SocketAddrV4) -> Result<(), MemberError> {
         let task = MemberTask::new(Some(new), Some(old))?;
         self.set_address(new.id, address)?;
@@ -47,13 +49,6 @@ impl Handle<'_> {
     async fn finish(&self, mut task: MemberTask) -> Result<(), MemberError> {
         // A caller that retries in a loop must not block the runner.
         yield_now().await;
-
-        let shared = self.shared;
-        while let ControlFlow::Continue(wait) =
-            shared.change(|_, node| task.step(node, now(), shared.committed.get()))?
-        {
-            Timer::after_micros(wait.as_micros()).await;
-        }
-        Ok(())
+        self.shared.finish(|supervisor, node| supervisor.change_members(node, now(), &mut task)).await
     }
 }

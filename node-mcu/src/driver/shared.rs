@@ -4,14 +4,17 @@ use core::{
     cell::{Cell, RefCell},
     future::poll_fn,
     net::SocketAddrV4,
+    ops::ControlFlow,
     task::Poll,
 };
 
+use embassy_futures::select::select;
 use embassy_sync::{blocking_mutex::raw::NoopRawMutex, signal::Signal, waitqueue::MultiWakerRegistration};
+use embassy_time::Timer;
 use heapless::LinearMap;
 use symphony_raft::{
     Command, CommandError, DocumentVersion, Duration, Event, Instant, Node, NodeId, Retirement, Term,
-    supervisor::settled_retirement,
+    supervisor::{Progress, ToldTime, settled_retirement},
 };
 
 use crate::{
@@ -27,7 +30,7 @@ pub(super) struct Shared {
     pub(super) node: RefCell<Node<PEERS_MAX, VALUE_MAX>>,
     pub(super) supervisor: RefCell<Supervisor>,
     /// The latest document that this node, as a leader, knows to be committed.
-    pub(super) committed: Cell<Option<DocumentVersion>>,
+    committed: Cell<Option<DocumentVersion>>,
     /// Addresses that the program has given, and the runner has not taken yet.
     pub(super) new_addresses: RefCell<LinearMap<NodeId, SocketAddrV4, MEMBERS_MAX>>,
     /// A deadline for the watchdog that the runner has not taken yet.
@@ -37,13 +40,14 @@ pub(super) struct Shared {
     /// Wakes the runner after a command.
     pub(super) needs_poll: Signal<NoopRawMutex, ()>,
     lease: Cell<LatestLease>,
+    told: Cell<ToldTime>,
     /// The number of [`Hold`]s.
     holds: Cell<usize>,
     waiting: RefCell<MultiWakerRegistration<WAITING_TASKS_MAX>>,
 }
 
 /// The latest lease that the node has reported. It may have ended.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct LatestLease {
     /// Counts leases from 1. One term can have several.
     pub(super) number: u64,
@@ -52,8 +56,12 @@ pub(super) struct LatestLease {
     pub(super) is_ending: bool,
 }
 
-/// Keeps the lease from being released, until it is dropped.
-pub(super) struct Hold<'d>(&'d Shared);
+/// A run of the work. It keeps the lease from being released, until it is dropped.
+pub(super) struct Hold<'d> {
+    shared: &'d Shared,
+    /// The work has returned without an error, so the time that it was told need not hold.
+    pub(super) has_ended_in_order: bool,
+}
 
 impl Shared {
     pub(super) fn new(node: Node<PEERS_MAX, VALUE_MAX>) -> Self {
@@ -67,6 +75,7 @@ impl Shared {
             failed_saves: Cell::new(0),
             needs_poll: Signal::new(),
             lease: Cell::new(LatestLease { number: 0, term: Term(0), is_ending: true }),
+            told: Cell::default(),
             holds: Cell::new(0),
             waiting: RefCell::new(MultiWakerRegistration::new()),
         }
@@ -85,6 +94,24 @@ impl Shared {
     pub(super) fn change<T>(&self, change: impl FnOnce(&mut Supervisor, &mut Node<PEERS_MAX, VALUE_MAX>) -> T) -> T {
         self.needs_poll.signal(());
         change(&mut self.supervisor.borrow_mut(), &mut self.node.borrow_mut())
+    }
+
+    /// Takes the steps of a task until it is done.
+    pub(super) async fn finish<E>(
+        &self,
+        mut step: impl FnMut(&mut Supervisor, &mut Node<PEERS_MAX, VALUE_MAX>) -> Progress<E>,
+    ) -> Result<(), E> {
+        while let ControlFlow::Continue(wait) = self.change(&mut step)? {
+            let before = self.committed.get();
+            let next_commit = self.wait_until(|| (self.committed.get() != before).then_some(()));
+            select(next_commit, Timer::after_micros(wait.as_micros())).await;
+        }
+        Ok(())
+    }
+
+    /// Records that the work has learned the rest of its lease.
+    pub(super) fn tell(&self, remaining: Duration) {
+        self.change_told(|told| told.tell(now() + remaining));
     }
 
     /// Leaves a deadline for the runner. A [`crate::Board`] may call this at every poll, while the node is borrowed.
@@ -122,7 +149,8 @@ impl Shared {
 
     pub(super) fn hold(&self) -> Hold<'_> {
         self.holds.update(|holds| holds + 1);
-        Hold(self)
+        self.change_told(ToldTime::run_began);
+        Hold { shared: self, has_ended_in_order: false }
     }
 
     /// Waits until the latest lease meets a condition.
@@ -149,17 +177,25 @@ impl Shared {
                 self.set_lease(LatestLease { number, term, is_ending: false });
             }
             Event::ReleaseRequested | Event::LeaseLost => self.end_lease(),
-            Event::Committed { version } => self.committed.set(Some(*version)),
+            Event::Committed { version } => {
+                self.committed.set(Some(*version));
+                self.waiting.borrow_mut().wake();
+            }
             _ => {}
         }
     }
 
     pub(super) fn handle_command(&self, command: Command) -> Result<(), CommandError> {
-        if command == Command::ReleaseLease && self.holds.get() > 0 {
-            self.end_lease();
+        if command != Command::ReleaseLease {
+            return self.change(|supervisor, node| supervisor.handle_command(node, now(), command));
+        }
+
+        self.end_lease();
+        if self.holds.get() > 0 {
+            // The runner releases the lease when the work has ended.
             return Ok(());
         }
-        self.change(|supervisor, node| supervisor.handle_command(node, now(), command))
+        self.change(|supervisor, node| supervisor.release_lease(node, now(), self.told.get()))
     }
 
     /// Releases a lease that is ending, once no work holds it.
@@ -167,8 +203,14 @@ impl Shared {
         let mut node = self.node.borrow_mut();
         if self.lease().is_ending && self.holds.get() == 0 && node.held_lease(now()).is_some() {
             // A lease that cannot be released runs out.
-            let _ = node.handle_command(now(), Command::ReleaseLease);
+            let _ = self.supervisor.borrow_mut().release_lease(&mut node, now(), self.told.get());
         }
+    }
+
+    fn change_told(&self, change: impl FnOnce(&mut ToldTime)) {
+        let mut told = self.told.get();
+        change(&mut told);
+        self.told.set(told);
     }
 
     fn end_lease(&self) {
@@ -183,7 +225,8 @@ impl Shared {
 
 impl Drop for Hold<'_> {
     fn drop(&mut self) {
-        self.0.holds.update(|holds| holds - 1);
-        self.0.needs_poll.signal(());
+        self.shared.change_told(|told| told.run_ended(now(), self.has_ended_in_order));
+        self.shared.holds.update(|holds| holds - 1);
+        self.shared.needs_poll.signal(());
     }
 }

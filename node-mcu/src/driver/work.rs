@@ -28,7 +28,9 @@ impl<'d> Handle<'d> {
     /// | the work panics | your panic handler stops the board, and the others elect a successor |
     ///
     /// An error or a dropped call raises [`symphony_raft::Alarm::WorkFailed`], and the log has the error. The backoff
-    /// doubles from 1 to 64 of the longest election timeouts.
+    /// doubles from 1 to 64 of the longest election timeouts. The successor waits until the time that
+    /// [`Lease::remaining`] has returned is over. A leader that hears no successor steps down, so that others can elect
+    /// one.
     ///
     /// Leases and hand-overs are as with [`Self::while_leading`]. In particular, the work must watch
     /// [`Lease::handover_wanted`].

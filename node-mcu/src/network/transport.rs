@@ -1,8 +1,11 @@
 //! The socket of a node, and the addresses of its peers.
 //!
 //! A board cannot resolve names, and its settings do not list members that were added later. So it sends to such a
-//! member at the address from which the member's latest authentic datagram came. Servers know the addresses of all
+//! member at the address from which the member's latest fresh datagram came. Servers know the addresses of all
 //! members, and so they speak first. Of two boards, the newer one must have the older one in its settings.
+//!
+//! A handshake request from elsewhere may be a recording, or the member may have restarted there. So the board keeps
+//! its route, and sends its handshakes to both addresses. Only the real member can answer with a fresh datagram.
 //!
 //! After the board's restart, such a member's datagrams are refused until a handshake, and the member asks for one only
 //! after several election timeouts. So until then the board believes a refused datagram, and sends its own request to
@@ -20,7 +23,7 @@ use embassy_net::{
     udp::{BindError, PacketMetadata, UdpSocket},
 };
 use heapless::Vec;
-use symphony_raft::{KnownPeer, NodeId};
+use symphony_raft::{KnownPeer, NodeId, secure::Envelope};
 
 use super::outbox::{Interface, Outbox};
 use crate::{
@@ -51,23 +54,61 @@ impl Buffers {
     }
 }
 
-/// The source of a peer's address. It is replaced only by one from the same source or a later one in this list.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// The source of a peer's address.
+#[derive(Clone, Copy)]
 pub(crate) enum Evidence {
+    /// Anybody can have made it.
     RefusedDatagram,
+    /// The peer has made it, but anybody can have recorded it.
     AuthenticDatagram,
+    FreshDatagram,
     Settings,
+}
+
+/// Where the datagrams for a peer go.
+#[derive(Clone, Copy)]
+enum Address {
+    Unknown,
+    /// The source of the latest datagram, while none was fresh.
+    Claimed(SocketAddrV4),
+    /// The source of the latest fresh datagram, and that of a later one from elsewhere that was not fresh.
+    Proved {
+        at: SocketAddrV4,
+        claimed: Option<SocketAddrV4>,
+    },
+    Configured(SocketAddrV4),
+}
+
+impl Address {
+    fn after(self, source: SocketAddrV4, evidence: Evidence) -> Self {
+        match (self, evidence) {
+            (_, Evidence::Settings) => Self::Configured(source),
+            (Self::Configured(_), _) | (Self::Proved { .. }, Evidence::RefusedDatagram) => self,
+            (_, Evidence::FreshDatagram) => Self::Proved { at: source, claimed: None },
+            (Self::Proved { at, .. }, Evidence::AuthenticDatagram) => {
+                Self::Proved { at, claimed: Some(source).filter(|source| *source != at) }
+            }
+            (Self::Unknown | Self::Claimed(_), _) => Self::Claimed(source),
+        }
+    }
+
+    const fn destination(self) -> Option<SocketAddrV4> {
+        match self {
+            Self::Unknown => None,
+            Self::Claimed(at) | Self::Proved { at, .. } | Self::Configured(at) => Some(at),
+        }
+    }
 }
 
 struct Route {
     peer: Option<NodeId>,
-    address: Option<(SocketAddrV4, Evidence)>,
+    address: Address,
     /// The latest datagram while there is no address. The node would repeat it only after a backoff.
     unsent: Vec<u8, REQUEST_SIZE_MAX>,
 }
 
 impl Route {
-    const UNUSED: Self = Self { peer: None, address: None, unsent: Vec::new() };
+    const UNUSED: Self = Self { peer: None, address: Address::Unknown, unsent: Vec::new() };
 }
 
 pub(crate) struct Transport<'d> {
@@ -93,9 +134,7 @@ impl<'d> Transport<'d> {
         receiver.bind(own.port())?;
 
         routes.fill_with(|| match peers.next() {
-            Some((id, address)) => {
-                Route { peer: Some(id), address: Some((address, Evidence::Settings)), ..Route::UNUSED }
-            }
+            Some((id, address)) => Route { peer: Some(id), address: Address::Configured(address), ..Route::UNUSED },
             None => Route::UNUSED,
         });
         Ok(Self { stack, own, receiver, outbox, routes })
@@ -123,10 +162,10 @@ impl<'d> Transport<'d> {
         self.own.set_ip(host);
     }
 
-    /// Returns whether datagrams for node `id` go to another address than `source`.
+    /// Returns whether node `id` is configured at another address than `source`.
     pub(crate) fn is_elsewhere(&self, id: NodeId, source: SocketAddrV4) -> bool {
         let route = self.routes.iter().find(|route| route.peer == Some(id));
-        route.and_then(|route| route.address).is_some_and(|(address, _)| address != source)
+        route.is_some_and(|route| matches!(route.address, Address::Configured(at) if at != source))
     }
 
     /// Waits for a datagram, and returns the part of `buffer` that it takes up, and its source.
@@ -145,23 +184,34 @@ impl<'d> Transport<'d> {
     /// Records an address of node `id`.
     pub(crate) fn learn(&mut self, id: NodeId, source: SocketAddrV4, evidence: Evidence, peers: &[KnownPeer]) {
         let Some(route) = self.route_to(id, peers) else { return };
-        if route.address.is_none_or(|(_, known)| known <= evidence) {
-            if route.address.replace((source, evidence)).is_none() {
-                log::info!("{} is at {}", id, IpEndpoint::from(source));
-            }
-            let unsent = core::mem::take(&mut route.unsent);
-            if !unsent.is_empty() {
-                self.send(id, &unsent, peers);
-            }
+        let before = route.address.destination();
+        route.address = route.address.after(source, evidence);
+        if before.is_some() {
+            return;
+        }
+
+        log::info!("{} is at {}", id, IpEndpoint::from(source));
+        let unsent = core::mem::take(&mut route.unsent);
+        if !unsent.is_empty() {
+            self.send(id, &unsent, peers);
         }
     }
 
     /// Sends a datagram, as soon as the peer's addresses are known.
     pub(crate) fn send(&mut self, to: NodeId, datagram: &[u8], peers: &[KnownPeer]) {
         let Some(route) = self.route_to(to, peers) else { return };
-        match route.address {
-            Some((address, _)) => self.outbox.borrow_mut().push(to, address, datagram),
-            None => route.unsent = Vec::from_slice(datagram).unwrap_or_default(),
+        let address = route.address;
+        let Some(destination) = address.destination() else {
+            route.unsent = Vec::from_slice(datagram).unwrap_or_default();
+            return;
+        };
+
+        let mut outbox = self.outbox.borrow_mut();
+        outbox.push(to, destination, datagram);
+        if let Address::Proved { claimed: Some(claimed), .. } = address
+            && Envelope::read(datagram).is_ok_and(|envelope| envelope.handshake.is_some())
+        {
+            outbox.push(to, claimed, datagram);
         }
     }
 
@@ -190,7 +240,8 @@ impl<'d> Transport<'d> {
         let unused = self.routes.iter().position(|route| route.peer.is_none());
         // The search begins at the end, where the routes without a configured address are.
         let free = self.routes.iter().rposition(|route| !peers.iter().any(|peer| route.peer == Some(peer.id)));
-        let index = unused.or(free).or_else(|| self.routes.iter().position(|route| route.address.is_none()))?;
+        let index =
+            unused.or(free).or_else(|| self.routes.iter().position(|route| route.address.destination().is_none()))?;
         let route = self.routes.get_mut(index)?;
         *route = Route { peer: Some(id), ..Route::UNUSED };
         Some(route)

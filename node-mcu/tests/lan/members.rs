@@ -34,10 +34,9 @@ fn the_work_goes_on_through_a_failure_an_erase_a_replacement_a_new_key_and_a_dea
         plant.world.idle(120);
         let gap = plant.gap();
         assert!(gap < 4 * TIMEOUT, "no work for {} ms", gap.as_millis());
-        for id in plant.units.keys() {
-            let alarms = plant.alarms(*id);
-            assert!(alarms.iter().all(|alarm| matches!(alarm, Alarm::WorkFailed(_))), "{alarms:?}");
-        }
+        let alarms = plant.units.keys().flat_map(|id| plant.alarms(*id));
+        let others: Vec<_> = alarms.filter(|alarm| !matches!(alarm, Alarm::WorkFailed(_))).collect();
+        assert_eq!(others, [Alarm::MemberSilent { node: NodeId(dead) }]);
     });
 }
 
@@ -63,20 +62,23 @@ fn a_leader_replaces_itself_and_the_others_restart_with_their_old_settings() {
 }
 
 #[test]
-fn a_spare_that_does_not_answer_replaces_nobody_until_the_call_is_repeated() {
+fn a_replacement_has_an_alarm_until_its_late_spare_answers_and_then_finishes() {
     let mut plant = Plant::new(1);
     let leader = plant.worker();
     let old = leader % 3 + 1;
     assert_eq!(replace_on(&mut plant, old, old), Err(MemberError::NotLeader));
     assert_eq!(replace_on(&mut plant, leader, SPARE), Err(MemberError::SameId));
     assert_eq!(replace_on(&mut plant, leader, old), Err(MemberError::NoAnswer(NodeId(SPARE))));
+    plant.world.idle(1);
     assert_eq!(voters(&plant, leader), FOUNDERS);
+    let alarms = [Alarm::MemberSilent { node: NodeId(SPARE) }, Alarm::ReplacementUnfinished { old: NodeId(old) }];
+    assert_eq!(plant.alarms(leader), alarms);
 
     start_spare(&mut plant, old);
-    for _ in 0..2 {
-        assert_eq!(replace_on(&mut plant, leader, old), Ok(()));
-        assert_eq!(voters(&plant, leader), all_but(old));
-    }
+    plant.world.idle(10);
+    assert_eq!(voters(&plant, leader), all_but(old));
+    assert_eq!(plant.alarms(leader), []);
+    assert_eq!(replace_on(&mut plant, leader, old), Ok(()));
 }
 
 #[test]

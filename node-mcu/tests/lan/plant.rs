@@ -65,7 +65,7 @@ pub(crate) const ERROR: Fault = Fault::ErrorAfter(Duration::MIN);
 pub(crate) struct Oracle {
     /// The board and the token of each run of the work.
     pub(crate) runs: RefCell<Vec<(u16, Term)>>,
-    /// The end of the lease that the latest work was promised, unless it has given that up.
+    /// The end of the lease that the latest work was promised, unless it has ended in order.
     claim: Cell<Option<Instant>>,
     worked_at: Cell<Option<Instant>>,
     gap: Cell<Duration>,
@@ -120,9 +120,8 @@ impl Plant {
                     Timer::after(STEP).await;
                 }
             };
-            match select(call, dropped).await {
-                Either::First(result) => unit.retired.set(result.err()),
-                Either::Second(()) => oracle.claim.set(None),
+            if let Either::First(result) = select(call, dropped).await {
+                unit.retired.set(result.err());
             }
         });
     }
@@ -178,7 +177,9 @@ impl Oracle {
                 }
             }
         };
-        self.claim.set(None);
+        if result.is_ok() {
+            self.claim.set(None);
+        }
         result
     }
 

@@ -18,7 +18,7 @@ use crate::{
 const BACKOFF_MAX: Duration = Duration::from_secs(128);
 
 #[test]
-fn failed_work_moves_at_once_and_an_alarm_says_why() {
+fn failed_work_moves_when_its_time_is_over_and_an_alarm_says_why() {
     for (fault, failure) in [(ERROR, WorkFailure::Error), (Fault::DropCall, WorkFailure::Dropped)] {
         for_seeds(10, |seed| {
             let mut plant = Plant::new(seed);
@@ -27,7 +27,7 @@ fn failed_work_moves_at_once_and_an_alarm_says_why() {
             plant.world.idle(60);
 
             assert_ne!(plant.worker(), first);
-            assert!(plant.gap() < TIMEOUT / 4);
+            assert!(plant.gap() < TIMEOUT + TIMEOUT / 4);
             assert_eq!(plant.alarms(first), [Alarm::WorkFailed(failure)]);
             assert_eq!(plant.units[&first].raised.take(), [Alarm::WorkFailed(failure)]);
         });

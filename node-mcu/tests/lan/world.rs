@@ -13,7 +13,7 @@ use std::{
 use embassy_time::{Duration, Instant};
 use embedded_io_async::{ErrorType, Read, Write};
 use symphony_node_mcu::{Board, Firmware, Medium, Random, SetupStorage, Status};
-use symphony_raft::{Event, Member, NodeId, Term};
+use symphony_raft::{Alarm, Event, Member, NodeId, Term};
 
 use crate::{
     Dice,
@@ -173,7 +173,8 @@ impl World {
         self.run_until(time, |_| false);
     }
 
-    /// Runs until `is_done`, or for `time`. It fails if two leases overlap or share a term, or if there is an alarm.
+    /// Runs until `is_done`, or for `time`. It fails if two leases overlap or share a term, or at any alarm
+    /// but that of a silent member.
     pub(crate) fn run_until(&mut self, time: Duration, is_done: impl Fn(&Self) -> bool) -> bool {
         let end = Instant::now() + time;
         while !is_done(self) {
@@ -216,7 +217,9 @@ pub(crate) struct Panel(pub(crate) Rc<RefCell<Seen>>);
 
 impl Board for Panel {
     fn on_event(&mut self, event: &Event) {
-        assert!(!matches!(event, Event::Alarm(_)), "{event:?}");
+        if let Event::Alarm(alarm) = event {
+            assert!(matches!(alarm, Alarm::MemberSilent { .. }), "{alarm:?}");
+        }
         self.0.borrow_mut().events.push(*event);
     }
 

@@ -1,11 +1,13 @@
 //! The loop of the election's thread: it waits for datagrams, timers, finished writes and requests.
 
-use std::time::{Duration, SystemTime};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use symphony_raft::{
     Alarm, Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node,
     Output, Reason, Retirement, Role, Stats, Term, WorkFailure,
-    secure::Envelope,
     supervisor::{Supervisor, settled_retirement},
 };
 use tokio::{
@@ -21,8 +23,9 @@ use super::{
     recording::Parts,
     routes::{Addresses, Routes},
     tally::Tally,
-    tenure::{Tenures, UNHEALTHY},
+    tenure::{NOT_BEGUN, Tenures, UNHEALTHY, WORK_FAILED},
     timer::Timer,
+    told::Told,
     work::WorkReport,
 };
 use crate::{
@@ -40,6 +43,7 @@ pub(super) struct Links {
     pub(super) reports: mpsc::UnboundedReceiver<WorkReport>,
     pub(super) status: watch::Sender<Status>,
     pub(super) retirement: watch::Sender<Option<Retirement>>,
+    pub(super) told: Arc<Told>,
 }
 
 pub(super) struct EventLoop {
@@ -68,7 +72,7 @@ pub(super) struct EventLoop {
     is_paused: bool,
     /// The claims on the exclusive lease, while there is one.
     holders: Option<Holders>,
-    /// A lease has begun, or work has failed, since the status was published.
+    /// A lease has begun, a document was committed, or work has failed, since the status was published.
     has_news: bool,
     /// The latest term in which the log has said why the lease is late.
     delayed_term: Option<Term>,
@@ -132,7 +136,10 @@ impl EventLoop {
             tokio::select! {
                 biased;
                 result = self.disk.written(|| self.clock.now()) => self.finish_write(result),
-                () = Holders::released(self.holders.as_ref()) => self.release_lease(),
+                () = Holders::released(self.holders.as_ref()) => {
+                    // Only a retired node refuses, and it hands nothing over.
+                    let _ = self.release_lease();
+                }
                 Some(report) = self.links.reports.recv() => self.handle_report(report),
                 // This branch comes before the socket, because a flood keeps the socket readable.
                 request = self.links.requests.recv() => match request {
@@ -157,7 +164,10 @@ impl EventLoop {
                 Output::Save(state) => self.disk.save(state),
                 Output::Send { to, datagram } => self.routes.send(self.clock.now(), &self.socket, to, datagram),
                 Output::Event(Event::Alarm(alarm)) => self.tally.alarm(alarm),
-                Output::Event(Event::Committed { version }) => self.committed = Some(version),
+                Output::Event(Event::Committed { version }) => {
+                    self.committed = Some(version);
+                    self.has_news = true;
+                }
                 Output::Event(event) => {
                     tracing::debug!(?event, "election");
                     self.tell_holders(event);
@@ -202,10 +212,10 @@ impl EventLoop {
         self.supervisor.limit_lease(now, self.node.held_lease(now)).map(|left| self.clock.lease(now, left))
     }
 
-    fn release_lease(&mut self) {
+    fn release_lease(&mut self) -> Result<(), CommandError> {
+        // From here on, the work is told no further time.
         self.holders = None;
-        // Only a retired node refuses, and it hands nothing over.
-        let _ = self.command(Command::ReleaseLease);
+        self.supervisor.release_lease(&mut self.node, self.clock.now(), self.links.told.time())
     }
 
     fn tests_disk(&self) -> bool {
@@ -226,13 +236,10 @@ impl EventLoop {
             let now = self.clock.now();
             let from = dual_stack::canonical(from);
             let Some(datagram) = buffer.get_mut(..length) else { return };
-            let sender = Envelope::read(datagram).ok().map(|envelope| envelope.header.from);
-            match self.node.handle_datagram(now, datagram) {
-                Ok(()) => {
-                    if let Some(id) = sender {
-                        self.routes.heard(now, id, from);
-                        self.supervisor.heard(now, id, self.routes.is_elsewhere(id, from));
-                    }
+            match self.node.receive(now, datagram) {
+                Ok(receipt) => {
+                    self.routes.heard(now, receipt.sender, from, receipt.is_fresh);
+                    self.supervisor.heard(now, receipt, self.routes.is_elsewhere(receipt.sender, from));
                     self.tally.accepted();
                 }
                 Err(error) => self.tally.refused(now, error, from),
@@ -266,7 +273,8 @@ impl EventLoop {
             self.tenures.explain(EndCode::Unresponsive, "no longer served requests");
         }
 
-        self.tenures.is_resting = self.supervisor.is_resting();
+        let cause = if self.supervisor.awaits_call() { NOT_BEGUN } else { WORK_FAILED };
+        self.tenures.rest = self.supervisor.is_resting().then_some(cause);
         while let Some(alarm) = self.supervisor.poll_alarm() {
             self.tally.alarm(alarm);
         }
@@ -281,6 +289,8 @@ impl EventLoop {
 
     fn handle_report(&mut self, report: WorkReport) {
         match report {
+            WorkReport::CallExpected => self.supervisor.expect_call(self.clock.now()),
+            WorkReport::PlainCallBegan => self.supervisor.plain_call_began(),
             WorkReport::CallBegan => self.supervisor.call_began(),
             WorkReport::CallDropped => self.supervisor.call_dropped(self.clock.now()),
             WorkReport::Failed { failure, backoff } => {
@@ -308,6 +318,9 @@ impl EventLoop {
                     self.tenures.explain(EndCode::ProgramRequest, "was told by its program not to lead");
                 }
                 let _ = answer.send(self.pause_or_resume());
+            }
+            Request::Command { command: Command::ReleaseLease, answer } => {
+                let _ = answer.send(self.release_lease());
             }
             Request::Command { command, answer } => {
                 let result = self.command(command);
@@ -356,7 +369,7 @@ impl EventLoop {
                 self.routes.add(id, addresses);
                 let _ = answer.send(());
             }
-            Request::Members(step) => step.take(&mut self.node, self.clock.now(), self.committed),
+            Request::Step(step) => step.take(&mut self.supervisor, &mut self.node, self.clock.now()),
             Request::RestDisk => self.is_disk_at_rest = true,
             Request::Hold { answer } => {
                 let _ = answer.send(self.holders.as_ref().and_then(Holders::add));

@@ -12,14 +12,15 @@ use std::{
 use symphony_raft::Term;
 use tokio::{sync::watch, time::timeout};
 
-use super::{Commander, Driver, DriverError, LeaseHold};
+use super::{Commander, Driver, DriverError, LeaseHold, Told, WorkReport};
 
-/// A lease, as the work of [`Driver::while_leading`] sees it. A clone that outlives the work delays no hand-over.
+/// A lease, as the work of [`Driver::while_leading`] sees it. A clone that outlives the work does not keep the lease.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Leadership {
     token: Term,
     hold: Weak<LeaseHold>,
+    told: Arc<Told>,
     is_handover_wanted: watch::Receiver<bool>,
 }
 
@@ -31,9 +32,12 @@ impl Leadership {
     }
 
     /// Returns how much longer the lease lasts without a renewal; none if it has ended.
+    ///
+    /// This time holds even if the work fails, panics or is dropped: no other node works before it is over. Only work
+    /// that returns without an error gives it up, and must stop its timers and threads before.
     #[must_use]
     pub fn remaining(&self) -> Option<Duration> {
-        remaining(self.hold.upgrade()?.as_ref())
+        self.told.tell(|| remaining(self.hold.upgrade()?.as_ref()))
     }
 
     /// Waits until the node wants to hand over, or no longer leads. Finish the work then, and return.
@@ -69,9 +73,10 @@ impl Commander {
     /// Runs `work` in every lease of this node: see [`Driver::while_leading`].
     pub async fn while_leading(&self, mut work: impl AsyncFnMut(Leadership)) -> Result<Infallible, DriverError> {
         self.check_leases()?;
+        self.report(WorkReport::PlainCallBegan)?;
         loop {
             let hold = self.next_lease().await?;
-            let Ok(()) = work_in_lease(hold, |lease| never_fails(&mut work, lease)).await;
+            let Ok(()) = work_in_lease(hold, &self.told, |lease| never_fails(&mut work, lease)).await;
         }
     }
 
@@ -79,13 +84,17 @@ impl Commander {
         if self.has_exclusive_leases { Ok(()) } else { Err(DriverError::PlainLeases) }
     }
 
-    /// Waits for a lease under which work may start.
+    /// Waits for a lease under which work may start, and until the shared value is committed.
     pub(super) async fn next_lease(&self) -> Result<LeaseHold, DriverError> {
         let mut status = self.status.clone();
         loop {
             status.mark_unchanged();
             if let Some(hold) = self.hold_lease().await? {
-                return Ok(hold);
+                self.confirm_value().await?;
+                // The lease may have ended during the confirmation.
+                if !hold.is_release_requested() {
+                    return Ok(hold);
+                }
             }
             self.unless_ended(status.changed()).await?.map_err(|_| DriverError::Ended)?;
         }
@@ -108,18 +117,29 @@ async fn never_fails(work: &mut impl AsyncFnMut(Leadership), lease: Leadership) 
 }
 
 /// Runs `work` once. Returns when it fails, when the lease has ended, or when it is done and a hand-over is wanted.
-pub(super) async fn work_in_lease<F, E>(hold: LeaseHold, work: impl FnOnce(Leadership) -> F) -> Result<(), E>
+pub(super) async fn work_in_lease<F, E>(
+    hold: LeaseHold,
+    told: &Arc<Told>,
+    work: impl FnOnce(Leadership) -> F,
+) -> Result<(), E>
 where
     F: Future<Output = Result<(), E>>,
 {
     // The hold is declared before the work, so it is dropped after it, also in a panic or a cancellation.
     let hold = Arc::new(hold);
     let (handover, is_handover_wanted) = watch::channel(false);
-    let lease = Leadership { token: Term(hold.term()), hold: Arc::downgrade(&hold), is_handover_wanted };
+    let lease = Leadership {
+        token: Term(hold.term()),
+        hold: Arc::downgrade(&hold),
+        told: Arc::clone(told),
+        is_handover_wanted,
+    };
 
     let mut ended = pin!(watch_lease(LeaseHold::clone(&hold), handover));
     let mut done = pin!(async {
+        let run = told.begin_run();
         work(lease.clone()).await?;
+        run.end_in_order();
         lease.handover_wanted().await;
         Ok(())
     });
@@ -156,12 +176,16 @@ mod tests {
 
     use super::*;
     use crate::{
-        driver::Holders,
+        driver::{Clock, Holders},
         lease::{BootTime, Lease},
     };
 
     fn holders(duration: Duration) -> Holders {
         Holders::new(1, Lease::new(BootTime::now(), duration))
+    }
+
+    fn told() -> Arc<Told> {
+        Arc::new(Told::new(Clock::start()))
     }
 
     /// The test blocks the runtime, so neither a timer nor the driver reports the end.
@@ -177,7 +201,8 @@ mod tests {
             })
             .await;
         };
-        let mut running = pin!(work_in_lease(hold.clone(), |lease| never_fails(&mut work, lease)));
+        let told = told();
+        let mut running = pin!(work_in_lease(hold.clone(), &told, |lease| never_fails(&mut work, lease)));
 
         while running.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending() {
             std::thread::sleep(remaining(&hold).unwrap_or_default());
@@ -190,7 +215,7 @@ mod tests {
         let holders = holders(Duration::ZERO);
         let mut has_begun = false;
         let mut work = async |_| has_begun = true;
-        let Ok(()) = work_in_lease(holders.add().unwrap(), |lease| never_fails(&mut work, lease)).await;
+        let Ok(()) = work_in_lease(holders.add().unwrap(), &told(), |lease| never_fails(&mut work, lease)).await;
         assert!(!has_begun);
     }
 
@@ -209,7 +234,8 @@ mod tests {
             let _guard = Guard(lease, &was_held);
             std::future::pending::<()>().await;
         };
-        let running = work_in_lease(holders.add().unwrap(), |lease| never_fails(&mut work, lease));
+        let told = told();
+        let running = work_in_lease(holders.add().unwrap(), &told, |lease| never_fails(&mut work, lease));
         timeout(Duration::ZERO, running).await.unwrap_err();
         assert!(was_held.get());
     }

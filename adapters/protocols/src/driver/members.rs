@@ -1,11 +1,9 @@
 //! Adds, removes and replaces members.
 
-use std::ops::ControlFlow;
+use symphony_raft::{Member, NodeId, supervisor::MemberTask};
+use tokio::sync::watch;
 
-use symphony_raft::{DocumentVersion, Duration, Instant, Member, MemberError, Node, NodeId, supervisor::MemberTask};
-use tokio::sync::{oneshot, watch};
-
-use super::{Commander, DriverError, PEERS_MAX, Request, VALUE_MAX, open::parse_port};
+use super::{Commander, DriverError, Request, open::parse_port};
 use crate::udp;
 
 impl Commander {
@@ -15,11 +13,12 @@ impl Commander {
     /// Call it on every member. Each uses the address until it restarts, and the leader makes the change.
     ///
     /// # Errors
-    /// [`DriverError::Member`]: with [`MemberError::NotLeader`] at once, and with others within 20 election timeouts.
+    /// [`DriverError::Member`]: with [`symphony_raft::MemberError::NotLeader`] at once, and with others within 20
+    /// election timeouts.
     pub async fn add_member(&self, member: Member, address: &str) -> Result<(), DriverError> {
         let task = MemberTask::new(Some(member), None)?;
         self.set_address(member.id, address).await?;
-        self.finish(task).await
+        self.change_members(task).await
     }
 
     /// Removes a member, if it is one. Returns when a majority has saved that. A leader that is removed hands over.
@@ -27,14 +26,17 @@ impl Commander {
     /// # Errors
     /// Those of [`Self::add_member`].
     pub async fn remove_member(&self, id: NodeId) -> Result<(), DriverError> {
-        self.finish(MemberTask::new(None, Some(id))?).await
+        self.change_members(MemberTask::new(None, Some(id))?).await
     }
 
     /// Does what [`Self::add_member`] does for `new`, and then removes `old`. The two may have the same address.
+    ///
+    /// Call it on every member. Each remembers the call until `old` is gone, so whoever leads finishes it, also after an
+    /// error. Meanwhile they raise [`symphony_raft::Alarm::ReplacementUnfinished`]. To give up, remove `new`.
     pub async fn replace_member(&self, old: NodeId, new: Member, address: &str) -> Result<(), DriverError> {
         let task = MemberTask::new(Some(new), Some(old))?;
         self.set_address(new.id, address).await?;
-        self.finish(task).await
+        self.change_members(task).await
     }
 
     async fn set_address(&self, id: NodeId, address: &str) -> Result<(), DriverError> {
@@ -45,35 +47,7 @@ impl Commander {
         self.ask(|answer| Request::Route { id, addresses, answer }).await
     }
 
-    async fn finish(&self, mut task: MemberTask) -> Result<(), DriverError> {
-        while let ControlFlow::Continue(rest) =
-            self.ask(|answer| Request::Members(MemberStep { task, answer })).await??
-        {
-            task = rest.task;
-            tokio::time::sleep(rest.wait.into()).await;
-        }
-        Ok(())
-    }
-}
-
-/// A request to the election's thread, for the next step of a task.
-#[derive(Debug)]
-pub(super) struct MemberStep {
-    task: MemberTask,
-    answer: oneshot::Sender<Result<ControlFlow<(), Unfinished>, MemberError>>,
-}
-
-#[derive(Debug)]
-struct Unfinished {
-    task: MemberTask,
-    wait: Duration,
-}
-
-impl MemberStep {
-    pub(super) fn take(self, node: &mut Node<PEERS_MAX, VALUE_MAX>, now: Instant, committed: Option<DocumentVersion>) {
-        let Self { mut task, answer } = self;
-        let progress = task.step(node, now, committed);
-        // The program may no longer wait for the answer.
-        let _ = answer.send(progress.map(|flow| flow.map_continue(|wait| Unfinished { task, wait })));
+    async fn change_members(&self, mut task: MemberTask) -> Result<(), DriverError> {
+        self.finish(Box::new(move |supervisor, node, now| Ok(supervisor.change_members(node, now, &mut task)?))).await
     }
 }

@@ -11,7 +11,7 @@ use symphony_raft::{ClusterId, Config, ConfigError, Duration, Member, NodeId, Ti
 use thiserror::Error;
 use tokio::sync::watch;
 
-use super::{Addresses, Driver, DriverError, PEERS_MAX};
+use super::{Addresses, Driver, DriverError, PEERS_MAX, WorkReport};
 use crate::{
     dual_stack,
     key_file::{KeyFile, KeyFileError},
@@ -42,6 +42,9 @@ pub struct Settings {
     /// A node without a state file joins a running cluster, which must add it: see [`super::Commander::add_member`].
     /// By default it founds a cluster with the other `members`.
     pub join: bool,
+    /// The program will call [`Driver::try_while_leading`] or [`Driver::while_leading`]. Until it does, for example
+    /// while it waits for its database, the node leads only if no other can. Off by default.
+    pub expects_work: bool,
     id: NodeId,
     addresses: Names,
     key_file: PathBuf,
@@ -89,6 +92,7 @@ impl Settings {
             timing: TIMING,
             listen: None,
             join: false,
+            expects_work: false,
             id: NodeId(id),
             addresses: addresses.into_iter().collect(),
             key_file: key_file.into(),
@@ -132,7 +136,11 @@ impl Driver {
 
         let (_, names) = watch::channel(settings.addresses);
         let addresses = udp::resolve_for(socket.local_addr().map_err(DriverError::Start)?, names);
-        Ok(Self::spawn(config, stored, socket, Addresses::Configured(addresses))?)
+        let driver = Self::spawn(config, stored, socket, Addresses::Configured(addresses))?;
+        if settings.expects_work {
+            driver.commander.report(WorkReport::CallExpected)?;
+        }
+        Ok(driver)
     }
 }
 

@@ -38,16 +38,26 @@ pub(super) struct Routes {
     added: BTreeMap<NodeId, Resolved>,
     /// Whether the socket takes both IPv4 and IPv6.
     is_dual: bool,
-    /// Where and when the latest authentic datagram of each node came from. It stands in for the address of a node that
-    /// was just removed, or that was added while this one was away.
+    /// Where and when the latest fresh datagram of each node came from. It stands in for the address of a node that was
+    /// just removed, or that was added while this one was away.
     sources: BTreeMap<NodeId, (SocketAddr, Instant)>,
+    /// The same for a later datagram that may be a recording. It must not replace a source, but the node may really
+    /// have restarted there.
+    claims: BTreeMap<NodeId, (SocketAddr, Instant)>,
     /// When a failed send to each node was logged.
     logged: BTreeMap<NodeId, Instant>,
 }
 
 impl Routes {
     pub(super) const fn new(addresses: Addresses, is_dual: bool) -> Self {
-        Self { addresses, added: BTreeMap::new(), is_dual, sources: BTreeMap::new(), logged: BTreeMap::new() }
+        Self {
+            addresses,
+            added: BTreeMap::new(),
+            is_dual,
+            sources: BTreeMap::new(),
+            claims: BTreeMap::new(),
+            logged: BTreeMap::new(),
+        }
     }
 
     pub(super) fn add(&mut self, id: NodeId, addresses: Resolved) {
@@ -61,8 +71,13 @@ impl Routes {
     }
 
     /// Notes the source of an authentic datagram.
-    pub(super) fn heard(&mut self, now: Instant, id: NodeId, source: SocketAddr) {
-        self.sources.insert(id, (source, now));
+    pub(super) fn heard(&mut self, now: Instant, id: NodeId, source: SocketAddr, is_fresh: bool) {
+        if is_fresh {
+            self.sources.insert(id, (source, now));
+            self.claims.remove(&id);
+        } else {
+            self.claims.insert(id, (source, now));
+        }
     }
 
     /// Sends a datagram, or drops it: the election repeats what matters.
@@ -92,11 +107,17 @@ impl Routes {
     /// Returns the addresses for the next datagram. A node with two gets it at both, unless it has just been heard over
     /// one family: it may listen on only one, or the network may carry only one. It drops the duplicate.
     fn targets(&self, now: Instant, to: NodeId) -> Candidates {
-        let source = |lifetime| self.sources.get(&to).filter(|(_, at)| now < *at + lifetime).map(|(source, _)| *source);
-        match (self.known(to), source(FAMILY_LIFETIME)) {
+        let recent = |heard: &BTreeMap<NodeId, (SocketAddr, Instant)>, lifetime| {
+            heard.get(&to).filter(|(_, at)| now < *at + lifetime).map(|(source, _)| *source)
+        };
+        match (self.known(to), recent(&self.sources, FAMILY_LIFETIME)) {
             (Some([v4 @ Some(_), v6 @ Some(_)]), Some(heard)) => [if heard.is_ipv4() { v4 } else { v6 }, None],
             (Some(known), _) => known,
-            (None, _) => [source(SOURCE_LIFETIME), None],
+            (None, _) => {
+                let source = recent(&self.sources, SOURCE_LIFETIME);
+                let claim = recent(&self.claims, SOURCE_LIFETIME);
+                [source, claim.filter(|_| claim != source)]
+            }
         }
     }
 
@@ -120,8 +141,22 @@ mod tests {
         let start = Instant::from_micros(0);
         let mut routes = Routes::new(Addresses::Resolved(watch::channel([(id, [v4, v6])].into()).1), true);
         assert_eq!(routes.targets(start, id), [v4, v6]);
-        routes.heard(start, id, "[2001:db8::99]:1".parse().unwrap());
+        routes.heard(start, id, "[2001:db8::99]:1".parse().unwrap(), true);
         assert_eq!(routes.targets(start, id), [v6, None]);
         assert_eq!(routes.targets(start + FAMILY_LIFETIME, id), [v4, v6]);
+    }
+
+    #[test]
+    fn only_a_fresh_datagram_moves_the_route_to_a_member_without_an_address() {
+        let [first, second] = ["192.0.2.1:7400", "192.0.2.2:7400"].map(|address| address.parse().unwrap());
+        let id = NodeId(2);
+        let now = Instant::from_micros(0);
+        let mut routes = Routes::new(Addresses::Resolved(watch::channel([].into()).1), false);
+        routes.heard(now, id, first, true);
+
+        routes.heard(now, id, second, false);
+        assert_eq!(routes.targets(now, id), [Some(first), Some(second)]);
+        routes.heard(now, id, second, true);
+        assert_eq!(routes.targets(now, id), [Some(second), None]);
     }
 }

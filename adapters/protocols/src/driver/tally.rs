@@ -68,6 +68,12 @@ impl Tally {
             let stands = status.alarms.iter().any(|alarm| alarm_kind(*alarm) == kind);
             set(gauge!("symphony_alarm", "node" => self.node.clone(), "kind" => kind), stands);
         }
+
+        // These are no kinds of `symphony_alarm`, because released alerting rules take an unknown kind as critical.
+        let is_silent = status.alarms.iter().any(|alarm| matches!(alarm, Alarm::MemberSilent { .. }));
+        set(gauge!("symphony_member_silent", "node" => self.node.clone()), is_silent);
+        let is_unfinished = status.alarms.iter().any(|alarm| matches!(alarm, Alarm::ReplacementUnfinished { .. }));
+        set(gauge!("symphony_replacement_unfinished", "node" => self.node.clone()), is_unfinished);
     }
 
     pub(super) fn alarm(&self, alarm: Alarm) {

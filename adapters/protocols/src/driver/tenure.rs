@@ -16,6 +16,11 @@ type Motive = (EndCode, &'static str);
 /// The motive of a reluctant node that has named none.
 pub(super) const UNHEALTHY: Motive = (EndCode::Unhealthy, "handed over, because it was unhealthy");
 
+/// The motives of a node that cannot work.
+pub(super) const WORK_FAILED: Motive = (EndCode::ProgramFailed, "handed over, because its work failed");
+pub(super) const NOT_BEGUN: Motive =
+    (EndCode::ProgramRequest, "handed over, because its program had not begun the work");
+
 /// The leadership of one node in one term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
@@ -90,8 +95,8 @@ pub(super) struct Tenures {
     motive: Option<Motive>,
     /// Why the node is reluctant.
     pub(super) reluctance: Option<Motive>,
-    /// The node leaves the leadership to others, because its work has failed.
-    pub(super) is_resting: bool,
+    /// Why the node cannot work, and leaves the leadership to others.
+    pub(super) rest: Option<Motive>,
     /// A hand-over waits for the release of the lease.
     awaits_release: bool,
     /// The last sign of the previous leader.
@@ -150,8 +155,7 @@ impl Tenures {
             node.document().members().any(|member| (member.id, member.kind) == (node.id(), MemberKind::Voter));
         let not_voter = (!is_voter).then_some((EndCode::NotVoter, "handed over, because it is no longer a voter"));
         let priority = (EndCode::Priority, "handed over, because another node has a higher priority");
-        let failed = self.is_resting.then_some((EndCode::ProgramFailed, "handed over, because its work failed"));
-        self.motive.or(not_voter).or(failed).or(self.reluctance).unwrap_or(priority)
+        self.motive.or(not_voter).or(self.rest).or(self.reluctance).unwrap_or(priority)
     }
 
     fn note_campaign(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {

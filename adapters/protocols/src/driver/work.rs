@@ -12,7 +12,7 @@ use std::{
 };
 
 use symphony_raft::WorkFailure;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
 use super::{Commander, Driver, DriverError, Leadership, leadership::work_in_lease};
 
@@ -27,7 +27,8 @@ impl Driver {
     ///
     /// A failure raises [`symphony_raft::Alarm::WorkFailed`], and [`super::Status::reason`] has its text. The backoff
     /// doubles from 1 to 64 of the longest election timeouts. A panic is caught, so `work` is called again with what it
-    /// has captured.
+    /// has captured. The successor waits until the time that [`Leadership::remaining`] has returned is over. A leader
+    /// that hears no successor steps down, so that others can elect one.
     ///
     /// Leases, hand-overs and errors are as with [`Self::while_leading`]. In particular, the work must watch
     /// [`Leadership::handover_wanted`].
@@ -46,24 +47,34 @@ impl Commander {
         mut work: impl AsyncFnMut(Leadership) -> Result<(), E>,
     ) -> Result<Infallible, DriverError> {
         self.check_leases()?;
-        let call = Call::begin(&self.reports)?;
+        let call = Call::begin(self)?;
         loop {
             let hold = self.next_lease().await?;
-            if let Err(failure) = work_in_lease(hold, |lease| catch_failure(&mut work, lease)).await {
+            if let Err(failure) = work_in_lease(hold, &self.told, |lease| catch_failure(&mut work, lease)).await {
                 tracing::error!(error = failure.text, "the leader's work has failed");
                 let backoff = call.report(failure).await?;
                 self.unless_ended(tokio::time::sleep(backoff)).await?;
             }
         }
     }
+
+    pub(super) fn report(&self, report: WorkReport) -> Result<(), DriverError> {
+        self.reports.send(report).map_err(|_| DriverError::Ended)
+    }
 }
 
 /// What a call tells the election's thread.
 #[derive(Debug)]
 pub(super) enum WorkReport {
+    CallExpected,
+    /// A call of [`Commander::while_leading`].
+    PlainCallBegan,
     CallBegan,
     CallDropped,
-    Failed { failure: Failure, backoff: oneshot::Sender<Duration> },
+    Failed {
+        failure: Failure,
+        backoff: oneshot::Sender<Duration>,
+    },
 }
 
 #[derive(Debug)]
@@ -73,18 +84,18 @@ pub(super) struct Failure {
 }
 
 /// A running call of [`Commander::try_while_leading`].
-struct Call<'a>(&'a mpsc::UnboundedSender<WorkReport>);
+struct Call<'a>(&'a Commander);
 
 impl<'a> Call<'a> {
-    fn begin(reports: &'a mpsc::UnboundedSender<WorkReport>) -> Result<Self, DriverError> {
-        reports.send(WorkReport::CallBegan).map_err(|_| DriverError::Ended)?;
-        Ok(Self(reports))
+    fn begin(commander: &'a Commander) -> Result<Self, DriverError> {
+        commander.report(WorkReport::CallBegan)?;
+        Ok(Self(commander))
     }
 
     /// Reports a failure, and returns the backoff.
     async fn report(&self, failure: Failure) -> Result<Duration, DriverError> {
         let (backoff, answered) = oneshot::channel();
-        self.0.send(WorkReport::Failed { failure, backoff }).map_err(|_| DriverError::Ended)?;
+        self.0.report(WorkReport::Failed { failure, backoff })?;
         answered.await.map_err(|_| DriverError::Ended)
     }
 }
@@ -92,7 +103,7 @@ impl<'a> Call<'a> {
 impl Drop for Call<'_> {
     fn drop(&mut self) {
         // A node that has ended has nothing to hand over.
-        let _ = self.0.send(WorkReport::CallDropped);
+        let _ = self.0.report(WorkReport::CallDropped);
     }
 }
 

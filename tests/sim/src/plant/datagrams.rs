@@ -13,7 +13,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A node panics at a datagram of 601 to 1,199 bytes.",
         &[part(
             "node/receive.rs",
-            "handle_datagram",
+            "receive",
             "self.advance(now);",
             "self.advance(now); assert!(!(601..1200).contains(&datagram.len()));",
         )],

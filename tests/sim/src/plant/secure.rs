@@ -55,7 +55,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "An incarnation is accepted from a handshake request, which may be a replay.",
         &[part(
             "node/receive.rs",
-            "receive",
+            "receive_from_peer",
             "self.channels.handle_request(now, local(&self.election), from, source, &request);",
             "self.channels.handle_request(now, local(&self.election), from, source, &request); \
          self.election.set_incarnation(from, source.sender);",

@@ -1,0 +1,108 @@
+//! Moves the leadership away from a node that cannot work.
+//!
+//! The leader hands over if it knows a successor. If it knows none, another voter may still be able to work: one that
+//! is cut off from the leader but reaches the witness, or one that defers to the leader. Then the leader steps down,
+//! and lets the others campaign first.
+
+use super::work::Work;
+use crate::{Command, CommandError, Instant, MemberKind, Node, NodeId, Role};
+
+#[derive(Debug)]
+pub(super) struct Handover {
+    phase: Phase,
+    /// The earliest time for the next step-down. If all other voters are dead, each costs an election for nothing.
+    may_step_down_at: Instant,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    Idle,
+    /// The node is paused, and leads until its lease is released.
+    SteppingDown,
+    /// The node is reluctant until the next leader is elected, even if its backoff ends before.
+    StandingBack,
+}
+
+impl Handover {
+    pub(super) const fn new() -> Self {
+        Self { phase: Phase::Idle, may_step_down_at: Instant::MIN }
+    }
+
+    /// Allows one step-down, because the work has failed again.
+    pub(super) const fn allow_step_down(&mut self) {
+        self.may_step_down_at = Instant::MIN;
+    }
+
+    pub(super) fn is_stepping_down(&self) -> bool {
+        self.phase == Phase::SteppingDown
+    }
+
+    pub(super) fn update<const P: usize, const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant, work: &Work) {
+        match self.phase {
+            Phase::Idle => self.leave_if_resting(node, now, work),
+            Phase::SteppingDown if node.role() != Role::Leader => self.phase = Phase::StandingBack,
+            Phase::StandingBack if node.leader().is_some() => self.phase = Phase::Idle,
+            Phase::SteppingDown | Phase::StandingBack => {}
+        }
+    }
+
+    /// Returns until when the node leads only if no other can.
+    pub(super) fn reluctance_end<const P: usize, const V: usize>(&self, node: &Node<P, V>, work: &Work) -> Instant {
+        if self.phase != Phase::Idle {
+            Instant::MAX
+        } else if would_be_preferred(node) {
+            work.rests_until().max(work.defers_until())
+        } else {
+            work.rests_until()
+        }
+    }
+
+    fn leave_if_resting<const P: usize, const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant, work: &Work) {
+        let Some(leading_since) = work.leading_since() else { return };
+        if now >= work.rests_until() || hand_over_in_turn(node, now) {
+            return;
+        }
+
+        // A new leader knows no successor until the voters have answered.
+        let has_waited_for_answers = now - leading_since >= node.election.settings().timing.election_timeout_min;
+        if has_waited_for_answers && now >= self.may_step_down_at && may_have_unknown_successor(node, now) {
+            self.phase = Phase::SteppingDown;
+            self.may_step_down_at = now + work.longest_backoff();
+        }
+    }
+}
+
+/// Hands over to the member with the next id that can take over, and returns whether there is one. With the election's
+/// own choice, two members whose work fails slowly could pass it back and forth beside a healthy third.
+fn hand_over_in_turn<const P: usize, const V: usize>(node: &mut Node<P, V>, now: Instant) -> bool {
+    let own = node.id();
+    let distance = |id: &NodeId| id.0.wrapping_sub(own.0);
+    let mut tried = own;
+    loop {
+        let untried = node.peers(now).map(|peer| peer.id).filter(|id| distance(id) > distance(&tried));
+        let Some(next) = untried.min_by_key(distance) else { return false };
+        if node.handle_command(now, Command::Transfer(Some(next))) != Err(CommandError::NoSuccessor) {
+            return true;
+        }
+        tried = next;
+    }
+}
+
+/// Returns whether a voter may be able to work, although it has not offered this leader to take over.
+fn may_have_unknown_successor<const P: usize, const V: usize>(node: &Node<P, V>, now: Instant) -> bool {
+    let document = node.document();
+    let timeout = node.election.settings().timing.election_timeout_min;
+    node.peers(now).filter(|peer| peer.kind == MemberKind::Voter).any(|voter| {
+        let may_be_cut_off = voter.answered_ago >= Some(timeout);
+        let may_defer = document.member(voter.id).priority > document.own.priority;
+        may_be_cut_off || may_defer
+    })
+}
+
+/// Returns whether this node has a higher priority than the leader; without a leader, than any voter.
+fn would_be_preferred<const P: usize, const V: usize>(node: &Node<P, V>) -> bool {
+    let document = node.document();
+    let voters = document.members().filter(|member| member.kind == MemberKind::Voter);
+    let mut rivals = voters.filter(|voter| node.leader().is_none_or(|leader| leader == voter.id));
+    rivals.any(|rival| rival.priority < document.own.priority)
+}

@@ -1,0 +1,125 @@
+//! Finishes the replacement of a member after its call has returned.
+//!
+//! The program makes the call on every member. Each remembers it until the old member is gone, so whoever leads takes
+//! the next step. A restart forgets the call. An old member that is dead then still raises [`Alarm::MemberSilent`].
+
+use heapless::Vec;
+
+use super::{MemberTask, PATIENCE_TIMEOUTS};
+use crate::{
+    Alarm, Change, ChangeError, Document, Instant, Member, MemberChange, MemberError, MemberKind, Node, NodeId, Role,
+    alarm::AlarmState,
+};
+
+#[derive(Debug)]
+pub(super) struct Replacements<const P: usize> {
+    unfinished: Vec<Replacement, P>,
+    next_step_at: Instant,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Replacement {
+    old: NodeId,
+    new: Member,
+    /// A document has listed the new member.
+    was_added: bool,
+    alarm_at: Instant,
+    alarm: AlarmState,
+}
+
+impl<const P: usize> Replacements<P> {
+    pub(super) const fn new() -> Self {
+        Self { unfinished: Vec::new(), next_step_at: Instant::MIN }
+    }
+
+    /// Remembers or gives up a replacement, after a step of `task` that has ended with `error`.
+    pub(super) fn note<const V: usize>(
+        &mut self,
+        node: &Node<P, V>,
+        now: Instant,
+        task: &MemberTask,
+        error: Option<MemberError>,
+    ) {
+        match (task.add, task.remove) {
+            // The program gives up on a spare.
+            (None, Some(removed)) => self.unfinished.retain(|replacement| replacement.new.id != removed),
+            // The leader has no room for the new member, for example. Nothing has changed, and the caller knows why.
+            (Some(new), Some(old)) if is_final(error) && !is_listed(node.document(), new.id) => {
+                self.unfinished.retain(|replacement| replacement.old != old);
+            }
+            (Some(new), Some(old)) => {
+                let patience = node.election.settings().timing.election_timeout_max * PATIENCE_TIMEOUTS;
+                self.remember(old, new, now + patience);
+            }
+            (_, None) => {}
+        }
+    }
+
+    pub(super) fn update<const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant) {
+        self.unfinished.retain_mut(|replacement| {
+            let is_added = is_listed(node.document(), replacement.new.id);
+            let is_given_up = replacement.was_added && !is_added;
+            replacement.was_added = is_added;
+            replacement.alarm.set(now >= replacement.alarm_at);
+            is_listed(node.document(), replacement.old) && !is_given_up
+        });
+
+        if node.role() != Role::Leader || now < self.next_step_at {
+            return;
+        }
+        self.next_step_at = now + node.election.settings().timing.heartbeat_interval;
+        for replacement in &self.unfinished {
+            if let Some(change) = replacement.next_change(node.document()) {
+                // A step that is refused is tried again, and the alarm lasts.
+                let _ = node.change(now, &Change { member: Some(change), value: None });
+            }
+        }
+    }
+
+    pub(super) fn alarms(&self) -> impl Iterator<Item = Alarm> {
+        self.unfinished.iter().filter(|replacement| replacement.alarm.exists()).map(Replacement::to_alarm)
+    }
+
+    pub(super) fn poll_alarm(&mut self) -> Option<Alarm> {
+        self.unfinished.iter_mut().find_map(|replacement| replacement.alarm.report().then(|| replacement.to_alarm()))
+    }
+
+    fn remember(&mut self, old: NodeId, new: Member, alarm_at: Instant) {
+        // A repeated call must not put the alarm off.
+        if self.unfinished.iter().any(|known| known.old == old && known.new == new) {
+            return;
+        }
+
+        self.unfinished.retain(|known| known.old != old);
+        // Without room, all peers are being replaced already. A leader can take no further member then.
+        let _ = self.unfinished.push(Replacement { old, new, was_added: false, alarm_at, alarm: AlarmState::Clear });
+    }
+}
+
+impl Replacement {
+    /// Returns the next change; none while the new member waits for its vote.
+    fn next_change<const P: usize, const V: usize>(&self, document: &Document<P, V>) -> Option<MemberChange> {
+        match document.member(self.new.id).kind {
+            MemberKind::NonMember => Some(MemberChange::Set(self.new)),
+            MemberKind::JoiningVoter | MemberKind::JoiningWitness => None,
+            MemberKind::Voter | MemberKind::Witness | MemberKind::Observer => Some(MemberChange::Remove(self.old)),
+        }
+    }
+
+    const fn to_alarm(&self) -> Alarm {
+        Alarm::ReplacementUnfinished { old: self.old }
+    }
+}
+
+fn is_listed<const P: usize, const V: usize>(document: &Document<P, V>, id: NodeId) -> bool {
+    document.member(id).kind != MemberKind::NonMember
+}
+
+/// Returns whether waiting would not help.
+const fn is_final(error: Option<MemberError>) -> bool {
+    match error {
+        Some(MemberError::Refused(ChangeError::InProgress { .. } | ChangeError::NoQuorum)) => false,
+        Some(MemberError::Refused(_)) => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,100 @@
+//! Notices members that are dead, cut off, or have another key.
+//!
+//! A leader expects answers from all members. A node without a leader expects datagrams from those with a vote.
+//! A follower expects nothing, because followers do not talk to each other.
+
+use heapless::Vec;
+
+use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, PeerView, Role, alarm::AlarmState};
+
+/// The election timeouts after which a member is silent. One that hears nobody sends at least every eight.
+pub(super) const SILENCE_TIMEOUTS: u32 = 20;
+
+/// The shortest silence that raises an alarm. The restart of a member must raise none.
+const SILENCE_MIN: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+pub(super) struct Silence<const P: usize> {
+    limit: Duration,
+    updated_at: Instant,
+    members: Vec<Watched, P>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Watched {
+    id: NodeId,
+    /// A fresh datagram has come since the last update.
+    was_heard: bool,
+    silent_since: Instant,
+    alarm: AlarmState,
+}
+
+impl<const P: usize> Silence<P> {
+    pub(super) fn new(timeout: Duration) -> Self {
+        Self { limit: (timeout * SILENCE_TIMEOUTS).max(SILENCE_MIN), updated_at: Instant::MIN, members: Vec::new() }
+    }
+
+    /// Returns the silence that raises an alarm.
+    pub(super) const fn limit(&self) -> Duration {
+        self.limit
+    }
+
+    pub(super) fn heard(&mut self, id: NodeId) {
+        if let Some(member) = self.members.iter_mut().find(|member| member.id == id) {
+            member.was_heard = true;
+        }
+    }
+
+    /// Updates the alarms. `moved` is the member that has [`Alarm::AddressChanged`].
+    pub(super) fn update<const V: usize>(&mut self, node: &Node<P, V>, now: Instant, moved: Option<NodeId>) {
+        // A process that was frozen has not listened.
+        let was_frozen = (now - self.updated_at) * 2 > self.limit;
+        self.updated_at = now;
+
+        self.members.retain(|member| node.document().member(member.id).kind != MemberKind::NonMember);
+        for peer in node.peers(now) {
+            let limit = self.limit;
+            let Some(member) = self.entry(peer.id, now) else { continue };
+            let was_heard = core::mem::take(&mut member.was_heard);
+            if was_frozen || !is_missing(node, peer, was_heard) {
+                member.silent_since = now;
+            }
+
+            member.alarm.set(now - member.silent_since >= limit && !has_other_alarm(node, peer.id, moved));
+        }
+    }
+
+    pub(super) fn alarms(&self) -> impl Iterator<Item = Alarm> {
+        self.members.iter().filter(|member| member.alarm.exists()).map(|member| Alarm::MemberSilent { node: member.id })
+    }
+
+    pub(super) fn poll_alarm(&mut self) -> Option<Alarm> {
+        self.members
+            .iter_mut()
+            .find_map(|member| member.alarm.report().then_some(Alarm::MemberSilent { node: member.id }))
+    }
+
+    fn entry(&mut self, id: NodeId, now: Instant) -> Option<&mut Watched> {
+        if self.members.iter().all(|member| member.id != id) {
+            self.members.push(Watched { id, was_heard: false, silent_since: now, alarm: AlarmState::Clear }).ok()?;
+        }
+        self.members.iter_mut().find(|member| member.id == id)
+    }
+}
+
+/// Returns whether another alarm explains why `peer` is silent.
+fn has_other_alarm<const P: usize, const V: usize>(node: &Node<P, V>, peer: NodeId, moved: Option<NodeId>) -> bool {
+    moved == Some(peer) || moved == Some(node.id()) || node.alarms().any(|alarm| alarm.ignores(peer))
+}
+
+/// Returns whether this node should hear `peer`, and does not.
+fn is_missing<const P: usize, const V: usize>(node: &Node<P, V>, peer: PeerView, was_heard: bool) -> bool {
+    if node.role() == Role::Leader {
+        // Over a link that works in one direction, the peer is heard, but supports no lease.
+        return !node.election.is_answered_by(peer.id);
+    }
+
+    // Nobody talks to a node that has retired, was removed, or was not added yet.
+    let takes_part = node.document().own.kind != MemberKind::NonMember && !node.state().is_retired();
+    takes_part && node.leader().is_none() && peer.kind.has_vote() && !was_heard
+}

@@ -1,0 +1,43 @@
+//! The time that a driver has told the work.
+
+use crate::Instant;
+
+/// The end of the lease, as the work knows it.
+///
+/// Work may load a hardware timer with the rest of its lease. If it then fails or is dropped, nobody stops that timer.
+/// So the time holds, unless the work ends in order: see [`super::Supervisor::release_lease`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ToldTime {
+    until: Instant,
+    /// The value of `until` when the latest run failed or was dropped.
+    owed_until: Instant,
+    /// The runs of work that go on. Several calls can share a lease.
+    runs: u32,
+}
+
+impl ToldTime {
+    /// Records that the work starts.
+    pub const fn run_began(&mut self) {
+        self.runs = self.runs.saturating_add(1);
+    }
+
+    /// Records that the work has learned that its lease lasts until this time.
+    pub fn tell(&mut self, until: Instant) {
+        self.until = self.until.max(until);
+    }
+
+    /// Records the end of a run. It is in order if the work has returned without an error.
+    pub fn run_ended(&mut self, now: Instant, is_in_order: bool) {
+        self.runs = self.runs.saturating_sub(1);
+        if !is_in_order {
+            self.owed_until = self.until;
+        } else if self.runs == 0 && now >= self.owed_until {
+            // No other run goes on, or has left a timer behind.
+            self.until = Instant::MIN;
+        }
+    }
+
+    pub(super) const fn until(self) -> Instant {
+        self.until
+    }
+}
