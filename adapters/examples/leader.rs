@@ -11,7 +11,9 @@ use tokio::signal::unix::{SignalKind, signal};
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let id = std::env::args().nth(1).ok_or("give the id of this node: 1, 2 or 3")?.parse()?;
     let members = [(1, "127.0.0.1:7401"), (2, "127.0.0.1:7402"), (3, "127.0.0.1:7403")];
-    let driver = Driver::open(Settings::new(id, members, "cluster.keys", format!("node-{id}.state"))).await?;
+    let mut settings = Settings::new(id, members, "cluster.keys", format!("node-{id}.state"));
+    settings.expects_work = true;
+    let driver = Driver::open(settings).await?;
     let work = driver.try_while_leading(async |lease| {
         writeln!(std::io::stdout(), "working with the fencing token {}", lease.token().0)?;
         lease.handover_wanted().await;

@@ -18,7 +18,8 @@ pub(crate) async fn run<F>(stack: Stack<'_>, link: driver::Link<'_>, flash: F, i
 where
     F: NorFlash<Error: defmt::Format>,
 {
-    let config = driver::Config::new(id, &MEMBERS, KeyRing::new(key));
+    let mut config = driver::Config::new(id, &MEMBERS, KeyRing::new(key));
+    config.expects_work = true;
     let (runner, handle) = defmt::unwrap!(driver::new(stack, link, flash, 0..64 * 1024, config, random).await);
     let work = handle.try_while_leading(async |lease| super::tcp::report(stack, lease).await);
     let Either::Second(Err(retired)) = select(runner.run(), work).await;

@@ -129,7 +129,7 @@ fn start_on(world: &mut World, id: u16, stack: Stack<'static>, link: Link<'stati
     handle
 }
 
-fn start(world: &mut World, id: u16) -> Handle<'static> {
+pub(crate) fn start(world: &mut World, id: u16) -> Handle<'static> {
     let (stack, link) = ethernet(world, id);
     start_on(world, id, stack, link)
 }

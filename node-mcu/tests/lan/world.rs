@@ -174,7 +174,7 @@ impl World {
     }
 
     /// Runs until `is_done`, or for `time`. It fails if two leases overlap or share a term, or at any alarm
-    /// but that of a silent member.
+    /// but those of a silent member and of failed work.
     pub(crate) fn run_until(&mut self, time: Duration, is_done: impl Fn(&Self) -> bool) -> bool {
         let end = Instant::now() + time;
         while !is_done(self) {
@@ -218,7 +218,7 @@ pub(crate) struct Panel(pub(crate) Rc<RefCell<Seen>>);
 impl Board for Panel {
     fn on_event(&mut self, event: &Event) {
         if let Event::Alarm(alarm) = event {
-            assert!(matches!(alarm, Alarm::MemberSilent { .. }), "{alarm:?}");
+            assert!(matches!(alarm, Alarm::MemberSilent { .. } | Alarm::WorkFailed(_)), "{alarm:?}");
         }
         self.0.borrow_mut().events.push(*event);
     }

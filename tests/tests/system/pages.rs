@@ -66,6 +66,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/feeds.md", "Lists by URL", Here(&[], feeds::fetches_a_link)),
     ("docs/firmware.md", "Watch it in the browser", Scripts(&["tests/firmware/simulator.py"])),
     ("docs/own-firmware.md", "On your embassy stack", Scripts(&[".ci/steps/firmware"])),
+    ("docs/two-controllers.md", "", Scripts(&[".ci/steps/firmware"])),
     ("docs/own-firmware.md", "In C", Scripts(&["tests/firmware/c-library"])),
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
     ("docs/firmware.md", "Make a board the witness", Reads("tests/firmware/witness.py")),

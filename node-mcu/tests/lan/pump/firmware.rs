@@ -1,0 +1,77 @@
+//! The firmware of the tutorial. It runs on both controllers and on the witness, and knows nothing of the test.
+
+use core::net::SocketAddrV4;
+
+use embassy_time::{Duration, Timer, with_timeout};
+use symphony_node_mcu::driver::{Config, Handle, Lease, Retired};
+use symphony_raft::{Command, KeyRing, Member, NodeId};
+
+/// The time between two steps of the control loop.
+const STEP: Duration = Duration::from_millis(50);
+
+/// The time that the relay takes to open, and a margin for loading the timer.
+const RELAY_OPENS: Duration = Duration::from_millis(25);
+
+/// The set-point of a new plant, in kPa.
+const FIRST_SET_POINT: u16 = 300;
+
+/// The hardware of a controller.
+pub(crate) trait Pump {
+    /// Loads the hardware timer that keeps the relay closed. Zero opens the relay.
+    fn run_for(&self, time: Duration);
+
+    /// Reads the pressure, and adjusts the pump's speed to a set-point in kPa.
+    fn regulate(&self, set_point: u16) -> Result<(), &'static str>;
+
+    /// Returns a set-point that somebody has entered since the last call.
+    fn read_keypad(&self) -> Option<u16>;
+}
+
+pub(crate) fn config(id: NodeId, members: &[(Member, SocketAddrV4)], keys: KeyRing, join: bool) -> Config<'_> {
+    let mut config = Config::new(id, members, keys);
+    config.join = join;
+    config.expects_work = true;
+    config
+}
+
+pub(crate) async fn run(handle: Handle<'_>, pump: &impl Pump) -> Retired {
+    let Err(retired) = handle.try_while_leading(async |lease| control(handle, lease, pump).await).await;
+    retired
+}
+
+async fn control(handle: Handle<'_>, lease: Lease<'_>, pump: &impl Pump) -> Result<(), &'static str> {
+    let stored = handle.with_status(|status| status.node.document().value().try_into().ok());
+    let mut set_point = stored.map_or(FIRST_SET_POINT, u16::from_le_bytes);
+
+    loop {
+        pump.regulate(set_point)?;
+        let left = lease.remaining().and_then(|left| left.checked_sub(RELAY_OPENS));
+        pump.run_for(left.unwrap_or_default());
+
+        if let Some(entered) = pump.read_keypad() {
+            handle.write_value(&entered.to_le_bytes()).await.map_err(|_| "cannot store the set-point")?;
+            set_point = entered;
+        }
+        if with_timeout(STEP, lease.handover_wanted()).await.is_ok() {
+            break;
+        }
+    }
+
+    // `Ok` lets the successor start at once, so the relay must be open by then.
+    pump.run_for(Duration::MIN);
+    Timer::after(RELAY_OPENS).await;
+    Ok(())
+}
+
+pub(crate) async fn replace_witness(handle: Handle<'_>, old: u16, new: u16, address: SocketAddrV4) {
+    // After an error, the replacement goes on by itself, or raises an alarm.
+    let _ = handle.replace_member(NodeId(old), Member::witness(new), address).await;
+}
+
+pub(crate) async fn become_follower(handle: Handle<'_>) {
+    while handle.with_status(|status| status.node.leader().is_none_or(|leader| leader == status.node.id())) {
+        // The leader refuses this until the other controller is ready.
+        let _ = handle.command(Command::Transfer(None)).await;
+        Timer::after(STEP).await;
+    }
+}
