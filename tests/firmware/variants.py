@@ -92,6 +92,8 @@ def check_manual(memory: str, measured: float) -> None:
     print(f"the driver adds {measured:.1f} KiB of {memory}", flush=True)
     [stated] = re.findall(rf"(\d+) KiB of {memory}", (REPOSITORY / "docs/own-firmware.md").read_text())
     assert abs(int(stated) - measured) <= TOLERANCE * measured, f"docs/own-firmware.md says {stated} KiB"
+    if memory == "flash":
+        assert f"The driver adds {stated} KiB" in (REPOSITORY / "README.md").read_text(), "README.md has another size"
 
 
 if __name__ == "__main__":
