@@ -19,7 +19,7 @@ pub struct Receipt {
     /// The node that made the datagram.
     pub sender: NodeId,
     /// Whether the present run of the sender made the datagram for the present run of this node, and it has not arrived
-    /// before. Otherwise it may be a recording, such as the handshake request of an earlier run.
+    /// before. Otherwise it may be a recording. A handshake request is never fresh.
     pub is_fresh: bool,
 }
 
@@ -67,8 +67,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             Content::Handshake(request) if source.is_request => {
                 self.channels.handle_request(now, local(&self.election), from, source, &request);
                 self.note_lease_kind(from, source);
-                // The replay window covers only the known run of the peer, and only since this node's start.
-                source.sender == peer.incarnation && source.knows_receiver
+                // Even the request of the known run may have arrived before, when that run had no replay window yet.
+                false
             }
             Content::Handshake(reply) => {
                 let result = self.receive_reply(from, source, &reply);
