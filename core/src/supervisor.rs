@@ -97,6 +97,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         let moved = self.addresses.update(node, now);
         self.alarms = [failure.map(Alarm::WorkFailed), moved.map(|node| Alarm::AddressChanged { node })];
         self.silence.update(node, now, moved);
+        self.silence.probe(node, now);
     }
 
     /// Returns when [`Self::update`] is due at the latest.

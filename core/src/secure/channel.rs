@@ -125,6 +125,11 @@ impl Channel {
         }
     }
 
+    /// Sends one request now. A peer answers it in any role.
+    pub(super) const fn probe(&mut self) {
+        self.request_due = true;
+    }
+
     /// The peer has replied, so its incarnation is known.
     pub(super) fn peer_found(&mut self) {
         self.first_request = 0;

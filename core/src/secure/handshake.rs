@@ -78,6 +78,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         }
     }
 
+    /// Asks a peer for a sign of life.
+    pub(crate) fn probe(&mut self, peer: NodeId) {
+        if let Some(channel) = self.channels.iter_mut().find(|channel| channel.peer == peer) {
+            channel.probe();
+        }
+    }
+
     /// Returns the peers that have declared room for so many members, and for a value of this length.
     pub(crate) fn peers_with_room(&self, members: usize, value_length: usize) -> VoterSet {
         let mut peers = VoterSet::EMPTY;

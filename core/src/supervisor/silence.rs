@@ -2,6 +2,9 @@
 //!
 //! A leader expects answers from all members. A node without a leader expects datagrams from those with a vote.
 //! A follower expects nothing, because followers do not talk to each other.
+//!
+//! A node that does not campaign, such as a witness, gets no answers in the election. So a node without a leader probes
+//! a quiet member with a handshake. Otherwise a witness that is cut off from the leader would name all followers too.
 
 use heapless::Vec;
 
@@ -13,10 +16,14 @@ pub(super) const SILENCE_TIMEOUTS: u32 = 20;
 /// The shortest silence that raises an alarm. The restart of a member must raise none.
 const SILENCE_MIN: Duration = Duration::from_secs(30);
 
+/// The probes that fit into that silence, so that a lost one raises no alarm.
+const PROBES: u64 = 4;
+
 #[derive(Debug)]
 pub(super) struct Silence<const P: usize> {
     limit: Duration,
     updated_at: Instant,
+    next_probe_at: Instant,
     members: Vec<Watched, P>,
 }
 
@@ -31,7 +38,8 @@ struct Watched {
 
 impl<const P: usize> Silence<P> {
     pub(super) fn new(timeout: Duration) -> Self {
-        Self { limit: (timeout * SILENCE_TIMEOUTS).max(SILENCE_MIN), updated_at: Instant::MIN, members: Vec::new() }
+        let limit = (timeout * SILENCE_TIMEOUTS).max(SILENCE_MIN);
+        Self { limit, updated_at: Instant::MIN, next_probe_at: Instant::MIN, members: Vec::new() }
     }
 
     /// Returns the silence that raises an alarm.
@@ -61,6 +69,19 @@ impl<const P: usize> Silence<P> {
             }
 
             member.alarm.set(now - member.silent_since >= limit && !has_other_alarm(node, peer.id, moved));
+        }
+    }
+
+    /// Asks the members that have been quiet for a while for a sign of life. A leader's heartbeats do that already.
+    pub(super) fn probe<const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant) {
+        if node.leader().is_some() || now < self.next_probe_at {
+            return;
+        }
+
+        let interval = Duration::from_micros(self.limit.as_micros() / PROBES);
+        for member in self.members.iter().filter(|member| now - member.silent_since >= interval) {
+            node.channels.probe(member.id);
+            self.next_probe_at = now + interval;
         }
     }
 
