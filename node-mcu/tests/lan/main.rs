@@ -10,6 +10,8 @@ mod clock;
 mod console;
 mod dhcp;
 mod driver;
+#[path = "../../../tests/drivers/mod.rs"]
+mod drivers;
 mod elections;
 mod leases;
 mod members;
@@ -20,11 +22,12 @@ mod plant;
 mod pump;
 mod routes;
 mod storage;
+mod stories;
 mod w5500;
 mod work;
 mod world;
 
-use std::ops::RangeInclusive;
+use drivers::Dice;
 
 /// Runs a test with `count` seeds.
 fn for_seeds(count: u64, test: impl Fn(u64)) {
@@ -32,28 +35,6 @@ fn for_seeds(count: u64, test: impl Fn(u64)) {
         // The output of a test is shown only if it fails.
         println!("seed {seed}");
         test(seed);
-    }
-}
-
-/// A linear congruential generator, of which only the high bits are used.
-#[derive(Clone)]
-struct Dice(u64);
-
-impl Dice {
-    fn next(&mut self) -> u64 {
-        let mut half = || {
-            self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            self.0 >> 32
-        };
-        half() << 32 | half()
-    }
-
-    fn within(&mut self, range: RangeInclusive<u64>) -> u64 {
-        range.start() + (self.next() >> 16) % (range.end() - range.start() + 1)
-    }
-
-    fn chance(&mut self, per_mille: u64) -> bool {
-        self.within(0..=999) < per_mille
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::{
     cell::RefCell,
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     net::Ipv4Addr,
     rc::Rc,
     task::{Context, Waker},
@@ -28,6 +28,8 @@ pub(crate) struct Network {
     /// The time for which a frame keeps its sender's device busy.
     pub(crate) frame_time: Duration,
     pub(crate) dhcp: dhcp::Server,
+    /// The sender and the receiver of frames that are lost.
+    cuts: BTreeSet<(Ipv4Addr, Ipv4Addr)>,
     dice: Dice,
 }
 
@@ -53,6 +55,7 @@ impl Network {
             arp_requests: 0,
             frame_time: Duration::MIN,
             dhcp: dhcp::Server::default(),
+            cuts: BTreeSet::new(),
             dice: Dice(seed),
         }))
     }
@@ -61,6 +64,15 @@ impl Network {
         let socket = self.sockets.entry(host).or_default();
         socket.is_unplugged = !is_plugged;
         socket.waker.take().into_iter().for_each(Waker::wake);
+    }
+
+    /// Loses the frames from one host to another, or lets them pass again. The other direction stays as it is.
+    pub(crate) fn set_cut(&mut self, from: Ipv4Addr, to: Ipv4Addr, is_cut: bool) {
+        if is_cut {
+            self.cuts.insert((from, to));
+        } else {
+            self.cuts.remove(&(from, to));
+        }
     }
 
     pub(crate) fn send(&mut self, from: Ipv4Addr, frame: &[u8]) {
@@ -77,10 +89,16 @@ impl Network {
             self.deliver(from, &reply);
         } else if frame[..6] == GATEWAY {
             let Some(hardware) = self.sockets.get(&address(30)).map(|socket| socket.hardware) else { return };
-            self.deliver(address(30), &[&hardware, &GATEWAY, &frame[12..]].concat());
+            self.forward(from, address(30), &[&hardware, &GATEWAY, &frame[12..]].concat());
         } else {
             let neighbours = self.sockets.keys().filter(|to| **to != from && gateway_of(**to) == gateway_of(from));
-            neighbours.copied().collect::<Vec<_>>().into_iter().for_each(|to| self.deliver(to, frame));
+            neighbours.copied().collect::<Vec<_>>().into_iter().for_each(|to| self.forward(from, to, frame));
+        }
+    }
+
+    fn forward(&mut self, from: Ipv4Addr, to: Ipv4Addr, frame: &[u8]) {
+        if !self.cuts.contains(&(from, to)) {
+            self.deliver(to, frame);
         }
     }
 

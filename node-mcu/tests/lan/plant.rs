@@ -74,13 +74,17 @@ pub(crate) struct Oracle {
 impl Plant {
     /// Returns three boards of which one works, and a spare that is switched off.
     pub(crate) fn new(seed: u64) -> Self {
-        let oracle = leak(Oracle::default());
-        let mut plant =
-            Self { world: voters(seed, SPARE), units: BTreeMap::new(), members: Vec::new(), join: false, oracle };
+        let mut plant = Self::switched_off(seed, SPARE);
         plant.members = FOUNDERS.map(|id| (Member::voter(id), plant.address(id))).into();
         FOUNDERS.into_iter().for_each(|id| plant.switch_on(id));
         plant.world.idle(10);
         plant
+    }
+
+    /// Returns `count` new boards.
+    pub(crate) fn switched_off(seed: u64, count: u16) -> Self {
+        let oracle = leak(Oracle::default());
+        Self { world: voters(seed, count), units: BTreeMap::new(), members: Vec::new(), join: false, oracle }
     }
 
     pub(crate) fn address(&self, id: u16) -> SocketAddrV4 {
@@ -88,10 +92,18 @@ impl Plant {
     }
 
     pub(crate) fn switch_on(&mut self, id: u16) {
+        let members = self.members.clone();
+        let mut config = Config::new(NodeId(id), &members, KeyRing::new(FIRST_KEY));
+        config.join = self.join;
+        self.start_node(config);
+        self.begin_call(id);
+    }
+
+    /// Starts or restarts a board, which makes no call yet.
+    pub(crate) fn start_node(&mut self, config: Config<'_>) {
+        let id = config.id.0;
         self.switch_off(id);
         let (stack, link) = ethernet(&mut self.world, id);
-        let mut config = Config::new(NodeId(id), &self.members, KeyRing::new(FIRST_KEY));
-        config.join = self.join;
         let random = Random::draw(|| self.world.dice.next());
         let flash = &self.world.boards[&id].state;
         let (runner, handle) =
@@ -107,7 +119,6 @@ impl Plant {
         });
         self.units.insert(id, unit);
         self.world.spawn(id, runner.run_with(unit));
-        self.begin_call(id);
     }
 
     pub(crate) fn begin_call(&mut self, id: u16) {

@@ -1,0 +1,34 @@
+//! Seeded stories for both drivers, and their oracle. `node-mcu/tests/lan` plays them on embassy in virtual time, and
+//! `adapters/tests/work` on tokio in real time. This folder uses only `std` and `symphony-raft`.
+//!
+//! | file | job |
+//! |---|---|
+//! | `story.rs` | the steps that a story can have |
+//! | `draw.rs` | draws the story of a seed |
+//! | `player.rs` | carries the steps out |
+//! | `rig.rs` | what the player needs from a driver |
+//! | `program.rs` | the program of every node, with its work |
+//! | `machine.rs` | what the works drive. It checks what must never happen, such as two outputs at once |
+//! | `situation.rs` | what the story has broken so far |
+//! | `duty.rs` | what the cluster must do in a situation, such as bring the output back, and how soon |
+//! | `oracle.rs` | finds the duties that are open, and fails if one is overdue |
+//!
+//! Times are in *timeouts*: multiples of the longest election timeout.
+
+mod dice;
+mod draw;
+mod duty;
+mod machine;
+mod oracle;
+mod player;
+mod program;
+mod rig;
+mod situation;
+mod story;
+
+pub(crate) use self::{
+    dice::Dice,
+    player::play,
+    program::Program,
+    rig::{Node, Rig, Start, View},
+};

@@ -1,0 +1,73 @@
+//! What the stories need from a driver and its surroundings.
+
+use std::time::Duration;
+
+use symphony_raft::{Alarm, Member, ValueError};
+
+use super::Program;
+
+/// Nodes of one driver, with their power, their storage and their network.
+pub(crate) trait Rig {
+    type Node: Node;
+
+    /// How long any duty may take in real time, where a busy machine can break every bound. None in virtual time.
+    const PATIENCE: Option<Duration>;
+
+    /// Starts a node with the state that it has saved, and runs `program` on it.
+    async fn switch_on(&mut self, start: Start, program: Program);
+
+    /// Stops a node and its program, without a hand-over.
+    async fn switch_off(&mut self, id: u16);
+
+    /// Loses the datagrams in one direction, or lets them pass again.
+    fn set_cut(&mut self, from: u16, to: u16, is_cut: bool);
+
+    /// Begins a call of `replace_member` on a node, and ignores its result.
+    fn replace_member(&mut self, id: u16, old: u16, new: Member);
+
+    fn view(&self, id: u16) -> View;
+
+    async fn run(&mut self, time: Duration);
+}
+
+/// The calls that a program makes. Most are those of the driver's handle and lease.
+pub(crate) trait Node {
+    type Lease;
+
+    /// The longest election timeout.
+    const TIMEOUT: Duration;
+
+    /// Returns the time on a clock that all nodes share.
+    fn now() -> Duration;
+
+    async fn sleep(time: Duration);
+
+    fn remaining(lease: &Self::Lease) -> Option<Duration>;
+
+    async fn handover_wanted(lease: &Self::Lease);
+
+    async fn try_while_leading(&self, work: impl AsyncFnMut(Self::Lease) -> Result<(), &'static str>);
+
+    async fn feed_watchdog(&self, patience: Duration);
+
+    fn value(&self) -> Vec<u8>;
+
+    async fn write_value(&self, value: &[u8]) -> Result<(), ValueError>;
+}
+
+/// The settings for one start of a node.
+pub(crate) struct Start {
+    pub(crate) id: u16,
+    pub(crate) members: Vec<Member>,
+    pub(crate) join: bool,
+    pub(crate) expects_work: bool,
+    /// The node gets a key that no other has.
+    pub(crate) has_wrong_key: bool,
+}
+
+/// What a program can see in the status of its node.
+#[derive(Debug)]
+pub(crate) struct View {
+    pub(crate) alarms: Vec<Alarm>,
+    pub(crate) members: Vec<Member>,
+}
