@@ -71,6 +71,25 @@ pub(crate) struct Run {
 impl Cluster {
     /// Returns nodes that all follow a leader. `timeout` is their longest election timeout.
     pub(crate) async fn new(size: u16, timeout: Duration) -> Self {
+        let mut cluster = Self::stopped(size, timeout);
+        for id in 1..=size {
+            cluster.start(id).await;
+        }
+        until("a leader", async || (1..=size).all(|id| cluster.status(id).leader.is_some())).await;
+        cluster
+    }
+
+    /// Returns running nodes whose programs make no call yet.
+    pub(crate) async fn without_calls(size: u16, timeout: Duration) -> Self {
+        let mut cluster = Self::stopped(size, timeout);
+        for id in 1..=size {
+            cluster.open(id, cluster.settings(id)).await;
+        }
+        cluster
+    }
+
+    /// Returns the key file and the addresses for `size` nodes, none of which runs.
+    pub(crate) fn stopped(size: u16, timeout: Duration) -> Self {
         let mut cluster = Self {
             drivers: BTreeMap::new(),
             calls: BTreeMap::new(),
@@ -83,10 +102,6 @@ impl Cluster {
         };
         keys::generate(&cluster.file("keys")).unwrap();
         cluster.addresses = (1..=size).map(|id| (id, cluster.new_address())).collect();
-        for id in 1..=size {
-            cluster.start(id).await;
-        }
-        until("a leader", async || (1..=size).all(|id| cluster.status(id).leader.is_some())).await;
         cluster
     }
 
@@ -101,7 +116,7 @@ impl Cluster {
         self.folder.path().join(name.to_string())
     }
 
-    pub(crate) async fn start(&mut self, id: u16) {
+    pub(crate) fn settings(&self, id: u16) -> Settings {
         let mut settings = Settings::new(id, self.addresses.clone(), self.file("keys"), self.file(id));
         settings.join = self.join;
         settings.timing = Timing {
@@ -109,15 +124,26 @@ impl Cluster {
             election_timeout_max: self.timeout.into(),
             ..Timing::LOCAL
         };
-        let driver = Driver::open(settings).await.unwrap();
+        settings
+    }
 
-        let commander = driver.commander();
+    pub(crate) async fn start(&mut self, id: u16) {
+        self.open(id, self.settings(id)).await;
+        self.begin_call(id);
+    }
+
+    /// Starts a node whose program makes no call yet.
+    pub(crate) async fn open(&mut self, id: u16, settings: Settings) {
+        self.drivers.insert(id, Driver::open(settings).await.unwrap());
+    }
+
+    pub(crate) fn begin_call(&mut self, id: u16) {
+        let commander = self.drivers[&id].commander();
         let oracle = Arc::clone(&self.oracle);
         let call = async move {
             commander.try_while_leading(async move |lease| work(id, &oracle, lease).await).await.unwrap_err()
         };
         self.calls.insert(id, tokio::spawn(call));
-        self.drivers.insert(id, driver);
     }
 
     /// Stops a node without a hand-over.

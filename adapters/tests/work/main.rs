@@ -3,5 +3,9 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "tests")]
 
 mod cluster;
+#[path = "../../../tests/drivers/mod.rs"]
+mod drivers;
 mod failures;
 mod members;
+mod relays;
+mod stories;
