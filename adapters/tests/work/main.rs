@@ -6,6 +6,9 @@ mod cluster;
 #[path = "../../../tests/drivers/mod.rs"]
 mod drivers;
 mod failures;
+mod late_calls;
 mod members;
 mod relays;
 mod stories;
+mod told_time;
+mod value;
