@@ -31,11 +31,11 @@ use crate::{
 /// Five members and a spare.
 const NODES: u16 = 6;
 
-/// The longest election timeout. A story takes about 60 of them, and 30 s for the alarm about a silent member.
+/// The longest election timeout. A story takes about a minute, of which the alarm about a silent member takes 30 s.
 const TIMEOUT: Duration = Duration::from_millis(800);
 
 /// A story has up to 80 open files, and a process may have as few as 1024.
-const STORIES_AT_ONCE: usize = 10;
+const STORIES_AT_ONCE: usize = 8;
 
 #[tokio::test]
 async fn one_output_is_on_or_an_alarm_says_why() {
