@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use symphony_raft::{Alarm, Member, NodeId};
+use symphony_raft::{Alarm, NodeId};
 
 use super::{View, duty::Duty, machine::Machine, situation::Situation};
 
@@ -125,8 +125,8 @@ impl Scene<'_> {
     /// Returns whether a node lists the members as they are after the replacement, with their kinds and priorities.
     pub(super) fn lists_future_members(&self, id: u16) -> bool {
         let future = self.situation.future_members();
-        let is_future = |listed: &[Member]| listed.len() == future.len() && future.iter().all(|m| listed.contains(m));
-        self.views.get(&id).is_some_and(|view| is_future(&view.members))
+        let Some(view) = self.views.get(&id) else { return false };
+        view.members.len() == future.len() && future.iter().all(|member| view.members.contains(member))
     }
 
     /// Returns the alarms of the nodes that are well. One with the wrong key misses all others.

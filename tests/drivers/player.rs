@@ -10,7 +10,7 @@ use super::{
     duty::Duty,
     machine::Machine,
     oracle::{Oracle, Scene},
-    situation::{Replacement, Situation},
+    situation::{Host, Replacement, Situation},
     story::{Link, Role, Step, Work},
 };
 
@@ -165,7 +165,7 @@ impl<R: Rig> Player<R> {
         let listed = self.situation.members.iter().find(|member| member.id.0 == old).unwrap();
         let spare = Member { id: NodeId(self.spare), ..*listed };
         self.change().replacement = Some(Replacement { old, spare, has_spare_run: false });
-        self.situation.host(self.spare);
+        self.situation.hosts.insert(self.spare, Host::default());
     }
 
     fn call_replace(&mut self) {

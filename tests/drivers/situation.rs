@@ -44,7 +44,7 @@ impl Situation {
     }
 
     pub(super) fn host(&mut self, id: u16) -> &mut Host {
-        self.hosts.entry(id).or_default()
+        self.hosts.get_mut(&id).unwrap()
     }
 
     pub(super) fn running(&self) -> Vec<u16> {

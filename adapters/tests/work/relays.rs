@@ -1,7 +1,7 @@
 //! UDP relays on the loopback interface, so that a test can cut the link between two nodes.
 //!
-//! Each node sees each other at a socket of its own. A datagram from 1 to the place of 2 goes on from the place at which
-//! 2 sees 1. So it comes from the configured address, and raises no alarm about a changed one.
+//! Each node has a relay socket as its address for each other node. A datagram from 1 to 2 enters at 1's socket for 2,
+//! and leaves from 2's socket for 1. So it comes from the configured address, and raises no alarm about a changed one.
 
 use std::{
     cell::RefCell,
