@@ -257,10 +257,12 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
 
     /// Releases the lease on behalf of work that has hung or failed, once the time that it was told is over.
     fn check_lease_limit(&mut self, node: &mut Node<P, V>, now: Instant) {
-        if now >= self.lease_limit {
+        let is_over = now >= self.lease_limit;
+        if is_over {
             give(node, now, Command::ReleaseLease);
         }
-        if node.held_lease(now).is_none() {
+        // A retired node refuses the release. A limit in the past would keep its driver busy until the lease runs out.
+        if is_over || node.held_lease(now).is_none() {
             self.lease_limit = Instant::MAX;
         }
     }
