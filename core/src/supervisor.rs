@@ -301,7 +301,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     }
 
     fn pause_command(&self) -> Command {
-        let must_pause = self.wants_pause || self.is_watchdog_expired() || self.handover.is_stepping_down();
+        let must_pause = self.wants_pause || self.is_watchdog_expired() || self.handover.needs_pause();
         if must_pause { Command::Pause } else { Command::Resume }
     }
 

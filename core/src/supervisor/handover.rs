@@ -19,6 +19,10 @@ enum Phase {
     Idle,
     /// The node is paused, and leads until its lease is released.
     SteppingDown,
+    /// The node stays paused for an election timeout. A voter that defers is reluctant too, and must campaign first.
+    Yielding {
+        until: Instant,
+    },
     /// The node is reluctant until the next leader is elected, even if its backoff ends before.
     StandingBack,
 }
@@ -33,16 +37,17 @@ impl Handover {
         self.may_step_down_at = Instant::MIN;
     }
 
-    pub(super) fn is_stepping_down(&self) -> bool {
-        self.phase == Phase::SteppingDown
+    pub(super) const fn needs_pause(&self) -> bool {
+        matches!(self.phase, Phase::SteppingDown | Phase::Yielding { .. })
     }
 
     pub(super) fn update<const P: usize, const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant, work: &Work) {
         match self.phase {
             Phase::Idle => self.leave_if_resting(node, now, work),
-            Phase::SteppingDown if node.role() != Role::Leader => self.phase = Phase::StandingBack,
-            Phase::StandingBack if node.leader().is_some() => self.phase = Phase::Idle,
-            Phase::SteppingDown | Phase::StandingBack => {}
+            Phase::SteppingDown if node.role() != Role::Leader => self.phase = phase_after_step_down(node, now),
+            Phase::Yielding { .. } | Phase::StandingBack if node.leader().is_some() => self.phase = Phase::Idle,
+            Phase::Yielding { until } if now >= until => self.phase = Phase::StandingBack,
+            Phase::SteppingDown | Phase::Yielding { .. } | Phase::StandingBack => {}
         }
     }
 
@@ -90,13 +95,24 @@ fn hand_over_in_turn<const P: usize, const V: usize>(node: &mut Node<P, V>, now:
 
 /// Returns whether a voter may be able to work, although it has not offered this leader to take over.
 fn may_have_unknown_successor<const P: usize, const V: usize>(node: &Node<P, V>, now: Instant) -> bool {
-    let document = node.document();
     let timeout = node.election.settings().timing.election_timeout_min;
-    node.peers(now).filter(|peer| peer.kind == MemberKind::Voter).any(|voter| {
-        let may_be_cut_off = voter.answered_ago >= Some(timeout);
-        let may_defer = document.member(voter.id).priority > document.own.priority;
-        may_be_cut_off || may_defer
-    })
+    let mut voters = node.peers(now).filter(|peer| peer.kind == MemberKind::Voter);
+    let may_be_cut_off = voters.any(|voter| voter.answered_ago >= Some(timeout));
+    may_be_cut_off || may_be_deferred_to(node)
+}
+
+fn phase_after_step_down<const P: usize, const V: usize>(node: &Node<P, V>, now: Instant) -> Phase {
+    if may_be_deferred_to(node) {
+        Phase::Yielding { until: now + node.election.settings().timing.election_timeout_max }
+    } else {
+        Phase::StandingBack
+    }
+}
+
+/// Returns whether a voter has a higher priority than this node. Only such a voter defers.
+fn may_be_deferred_to<const P: usize, const V: usize>(node: &Node<P, V>) -> bool {
+    let document = node.document();
+    document.members().any(|member| member.kind == MemberKind::Voter && member.priority > document.own.priority)
 }
 
 /// Returns whether this node has a higher priority than the leader; without a leader, than any voter.
