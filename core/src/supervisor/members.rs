@@ -40,6 +40,10 @@ impl MemberTask {
         Ok(Self { add, remove, began_at: None })
     }
 
+    pub(super) const fn replacing(old: NodeId, new: Member) -> Self {
+        Self { add: Some(new), remove: Some(old), began_at: None }
+    }
+
     /// Takes the next step. Breaks when all is committed.
     pub(super) fn step<const P: usize, const V: usize>(
         &mut self,
@@ -71,7 +75,7 @@ impl MemberTask {
     }
 
     /// Returns the first change that the document lacks, or an error while the new member waits for its vote.
-    fn next_change<const P: usize, const V: usize>(
+    pub(super) fn next_change<const P: usize, const V: usize>(
         &self,
         node: &Node<P, V>,
     ) -> Result<Option<MemberChange>, MemberError> {

@@ -7,7 +7,7 @@ use heapless::Vec;
 
 use super::{MemberTask, PATIENCE_TIMEOUTS};
 use crate::{
-    Alarm, Change, ChangeError, Document, Instant, Member, MemberChange, MemberError, MemberKind, Node, NodeId, Role,
+    Alarm, Change, ChangeError, Document, Instant, Member, MemberError, MemberKind, Node, NodeId, Role,
     alarm::AlarmState,
 };
 
@@ -51,7 +51,13 @@ impl<const P: usize> Replacements<P> {
                 let patience = node.election.settings().timing.election_timeout_max * PATIENCE_TIMEOUTS;
                 self.remember(old, new, now + patience);
             }
-            (_, None) => {}
+            // The program gives a spare another kind or priority. The replacement must not undo that.
+            (Some(changed), None) => {
+                for replacement in self.unfinished.iter_mut().filter(|replacement| replacement.new.id == changed.id) {
+                    replacement.new = changed;
+                }
+            }
+            (None, None) => {}
         }
     }
 
@@ -69,7 +75,7 @@ impl<const P: usize> Replacements<P> {
         }
         self.next_step_at = now + node.election.settings().timing.heartbeat_interval;
         for replacement in &self.unfinished {
-            if let Some(change) = replacement.next_change(node.document()) {
+            if let Ok(Some(change)) = MemberTask::replacing(replacement.old, replacement.new).next_change(node) {
                 // A step that is refused is tried again, and the alarm lasts.
                 let _ = node.change(now, &Change { member: Some(change), value: None });
             }
@@ -97,15 +103,6 @@ impl<const P: usize> Replacements<P> {
 }
 
 impl Replacement {
-    /// Returns the next change; none while the new member waits for its vote.
-    fn next_change<const P: usize, const V: usize>(&self, document: &Document<P, V>) -> Option<MemberChange> {
-        match document.member(self.new.id).kind {
-            MemberKind::NonMember => Some(MemberChange::Set(self.new)),
-            MemberKind::JoiningVoter | MemberKind::JoiningWitness => None,
-            MemberKind::Voter | MemberKind::Witness | MemberKind::Observer => Some(MemberChange::Remove(self.old)),
-        }
-    }
-
     const fn to_alarm(&self) -> Alarm {
         Alarm::ReplacementUnfinished { old: self.old }
     }
