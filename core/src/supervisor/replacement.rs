@@ -21,8 +21,8 @@ pub(super) struct Replacements<const P: usize> {
 struct Replacement {
     old: NodeId,
     new: Member,
-    /// A document has listed the new member.
-    was_added: bool,
+    /// The number of the first document that has listed the new member.
+    added_in: Option<u64>,
     alarm_at: Instant,
     alarm: AlarmState,
 }
@@ -62,10 +62,12 @@ impl<const P: usize> Replacements<P> {
     }
 
     pub(super) fn update<const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant) {
+        let number = node.document().version().number;
         self.unfinished.retain_mut(|replacement| {
             let is_added = is_listed(node.document(), replacement.new.id);
-            let is_given_up = replacement.was_added && !is_added;
-            replacement.was_added = is_added;
+            // A removal has a higher number than the addition. Otherwise the addition was lost with its leader.
+            let is_given_up = !is_added && replacement.added_in.is_some_and(|added_in| number > added_in);
+            replacement.added_in = is_added.then_some(replacement.added_in.unwrap_or(number));
             replacement.alarm.set(now >= replacement.alarm_at);
             is_listed(node.document(), replacement.old) && !is_given_up
         });
@@ -98,7 +100,7 @@ impl<const P: usize> Replacements<P> {
 
         self.unfinished.retain(|known| known.old != old);
         // Without room, all peers are being replaced already. A leader can take no further member then.
-        let _ = self.unfinished.push(Replacement { old, new, was_added: false, alarm_at, alarm: AlarmState::Clear });
+        let _ = self.unfinished.push(Replacement { old, new, added_in: None, alarm_at, alarm: AlarmState::Clear });
     }
 }
 
