@@ -46,6 +46,8 @@ struct Start {
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct ConfirmTask {
     began_at: Option<Instant>,
+    /// The document at the first step. Later writes are not waited for, because they may never pause.
+    awaited: Option<DocumentVersion>,
 }
 
 impl WriteTask {
@@ -104,8 +106,13 @@ impl ConfirmTask {
         node: &mut Node<P, V>,
         now: Instant,
     ) -> Progress<ValueError> {
+        // A commit in this term is not enough: earlier work of this leader may have left a write behind.
+        let awaited = *self.awaited.get_or_insert(node.document().version());
+        let committed = node.election.committed();
+        let is_committed = committed.term == node.term() && committed >= awaited;
+
         // A cluster that shares no value needs no further save at an election.
-        let is_certain = node.document().value().is_empty() || node.election.committed().term == node.term();
+        let is_certain = is_committed || node.document().value().is_empty();
         if is_certain || node.role() != Role::Leader {
             return Ok(ControlFlow::Break(()));
         }
