@@ -26,6 +26,7 @@ mod restarts;
 mod saving;
 mod small_members;
 mod succession;
+mod supervisor;
 mod thesis;
 mod transfers;
 mod vectors;

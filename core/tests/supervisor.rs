@@ -1,0 +1,17 @@
+//! The decisions that the drivers share. `driver` and `world` run them in virtual time; each other file has one subject.
+
+mod addresses;
+mod backoff;
+mod deferral;
+mod driver;
+mod expected_call;
+mod handover;
+mod member_changes;
+mod replacements;
+mod retirement;
+mod shared_value;
+mod silence;
+mod step_down;
+mod told_time;
+mod watchdog;
+mod world;
