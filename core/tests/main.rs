@@ -25,6 +25,7 @@ mod reports;
 mod restarts;
 mod saving;
 mod small_members;
+mod stored_state;
 mod succession;
 mod supervisor;
 mod thesis;
