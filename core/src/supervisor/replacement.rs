@@ -14,7 +14,6 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Replacements<const P: usize> {
     unfinished: Vec<Replacement, P>,
-    next_step_at: Instant,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +28,7 @@ struct Replacement {
 
 impl<const P: usize> Replacements<P> {
     pub(super) const fn new() -> Self {
-        Self { unfinished: Vec::new(), next_step_at: Instant::MIN }
+        Self { unfinished: Vec::new() }
     }
 
     /// Remembers or gives up a replacement, after a step of `task` that has ended with `error`.
@@ -72,10 +71,9 @@ impl<const P: usize> Replacements<P> {
             is_listed(node.document(), replacement.old) && !is_given_up
         });
 
-        if node.role() != Role::Leader || now < self.next_step_at {
+        if node.role() != Role::Leader {
             return;
         }
-        self.next_step_at = now + node.election.settings().timing.heartbeat_interval;
         for replacement in &self.unfinished {
             if let Ok(Some(change)) = MemberTask::replacing(replacement.old, replacement.new).next_change(node) {
                 // A step that is refused is tried again, and the alarm lasts.
