@@ -62,9 +62,11 @@ fn the_alarm_ends_when_the_member_sends_from_its_configured_address() {
 fn a_member_that_has_moved_and_dies_is_called_silent_after_20_timeouts() {
     let mut world = with_alarm_about_node_2();
     world.stop(2);
-    let silent = Alarm::MemberSilent { node: NodeId(2) };
-    let waited = world.run_until(TIMEOUT * 21, |world| world.alarms(1) == [silent]);
-    assert!(waited >= TIMEOUT * 20, "{waited:?}");
+    world.run(TIMEOUT * 20);
+    assert_eq!(world.alarms(1), [moved(2)]);
+
+    world.driver(1).poll();
+    assert_eq!(world.alarms(1), [Alarm::MemberSilent { node: NodeId(2) }]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use symphony_raft::{Alarm, Command, Duration, Instant, Member, WorkFailure};
 
-use super::world::{HEARTBEAT, MOMENT, PAIR, TIMEOUT, World};
+use super::world::{MOMENT, PAIR, TIMEOUT, World};
 use crate::common::{SECOND, TICK};
 
 const FAILED: Alarm = Alarm::WorkFailed(WorkFailure::Error);
@@ -69,7 +69,8 @@ fn the_alarm_ends_ten_minutes_after_the_backoff() {
     world.run(Duration::ZERO);
     assert_eq!(world.alarms(1), [FAILED]);
 
-    world.run(HEARTBEAT);
+    world.skip(TICK);
+    world.driver(1).poll();
     assert_eq!(world.alarms(1), []);
 }
 

@@ -85,6 +85,18 @@ fn the_end_of_a_backoff_does_not_end_the_reluctance_of_the_program() {
     world.await_worker(3, MOMENT);
 }
 
+/// Commands would fill the recording, because a driver updates its supervisor for every datagram.
+#[test]
+fn an_update_without_news_gives_the_node_no_command() {
+    let mut world = World::working(&PAIR);
+    let driver = world.driver(1);
+    driver.host.node.begin_recording();
+    let length = driver.host.node.recording().len();
+
+    driver.supervisor.update(&mut driver.host.node, driver.host.now);
+    assert_eq!(driver.host.node.recording().len(), length);
+}
+
 #[test]
 #[expect(deprecated, reason = "programs of release 0.0 send it")]
 fn resign_hands_over_as_a_pause_does() {

@@ -171,7 +171,8 @@ fn an_addition_that_is_lost_with_its_leader_is_not_taken_for_giving_up() {
     world.cut_off(1);
     begin(&mut world, 1, 3, SPARE);
     world.await_worker(2, TIMEOUT * 2);
-    world.change_members(2, None, Some(9)).unwrap();
+    // The next leader's change has the same number as the lost one.
+    world.change_members(2, Some(Member::voter(2).with_priority(1)), None).unwrap();
 
     world.heal();
     world.run_until(TIMEOUT, |world| world.kind(1, 4).is_none());

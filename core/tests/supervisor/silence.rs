@@ -202,6 +202,7 @@ fn a_member_whose_messages_are_ignored_is_not_also_called_silent() {
 fn a_removed_node_names_nobody() {
     let mut world = World::working(&VOTERS);
     world.change_members(1, None, Some(3)).unwrap();
+    world.start(3);
     world.run(LONG);
     assert_eq!(world.alarms(3), [Alarm::Removed]);
 }

@@ -57,6 +57,28 @@ fn the_program_sees_no_renewal_while_the_release_waits() {
 }
 
 #[test]
+fn the_program_sees_no_lease_after_the_told_time_even_if_the_driver_is_late() {
+    let mut world = with_loaded_timer();
+    world.driver(1).fail();
+    let timer_until = world.driver(1).timer_until;
+    world.run(timer_until - world.now - TICK);
+
+    world.skip(TICK);
+    assert_eq!(world.driver(1).remaining(), None);
+}
+
+#[test]
+fn a_release_at_the_told_time_does_not_wait_for_the_next_update() {
+    let mut world = World::working(&PAIR);
+    let mut told = runs(1);
+    told.tell(world.now);
+
+    let driver = world.driver(1);
+    driver.supervisor.release_lease(&mut driver.host.node, driver.host.now, told).unwrap();
+    assert_eq!(world.node(1).held_lease(world.now), None);
+}
+
+#[test]
 fn the_next_lease_is_renewed_again() {
     let mut world = with_loaded_timer();
     world.driver(1).fail();
@@ -115,7 +137,7 @@ fn a_failure_whose_time_is_over_does_not_delay_a_later_run() {
     assert_eq!(release_time(told), NOW);
 }
 
-/// When [`release_time`] asks for the release: ten seconds after [`START`].
+/// When [`release_time`] asks for the release. The first election after [`START`] is over by then.
 const NOW: Instant = Instant::from_secs(1010);
 const SOON: Instant = Instant::from_secs(1011);
 const LATER: Instant = Instant::from_secs(1012);
