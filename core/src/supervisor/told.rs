@@ -7,6 +7,7 @@ use crate::Instant;
 /// Work may load a hardware timer with the rest of its lease. If it then fails or is dropped, nobody stops that timer.
 /// So the time holds, unless the work ends in order: see [`super::Supervisor::release_lease`].
 #[derive(Clone, Copy, Debug, Default)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct ToldTime {
     until: Instant,
     /// The value of `until` when the latest run failed or was dropped.
