@@ -83,7 +83,7 @@ impl<const P: usize> Replacements<P> {
     }
 
     pub(super) fn alarms(&self) -> impl Iterator<Item = Alarm> {
-        self.unfinished.iter().filter(|replacement| replacement.alarm.exists()).map(Replacement::to_alarm)
+        self.unfinished.iter().copied().filter(|replacement| replacement.alarm.exists()).map(Replacement::to_alarm)
     }
 
     pub(super) fn poll_alarm(&mut self) -> Option<Alarm> {
@@ -103,7 +103,7 @@ impl<const P: usize> Replacements<P> {
 }
 
 impl Replacement {
-    const fn to_alarm(&self) -> Alarm {
+    const fn to_alarm(self) -> Alarm {
         Alarm::ReplacementUnfinished { old: self.old }
     }
 }
