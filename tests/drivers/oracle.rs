@@ -8,8 +8,8 @@ use symphony_raft::{Alarm, NodeId};
 
 use super::{View, duty::Duty, machine::Machine, situation::Situation};
 
-/// Each new leader counts a member's silence from zero. So no name is due while the leadership keeps moving, as it does
-/// when the work fails everywhere: after this many starts of a work in one situation.
+/// A node counts a member's silence only while it does not follow. So no name is due within the usual bound while the
+/// leadership keeps moving, as it does when the work fails everywhere: after this many starts in one situation.
 const RESTLESS_STARTS: usize = 8;
 
 pub(super) struct Oracle {

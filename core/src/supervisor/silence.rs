@@ -16,12 +16,18 @@ pub(super) const SILENCE_TIMEOUTS: u32 = 20;
 /// The shortest silence that raises an alarm. The restart of a member must raise none.
 const SILENCE_MIN: Duration = Duration::from_secs(30);
 
+/// The election timeouts for which a member must stay silent after this node has followed a leader. It may have come
+/// back meanwhile, unheard.
+const RECHECK_TIMEOUTS: u32 = 4;
+
 /// The probes that fit into that silence, so that a lost one raises no alarm.
 const PROBES: u64 = 4;
 
 #[derive(Debug)]
 pub(super) struct Silence<const P: usize> {
     limit: Duration,
+    /// The most silence that still counts after a time as a follower.
+    carried_max: Duration,
     updated_at: Instant,
     next_probe_at: Instant,
     members: Vec<Watched, P>,
@@ -32,14 +38,23 @@ struct Watched {
     id: NodeId,
     /// A fresh datagram has come since the last update.
     was_heard: bool,
-    silent_since: Instant,
+    silent_for: Duration,
     alarm: AlarmState,
+}
+
+/// What this node knows about a member at the moment.
+enum Contact {
+    Present,
+    Missing,
+    /// The member has no reason to talk to this node.
+    Unknown,
 }
 
 impl<const P: usize> Silence<P> {
     pub(super) fn new(timeout: Duration) -> Self {
         let limit = (timeout * SILENCE_TIMEOUTS).max(SILENCE_MIN);
-        Self { limit, updated_at: Instant::MIN, next_probe_at: Instant::MIN, members: Vec::new() }
+        let carried_max = limit - timeout * RECHECK_TIMEOUTS;
+        Self { limit, carried_max, updated_at: Instant::MIN, next_probe_at: Instant::MIN, members: Vec::new() }
     }
 
     /// Returns the silence that raises an alarm.
@@ -55,20 +70,22 @@ impl<const P: usize> Silence<P> {
 
     /// Updates the alarms. `moved` is the member that has [`Alarm::AddressChanged`].
     pub(super) fn update<const V: usize>(&mut self, node: &Node<P, V>, now: Instant, moved: Option<NodeId>) {
+        let Self { limit, carried_max, .. } = *self;
+        let elapsed = now - core::mem::replace(&mut self.updated_at, now);
         // A process that was frozen has not listened.
-        let was_frozen = (now - self.updated_at) * 2 > self.limit;
-        self.updated_at = now;
+        let was_frozen = elapsed * 2 > limit;
 
         self.members.retain(|member| node.document().member(member.id).kind != MemberKind::NonMember);
         for peer in node.peers(now) {
-            let limit = self.limit;
-            let Some(member) = self.entry(peer.id, now) else { continue };
+            let Some(member) = self.entry(peer.id) else { continue };
             let was_heard = core::mem::take(&mut member.was_heard);
-            if was_frozen || !is_missing(node, peer, was_heard) {
-                member.silent_since = now;
-            }
-
-            member.alarm.set(now - member.silent_since >= limit && !has_other_alarm(node, peer.id, moved));
+            member.silent_for = match contact(node, peer, was_heard) {
+                Contact::Missing if !was_frozen => member.silent_for + elapsed,
+                // If the work fails everywhere, no node leads for the whole limit at once.
+                Contact::Unknown => member.silent_for.min(carried_max),
+                Contact::Missing | Contact::Present => Duration::ZERO,
+            };
+            member.alarm.set(member.silent_for >= limit && !has_other_alarm(node, peer.id, moved));
         }
     }
 
@@ -79,7 +96,7 @@ impl<const P: usize> Silence<P> {
         }
 
         let interval = Duration::from_micros(self.limit.as_micros() / PROBES);
-        for member in self.members.iter().filter(|member| now - member.silent_since >= interval) {
+        for member in self.members.iter().filter(|member| member.silent_for >= interval) {
             node.channels.probe(member.id);
             self.next_probe_at = now + interval;
         }
@@ -95,9 +112,11 @@ impl<const P: usize> Silence<P> {
             .find_map(|member| member.alarm.report().then_some(Alarm::MemberSilent { node: member.id }))
     }
 
-    fn entry(&mut self, id: NodeId, now: Instant) -> Option<&mut Watched> {
+    fn entry(&mut self, id: NodeId) -> Option<&mut Watched> {
         if self.members.iter().all(|member| member.id != id) {
-            self.members.push(Watched { id, was_heard: false, silent_since: now, alarm: AlarmState::Clear }).ok()?;
+            self.members
+                .push(Watched { id, was_heard: false, silent_for: Duration::ZERO, alarm: AlarmState::Clear })
+                .ok()?;
         }
         self.members.iter_mut().find(|member| member.id == id)
     }
@@ -108,14 +127,19 @@ fn has_other_alarm<const P: usize, const V: usize>(node: &Node<P, V>, peer: Node
     moved == Some(peer) || moved == Some(node.id()) || node.alarms().any(|alarm| alarm.ignores(peer))
 }
 
-/// Returns whether this node should hear `peer`, and does not.
-fn is_missing<const P: usize, const V: usize>(node: &Node<P, V>, peer: PeerView, was_heard: bool) -> bool {
+fn contact<const P: usize, const V: usize>(node: &Node<P, V>, peer: PeerView, was_heard: bool) -> Contact {
     if node.role() == Role::Leader {
         // Over a link that works in one direction, the peer is heard, but supports no lease.
-        return !node.election.is_answered_by(peer.id);
+        return if node.election.is_answered_by(peer.id) { Contact::Present } else { Contact::Missing };
     }
 
     // Nobody talks to a node that has retired, was removed, or was not added yet.
     let takes_part = node.document().own.kind != MemberKind::NonMember && !node.state().is_retired();
-    takes_part && node.leader().is_none() && peer.kind.has_vote() && !was_heard
+    if was_heard {
+        Contact::Present
+    } else if takes_part && node.leader().is_none() && peer.kind.has_vote() {
+        Contact::Missing
+    } else {
+        Contact::Unknown
+    }
 }

@@ -112,12 +112,35 @@ fn a_paused_leader_and_the_witness_name_a_dead_standby() {
 }
 
 #[test]
-fn a_witness_that_is_left_alone_names_its_last_leader() {
+fn a_witness_that_is_left_alone_names_both_voters() {
     let mut world = World::working(&PAIR);
     world.stop(1);
     world.stop(2);
     world.run(LONG);
-    assert_eq!(world.alarms(3), [silent(1)]);
+    assert_eq!(world.alarms(3), [silent(1), silent(2)]);
+}
+
+#[test]
+fn a_dead_witness_is_named_although_the_leadership_keeps_moving() {
+    let mut world = World::working(&PAIR);
+    world.stop(3);
+    for leader in [1, 2, 1] {
+        world.run(TIMEOUT * 12);
+        world.driver(leader).command(Command::Transfer(None));
+    }
+    assert_eq!(world.reported(1), [silent(3)]);
+}
+
+#[test]
+fn a_member_that_has_come_back_under_another_leader_is_not_named_again() {
+    let mut world = with_alarm_about_node_3();
+    for leader in [1, 2] {
+        world.driver(leader).command(Command::Transfer(Some(NodeId(3 - leader))));
+        world.run(TIMEOUT);
+        world.start(3);
+        world.run(TIMEOUT * 2);
+    }
+    assert_eq!(world.reported(1), [silent(3)]);
 }
 
 #[test]
