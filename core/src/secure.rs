@@ -260,6 +260,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             if self.channels.get(index).is_some_and(|channel| channel.peer == peer.id) {
                 continue;
             }
+            // A visitor has a counter of its own. Beside that of the channel, it would repeat nonces.
+            self.end_visit(peer.id);
             let new = Channel::new(peer.id, self.highest_counter(), now, local.settings.timing.heartbeat_interval);
             match self.channels.get_mut(index) {
                 Some(channel) => *channel = new,

@@ -1,13 +1,14 @@
 //! An attacker on the network can drop datagrams, but cannot forge, replay or redirect them.
 
 use crate::common::{
-    CLUSTER, Host, KEY_ID, SECRET, message,
-    peer::{MESSAGE, Peer, REQUEST, acquainted_host, handshake, restart},
+    CLUSTER, Host, KEY_ID, SECRET, START, State, config, message,
+    peer::{DOCUMENT, MESSAGE, Peer, REQUEST, acquainted_host, handshake, restart},
+    voters,
 };
 use proptest::prelude::*;
 use symphony_raft::{
-    Body, Boot, DATAGRAM_SIZE_MAX, DatagramError, Duration, Incarnation, Instant, Key, KeyRing, Term, Verdict, decode,
-    encode, secure::Handshake,
+    Body, Boot, DATAGRAM_SIZE_MAX, DatagramError, Document, DocumentVersion, Duration, Incarnation, Instant, Key,
+    KeyRing, Member, Term, Timing, Verdict, decode, encode, secure::Handshake,
 };
 
 #[test]
@@ -147,6 +148,30 @@ fn a_node_does_not_accept_its_own_datagrams() {
         datagram[2] = 2;
         assert!(host.receive(&datagram).is_err());
     }
+}
+
+/// Two datagrams with one nonce reveal their contents, and let an attacker forge a third.
+#[test]
+fn a_visitor_that_becomes_a_peer_gets_no_counter_twice() {
+    let mut host = Host::new(config(1, &voters(7), Timing::LOCAL, 5), State::with_value([1; 8]), START);
+    host.poll();
+    let mut visitor = Peer::new(9);
+    let origin = host.node.document().origin();
+    let own = host.node.incarnation();
+
+    let content = handshake(&Handshake { members_digest: origin, ..Handshake::default() });
+    let request = visitor.encrypt(REQUEST, Incarnation::default(), 0, &content);
+    host.receive(&request).unwrap();
+
+    // The request arrives again, and the document that adds the visitor follows before the node has answered.
+    host.node.handle_datagram(host.now, &mut request.clone()).unwrap();
+    let version = DocumentVersion { term: Term(1), number: 2 };
+    let document = Document::<6, 0>::with(version, origin, Member::voter(9), &voters(6), &[]).unwrap();
+    let content = postcard::to_slice(&document, &mut [0; DATAGRAM_SIZE_MAX]).unwrap().to_vec();
+    host.receive(&visitor.encrypt(DOCUMENT, own, 0, &content)).unwrap();
+
+    let counters: Vec<_> = visitor.take(&mut host).iter().map(|received| received.counter).collect();
+    assert!(counters.len() > 1 && counters.is_sorted_by(|earlier, later| earlier < later), "{counters:?}");
 }
 
 #[test]

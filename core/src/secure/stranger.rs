@@ -98,6 +98,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         self.visitor = Some(Visitor { id, incarnation, origin, request: request.counter, owed });
     }
 
+    /// Sends nothing more to this node as a visitor.
+    pub(super) fn end_visit(&mut self, id: NodeId) {
+        self.visitor.take_if(|visitor| visitor.id == id);
+    }
+
     /// Writes the next datagram for the visitor into `buffer`. Returns the visitor's id and the datagram's length.
     pub(crate) fn poll_visitor(
         &mut self,
