@@ -15,7 +15,7 @@ use symphony_raft::{DATAGRAM_SIZE_MAX, MEMBERS_MAX, Node};
 use crate::common::fuzz::{
     STAGES, Subject, contents, forgeries,
     lengths::{Random, lengths},
-    messages, operations,
+    messages, operations, traffic,
 };
 
 /// The room of the largest possible node, whose document can fill a datagram.
@@ -67,6 +67,11 @@ fn extreme_numbers_in_messages_do_no_harm() {
 #[test]
 fn any_order_of_events_does_no_harm() {
     with_random_bytes(1200, operations);
+}
+
+#[test]
+fn authentic_traffic_counts_once_and_breaks_no_promise() {
+    with_random_bytes(2400, traffic);
 }
 
 #[test]

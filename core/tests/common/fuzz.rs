@@ -1,23 +1,48 @@
 //! A node to which anything may happen, and what must hold all the same. Property tests, fuzz targets and the replay of
 //! their corpus share this module: each function turns bytes into events.
+//!
+//! Every event passes the same oracles:
+//!
+//! | module | what must hold |
+//! |---|---|
+//! | `checks` | The node saves before it sends, votes once in a term, and sends only what fits its role |
+//! | `receipts` | No datagram counts twice, none of or for an earlier run counts, and ordinary traffic is fresh |
+//! | `effects` | A refused datagram changes nothing, and one that is not fresh only gets an answer |
+//! | `statements` | The node believes about a peer what the known run of that peer has stated |
+//! | `promises` | The node neither votes nor campaigns against a promise or a lease, even after a restart |
 
 mod changes;
 mod checks;
+mod datagram;
+mod effects;
 mod extremes;
 pub mod lengths;
+mod promises;
+mod receipts;
+mod statements;
+mod traffic;
 
-use std::{cell::RefCell, collections::BTreeMap, sync::LazyLock};
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    sync::{Arc, LazyLock},
+};
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use symphony_raft::{
-    Body, Command, DATAGRAM_SIZE_MAX, DatagramError, Document, Duration, Incarnation, Instant, KnownPeer, Member,
-    Message, Node, NodeId, PersistentState, Role, Term, Timing, Verdict, encode, secure::Handshake,
+    Body, Command, Config, DATAGRAM_SIZE_MAX, DatagramError, Document, Duration, Incarnation, Instant, KnownPeer,
+    Member, Message, Node, NodeId, PersistentState, Role, Term, Timing, Verdict, encode, secure::Handshake,
 };
 
 use super::{
     TIMEOUT_MAX, TIMEOUT_MIN, VALUE_MAX, config, message, ms,
     peer::{DOCUMENT, MESSAGE, Peer, REPLY, REQUEST, handshake},
 };
+use datagram::Datagram;
+use effects::Sent;
+use promises::Promises;
+use receipts::Ledger;
+pub use traffic::traffic;
 
 /// Events of one run.
 const EVENTS_MAX: usize = 400;
@@ -36,18 +61,48 @@ pub struct Subject<const PEERS: usize = 6, const VALUE: usize = VALUE_MAX> {
     pub node: Node<PEERS, VALUE>,
     pub now: Instant,
     id: NodeId,
+    options: Options,
     wake_at: Instant,
     /// The state after the latest event.
-    before: PersistentState<PEERS, VALUE>,
-    saved: PersistentState<PEERS, VALUE>,
+    before: SharedState<PEERS, VALUE>,
+    saved: SharedState<PEERS, VALUE>,
     /// States that the node wanted saved in this run.
-    offered: Vec<PersistentState<PEERS, VALUE>>,
+    offered: Vec<SharedState<PEERS, VALUE>>,
+    /// The present run of each peer.
     peers: BTreeMap<NodeId, Peer>,
+    /// Earlier runs of the peers, and copies.
+    other_runs: Vec<Peer>,
+    /// Every datagram that a peer has made.
+    recording: Vec<Arc<Datagram>>,
+    /// What the node has sent after the latest event.
+    sent: Vec<Sent>,
+    ledger: Ledger,
+    promises: Promises,
     /// The latest time on the node's clock that each peer has received.
     told: BTreeMap<NodeId, Instant>,
     votes: BTreeMap<Term, NodeId>,
     /// The counter of the latest handshake request to each peer.
     requests: BTreeMap<NodeId, u32>,
+}
+
+/// Copies of a subject share their states, because the tests of lengths copy a full one for every datagram.
+type SharedState<const PEERS: usize, const VALUE: usize> = Arc<PersistentState<PEERS, VALUE>>;
+
+/// The part of the node's configuration that may differ from run to run.
+#[derive(Clone, Copy)]
+struct Options {
+    timing: Timing,
+    has_exclusive_leases: bool,
+    seed: u64,
+}
+
+impl Options {
+    const FIRST: Self = Self { timing: Timing::LOCAL, has_exclusive_leases: false, seed: 5 };
+
+    fn config<const PEERS: usize>(self, id: u16, members: &[Member]) -> Config<PEERS> {
+        let config = config(id, members, self.timing, self.seed);
+        if self.has_exclusive_leases { config.with_exclusive_leases() } else { config }
+    }
 }
 
 /// How far a node has come before a run starts.
@@ -115,7 +170,7 @@ pub fn forgeries(bytes: &[u8]) {
                 // The limits for handshakes depend on time.
                 subject.now += ms(10);
                 assert!(subject.node.handle_datagram(subject.now, &mut datagram.to_vec()).is_err(), "{datagram:x?}");
-                assert_eq!((subject.node.state(), subject.node.leader()), (&subject.before, None));
+                assert_eq!((subject.node.state(), subject.node.leader()), (&*subject.before, None));
             }
         };
         refuse(bytes);
@@ -154,17 +209,23 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let now = Instant::from_micros(start).min(TIME_MAX);
         let document = first_document(id, members, value);
         let saved = PersistentState::with_value([1; 8]).with_peers(known).with_document(document);
-        let node = Node::new(config(id, members, Timing::LOCAL, 5), saved.clone(), now);
-        let before = node.state().clone();
+        let node = Node::new(Options::FIRST.config(id, members), saved.clone(), now);
+        let before = Arc::new(node.state().clone());
         let mut subject = Self {
             node,
             now,
             id: NodeId(id),
+            options: Options::FIRST,
             wake_at: now,
             before,
-            saved,
+            saved: Arc::new(saved),
             offered: Vec::new(),
             peers,
+            other_runs: Vec::new(),
+            recording: Vec::new(),
+            sent: Vec::new(),
+            ledger: Ledger::default(),
+            promises: Promises::new(now),
             told: BTreeMap::new(),
             votes: BTreeMap::new(),
             requests: BTreeMap::new(),
@@ -183,12 +244,13 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             self.peers.clone().keys().for_each(|peer| self.reply(*peer));
         }
         let granted = Verdict::Granted;
+        let promise = self.options.timing.election_timeout_min;
         for from in [2, 3, 4, 1].map(NodeId) {
             let (sent, told) = (self.now, self.told.get(&from).copied().unwrap_or_default());
             let body = match stage {
                 4 => Body::RequestPreVoteReply { round: told, verdict: granted, sent },
                 5 => Body::RequestVoteReply { verdict: granted, sent },
-                6 => Body::HeartbeatReply { echo: Some(told), sent, promise: ms(TIMEOUT_MIN), available: true },
+                6 => Body::HeartbeatReply { echo: Some(told), sent, promise, available: true },
                 _ => break,
             };
             self.receive(from, message(self.node.term().0, body));
@@ -240,15 +302,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
                 let (from, kind) = (any_member(u)?, *u.choose(&[MESSAGE, REQUEST, REPLY, DOCUMENT])?);
                 self.receive_content(from, kind, &Vec::arbitrary(u)?);
             }
-            96 => {
-                // The clock goes back, so the node may start over, once.
-                self.now = self.now - Duration::from_micros(u.arbitrary::<u32>()?.into());
-                self.node.handle_saved(self.now, &self.saved);
-                let boot = self.node.state().boot();
-                assert!(boot.0 - self.before.boot().0 <= 1);
-                self.before = self.before.clone().with_boot(boot);
-                self.check();
-            }
+            96 => self.turn_clock_back(Duration::from_micros(u.arbitrary::<u32>()?.into())),
             97..=98 => self.wait(Duration::from_secs(u.int_in_range(0..=10_000)?)),
             _ => self.wait(Duration::from_micros(u.arbitrary()?)),
         }
@@ -300,32 +354,36 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     }
 
     fn receive(&mut self, from: NodeId, message: Message) {
-        let mut buffer = [0; DATAGRAM_SIZE_MAX];
-        let size = encode(&message, &mut buffer).unwrap();
-        self.receive_content(from, MESSAGE, &buffer[..size]);
+        self.receive_content(from, MESSAGE, &encode_message(&message));
     }
 
     /// Passes in an authentic datagram, and returns the result; none if the sender is no peer.
     fn receive_content(&mut self, from: NodeId, kind: u8, content: &[u8]) -> Option<Result<(), DatagramError>> {
-        let mut datagram = self.seal(from, kind, content)?;
-        let (state, refused) = (self.node.state().clone(), self.node.stats().datagrams_refused);
-        let mut again = datagram.clone();
-        let result = self.node.handle_datagram(self.now, &mut datagram);
-        assert!(result.is_ok() || *self.node.state() == state, "a refused datagram has changed something");
-        assert_eq!(self.node.stats().datagrams_refused - refused, u32::from(result.is_err()));
-        if kind == MESSAGE {
-            let result = self.node.clone().handle_datagram(self.now, &mut again);
-            assert!(result.is_err(), "a message counts twice");
+        let datagram = self.seal(from, kind, content)?;
+        let result = self.deliver(&datagram);
+        if result.is_ok_and(|receipt| receipt.is_fresh) {
+            let again = self.node.receive(self.now, &mut datagram.bytes.clone());
+            assert!(again.is_err(), "a datagram counts twice: {datagram:?}");
         }
-        self.check();
-        Some(result)
+        Some(result.map(drop))
     }
 
-    /// Returns an authentic datagram to the node; none if the sender is no peer.
-    fn seal(&mut self, from: NodeId, kind: u8, content: &[u8]) -> Option<Vec<u8>> {
-        let answers = if kind == REPLY { self.requests.get(&from).copied().unwrap_or(0) } else { 0 };
+    /// Returns an authentic datagram to the node; none if the sender is no peer. A request names no run of the node.
+    fn seal(&mut self, from: NodeId, kind: u8, content: &[u8]) -> Option<Arc<Datagram>> {
         let receiver = if kind == REQUEST { Incarnation::default() } else { self.node.incarnation() };
-        Some(self.peers.get_mut(&from)?.encrypt(kind, receiver, answers, content))
+        self.seal_for(receiver, from, kind, content)
+    }
+
+    fn seal_for(&mut self, receiver: Incarnation, from: NodeId, kind: u8, content: &[u8]) -> Option<Arc<Datagram>> {
+        let answers = self.answers(from, kind);
+        let datagram = Arc::new(Datagram::new(self.peers.get_mut(&from)?, kind, receiver, answers, content));
+        self.recording.push(Arc::clone(&datagram));
+        Some(datagram)
+    }
+
+    /// Returns the counter that a datagram of this kind answers: that of the latest request for a reply, otherwise 0.
+    fn answers(&self, from: NodeId, kind: u8) -> u32 {
+        if kind == REPLY { self.requests.get(&from).copied().unwrap_or(0) } else { 0 }
     }
 
     /// Replies to the latest handshake request to a peer.
@@ -340,6 +398,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         match (self.peers.get_mut(&id), change) {
             (Some(peer), 0) => {
                 let Incarnation { boot, session, .. } = peer.incarnation;
+                self.other_runs.push(peer.clone());
                 *peer = peer.run(boot.0.saturating_add(1), session.0.wrapping_add(1).max(1));
             }
             (Some(peer), 1) => peer.counter = peer.counter.saturating_add(70),
@@ -350,6 +409,21 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
     fn wait(&mut self, time: Duration) {
         self.now = (self.now + time).min(TIME_MAX);
+        self.check();
+    }
+
+    /// Turns the clock back, so the node may start over, once.
+    fn turn_clock_back(&mut self, time: Duration) {
+        self.now = self.now - time;
+        self.node.handle_saved(self.now, &self.saved);
+
+        let boot = self.node.state().boot();
+        assert!(boot.0 - self.before.boot().0 <= 1);
+        if boot != self.before.boot() {
+            self.ledger.begin_run();
+            self.promises.begin_run(self.now);
+        }
+        self.before = Arc::new(PersistentState::clone(&self.before).with_boot(boot));
         self.check();
     }
 
@@ -373,8 +447,11 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     }
 
     fn write(&mut self, index: usize) {
-        self.saved = self.offered[index].clone();
+        self.saved = Arc::clone(&self.offered[index]);
         self.offered.drain(..index);
+        if self.saved.boot() == self.node.state().boot() {
+            self.promises.record_save(self.now, self.options.timing.election_timeout_min);
+        }
         self.node.handle_saved(self.now, &self.saved);
         self.check();
     }
@@ -396,12 +473,16 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     }
 
     fn restart(&mut self) {
-        self.node = Node::new(config(self.id.0, &members(), Timing::LOCAL, 5), self.saved.clone(), self.now);
-        self.before = self.node.state().clone();
+        let saved = PersistentState::clone(&self.saved);
+        self.node = Node::new(self.options.config(self.id.0, &members()), saved, self.now);
+        self.before = Arc::new(self.node.state().clone());
         assert_eq!((self.before.term(), self.before.vote()), (self.saved.term(), self.saved.vote()));
         self.offered.clear();
         self.told.clear();
         self.requests.clear();
+        self.ledger.crash();
+        self.ledger.begin_run();
+        self.promises.begin_run(self.now);
         self.check();
     }
 }
@@ -412,9 +493,15 @@ fn first_document<const PEERS: usize, const VALUE: usize>(
     members: &[Member],
     value: &[u8],
 ) -> Document<PEERS, VALUE> {
-    let node = Node::<PEERS>::new(config(id, members, Timing::LOCAL, 5), PersistentState::new([1; 8]), Instant::MIN);
+    let node = Node::<PEERS>::new(Options::FIRST.config(id, members), PersistentState::new([1; 8]), Instant::MIN);
     let (own, others): (Vec<_>, Vec<_>) = members.iter().partition(|member| member.id.0 == id);
     Document::with(node.document().version(), node.document().origin(), own[0], &others, value).unwrap()
+}
+
+fn encode_message(message: &Message) -> Vec<u8> {
+    let mut buffer = [0; DATAGRAM_SIZE_MAX];
+    let size = encode(message, &mut buffer).unwrap();
+    buffer[..size].to_vec()
 }
 
 fn peer_of(node: u16, id: u16) -> Peer {

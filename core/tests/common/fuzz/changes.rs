@@ -31,11 +31,17 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
     /// Lets all peers confirm the node's document.
     pub(super) fn confirm(&mut self) {
-        let (term, document, sent) = (self.node.term(), self.node.document().version(), self.now);
+        let confirmation = self.confirmation();
         for from in (1..=5).map(NodeId) {
-            let body = Body::HeartbeatReply { echo: Some(sent), sent, promise: ms(TIMEOUT_MIN), available: true };
-            self.receive(from, Message { term, document, body });
+            self.receive(from, confirmation);
         }
+    }
+
+    /// Returns the heartbeat reply of a peer that has saved the node's document.
+    pub(super) fn confirmation(&self) -> Message {
+        let sent = self.now;
+        let body = Body::HeartbeatReply { echo: Some(sent), sent, promise: ms(TIMEOUT_MIN), available: true };
+        Message { term: self.node.term(), document: self.node.document().version(), body }
     }
 
     /// Passes in any document, even one that no leader would write.

@@ -48,7 +48,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
         for kind in kinds(length, random) {
             let genuine = subject.seal(SENDER, kind, &[]).unwrap();
-            let mut forged = [&genuine[..header_size(kind)], &noise].concat();
+            let mut forged = [&genuine.bytes[..header_size(kind)], &noise].concat();
             forged.truncate(length);
             subject.refuse(forged);
         }
@@ -124,7 +124,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let role = self.node.role();
         let result = self.node.handle_datagram(self.now, &mut datagram);
         assert!(result.is_err(), "{} bytes", datagram.len());
-        assert_eq!((self.node.state(), self.node.role()), (&self.before, role));
+        assert_eq!((self.node.state(), self.node.role()), (&*self.before, role));
         assert_eq!(self.node.alarms().next(), None, "{} bytes", datagram.len());
     }
 }
