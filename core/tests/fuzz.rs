@@ -77,8 +77,13 @@ fn authentic_traffic_counts_once_and_breaks_no_promise() {
 #[test]
 fn the_kept_inputs_of_the_fuzz_targets_do_no_harm() {
     type Target = fn(&[u8]);
-    let targets: [(&str, Target); 4] =
-        [("forgeries", forgeries), ("contents", contents), ("messages", messages), ("operations", operations)];
+    let targets: [(&str, Target); 5] = [
+        ("forgeries", forgeries),
+        ("contents", contents),
+        ("messages", messages),
+        ("operations", operations),
+        ("traffic", traffic),
+    ];
     for (target, run) in targets {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fuzz/corpus").join(target);
         let files: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();

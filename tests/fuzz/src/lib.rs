@@ -6,4 +6,4 @@
 #[path = "../../../core/tests/common/mod.rs"]
 mod common;
 
-pub use common::fuzz::{contents, forgeries, messages, operations};
+pub use common::fuzz::{contents, forgeries, messages, operations, traffic};

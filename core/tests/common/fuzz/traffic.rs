@@ -78,10 +78,11 @@ impl Full {
             40..=41 => self.visit(u)?,
             42..=44 => self.restart_node(u)?,
             45..=47 => self.follow(id),
-            48..=49 => self.elect(),
+            48..=49 => self.lead(u)?,
             50..=53 => self.tempt(u)?,
-            54..=56 => self.audit(id),
-            57..=58 => self.give_command(u)?,
+            54..=55 => self.audit(id),
+            56..=57 => self.intrude(u, id)?,
+            58 => self.give_command(u)?,
             59 => self.peers.get_mut(&id).unwrap().counter += u.int_in_range(50..=70)?,
             60 => self.wait(self.wake_at - self.now),
             _ => self.wait(ms(u.int_in_range(0..=TIMEOUT_MIN)?)),
@@ -92,12 +93,20 @@ impl Full {
         Ok(())
     }
 
-    /// Lets a run of a peer make a datagram. The network delivers most at once, and keeps all for later.
+    /// Lets a peer make a datagram, mostly in its present run.
     fn send(&mut self, u: &mut Unstructured<'_>, from: NodeId, kind: u8) -> Result<()> {
-        let others: Vec<_> = self.other_runs.iter().filter(|peer| peer.id == from).collect();
-        let is_of_other_run = !others.is_empty() && u.ratio(1, 3)?;
-        let sender = if is_of_other_run { u.choose(&others)?.incarnation } else { self.peers[&from].incarnation };
+        let sender = if u.ratio(1, 4)? { self.other_run(u, from)? } else { self.peers[&from].incarnation };
+        self.send_as(u, from, sender, kind)
+    }
 
+    /// Returns an earlier run or a copy of a peer; the present run if there is neither.
+    fn other_run(&self, u: &mut Unstructured<'_>, id: NodeId) -> Result<Incarnation> {
+        let others: Vec<_> = self.other_runs.iter().filter(|peer| peer.id == id).collect();
+        Ok(if others.is_empty() { self.peers[&id].incarnation } else { u.choose(&others)?.incarnation })
+    }
+
+    /// Lets a run of a peer make a datagram. The network delivers most at once, and keeps all for later.
+    fn send_as(&mut self, u: &mut Unstructured<'_>, from: NodeId, sender: Incarnation, kind: u8) -> Result<()> {
         let content = match kind {
             MESSAGE => encode_message(&self.plausible_message(u)?),
             DOCUMENT => self.plausible_document(u, from)?,
@@ -195,7 +204,25 @@ impl Full {
         let boot = peer.incarnation.boot.0;
         let session = self.new_session(u)?;
         let copy = if u.arbitrary()? { peer.run(boot, session) } else { peer.run(boot + 1, session).copy(0xCC) };
+        let run = copy.incarnation;
         self.other_runs.push(copy);
+        self.send_all_kinds(u, id, run)
+    }
+
+    /// Lets another run of a peer try to take the place of the present one, and checks what the node then believes.
+    fn intrude(&mut self, u: &mut Unstructured<'_>, id: NodeId) -> Result<()> {
+        self.send_as(u, id, self.peers[&id].incarnation, REQUEST)?;
+        let other = self.other_run(u, id)?;
+        self.send_all_kinds(u, id, other)?;
+        self.audit(id);
+        Ok(())
+    }
+
+    /// Lets a run of a peer go through a handshake, and send a message and a document.
+    fn send_all_kinds(&mut self, u: &mut Unstructured<'_>, id: NodeId, run: Incarnation) -> Result<()> {
+        for kind in [REQUEST, REPLY, MESSAGE, DOCUMENT] {
+            self.send_as(u, id, run, kind)?;
+        }
         Ok(())
     }
 
@@ -224,13 +251,10 @@ impl Full {
         assert_eq!(self.known(id), Some(run), "the handshake has failed");
     }
 
-    /// Lets the node that has no place send a request, a message and a document.
+    /// Lets the node that has no place send all kinds of datagram.
     fn visit(&mut self, u: &mut Unstructured<'_>) -> Result<()> {
         let id = if self.known(STRANGER).is_none() { STRANGER } else { NodeId(5) };
-        for kind in [REQUEST, MESSAGE, DOCUMENT] {
-            self.send(u, id, kind)?;
-        }
-        Ok(())
+        self.send_all_kinds(u, id, self.peers[&id].incarnation)
     }
 
     /// Starts the next run of the node: with other options, or because its clock goes back.
@@ -247,10 +271,10 @@ impl Full {
             self.save();
             self.replay_burst();
         }
-        if u.ratio(1, 2)? {
-            self.tempt(u)?;
+        if u.ratio(1, 3)? {
+            self.follow(*u.choose(&VOTERS)?);
         }
-        Ok(())
+        self.tempt(u)
     }
 
     /// Lets a peer lead the next term, so that the node gives it a promise.
@@ -258,6 +282,16 @@ impl Full {
         let term = Term(self.node.term().0 + 1);
         let body = Body::Heartbeat { sent: self.now, echo: Some(self.now) };
         self.receive_current(leader, term, body);
+    }
+
+    /// Makes the node the leader, and gives it a command while it has the lease.
+    fn lead(&mut self, u: &mut Unstructured<'_>) -> Result<()> {
+        self.elect();
+        if u.ratio(1, 2)? {
+            self.confirm();
+            self.give_command(u)?;
+        }
+        Ok(())
     }
 
     /// Lets all promises end, and gives the node the leadership and a lease.
@@ -286,7 +320,8 @@ impl Full {
     fn tempt(&self, u: &mut Unstructured<'_>) -> Result<()> {
         let mut copy = self.clone();
         let term = self.node.term();
-        let from = *u.choose(&VOTERS)?;
+        let voter = *u.choose(&VOTERS)?;
+        let from = if u.ratio(1, 3)? { self.node.leader().unwrap_or(voter) } else { voter };
         if u.ratio(1, 3)? {
             // A later term ends every role, but no promise.
             copy.receive_current(from, Term(term.0 + 1), Body::TimeoutNow { echo: None });
@@ -300,8 +335,8 @@ impl Full {
 
         let next = Term(copy.node.term().0 + 1);
         let released_term = *u.choose(&[None, None, term.0.checked_sub(1).map(Term), Some(term)])?;
-        if copy.node.leader() != Some(from) {
-            // Only the leader can release the node.
+        if u.ratio(1, 2)? {
+            // Only the leader can release the node, and not from the restart wait.
             copy.receive_current(from, copy.node.term(), Body::TimeoutNow { echo: Some(copy.now) });
         }
         copy.receive_current(from, next, Body::RequestPreVote { round: copy.now });
