@@ -12,6 +12,7 @@ mod election;
 mod leases;
 mod secure;
 mod succession;
+mod traffic;
 
 use std::{process::ExitCode, time::Instant};
 
@@ -93,9 +94,17 @@ impl Plant {
 
 /// Returns all plants.
 pub fn plants() -> impl Iterator<Item = &'static Plant> {
-    [election::PLANTS, document::PLANTS, leases::PLANTS, succession::PLANTS, secure::PLANTS, datagrams::PLANTS]
-        .into_iter()
-        .flatten()
+    [
+        election::PLANTS,
+        document::PLANTS,
+        leases::PLANTS,
+        succession::PLANTS,
+        secure::PLANTS,
+        datagrams::PLANTS,
+        traffic::PLANTS,
+    ]
+    .into_iter()
+    .flatten()
 }
 
 /// Looks for one plant by name, or for all, and prints what found each. Fails if one is not found.
