@@ -96,7 +96,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let Some(peer) = runs.find(|peer| peer.id == id && peer.incarnation == known) else { return };
 
         let mut copy = self.clone();
-        copy.peers.insert(id, peer.clone());
+        let present = copy.peers.insert(id, peer.clone());
+        copy.other_runs.extend(present);
         let statements = copy.ledger.link(id).statements.clone();
         let must_be_exclusive = statements.latest_exclusive == Some(known);
         if must_be_exclusive {
