@@ -1,14 +1,14 @@
 //! An attacker on the network can drop datagrams, but cannot forge, replay or redirect them.
 
 use crate::common::{
-    CLUSTER, Host, KEY_ID, SECRET, START, State, config, message,
-    peer::{DOCUMENT, MESSAGE, Peer, REQUEST, acquainted_host, handshake, restart},
+    CLUSTER, Host, KEY_ID, SECRET, message,
+    peer::{DOCUMENT, MESSAGE, Peer, REQUEST, acquainted_host, full_host, handshake, restart},
     voters,
 };
 use proptest::prelude::*;
 use symphony_raft::{
     Body, Boot, DATAGRAM_SIZE_MAX, DatagramError, Document, DocumentVersion, Duration, Incarnation, Instant, Key,
-    KeyRing, Member, Term, Timing, Verdict, decode, encode, secure::Handshake,
+    KeyRing, Member, Session, Term, Verdict, decode, encode, secure::Handshake,
 };
 
 #[test]
@@ -153,25 +153,40 @@ fn a_node_does_not_accept_its_own_datagrams() {
 /// Two datagrams with one nonce reveal their contents, and let an attacker forge a third.
 #[test]
 fn a_visitor_that_becomes_a_peer_gets_no_counter_twice() {
-    let mut host = Host::new(config(1, &voters(7), Timing::LOCAL, 5), State::with_value([1; 8]), START);
-    host.poll();
+    let mut host = full_host();
     let mut visitor = Peer::new(9);
-    let origin = host.node.document().origin();
-    let own = host.node.incarnation();
-
-    let content = handshake(&Handshake { members_digest: origin, ..Handshake::default() });
-    let request = visitor.encrypt(REQUEST, Incarnation::default(), 0, &content);
+    let request = visitor.request_with_origin(&host);
     host.receive(&request).unwrap();
 
     // The request arrives again, and the document that adds the visitor follows before the node has answered.
     host.node.handle_datagram(host.now, &mut request.clone()).unwrap();
-    let version = DocumentVersion { term: Term(1), number: 2 };
-    let document = Document::<6, 0>::with(version, origin, Member::voter(9), &voters(6), &[]).unwrap();
-    let content = postcard::to_slice(&document, &mut [0; DATAGRAM_SIZE_MAX]).unwrap().to_vec();
-    host.receive(&visitor.encrypt(DOCUMENT, own, 0, &content)).unwrap();
+    let document = visitor.encrypt(DOCUMENT, host.node.incarnation(), 0, &document_with_node_9(&host));
+    host.receive(&document).unwrap();
 
     let counters: Vec<_> = visitor.take(&mut host).iter().map(|received| received.counter).collect();
     assert!(counters.len() > 1 && counters.is_sorted_by(|earlier, later| earlier < later), "{counters:?}");
+}
+
+/// A node that is restored from an old state counts the same boot again.
+#[test]
+fn the_document_of_a_visitor_counts_only_for_the_present_session() {
+    let mut host = full_host();
+    let mut visitor = Peer::new(9);
+    host.receive(&visitor.request_with_origin(&host)).unwrap();
+    let content = document_with_node_9(&host);
+
+    let own = host.node.incarnation();
+    let earlier = Incarnation { session: Session(own.session.0 ^ 1), ..own };
+    assert_eq!(host.receive(&visitor.encrypt(DOCUMENT, earlier, 0, &content)), Err(DatagramError::Sender));
+    assert_eq!(host.receive(&visitor.encrypt(DOCUMENT, own, 0, &content)), Ok(()));
+}
+
+/// Encodes a document of node 9, in which it has replaced node 7.
+fn document_with_node_9(host: &Host) -> Vec<u8> {
+    let version = DocumentVersion { term: Term(1), number: 2 };
+    let origin = host.node.document().origin();
+    let document = Document::<6, 0>::with(version, origin, Member::voter(9), &voters(6), &[]).unwrap();
+    postcard::to_slice(&document, &mut [0; DATAGRAM_SIZE_MAX]).unwrap().to_vec()
 }
 
 #[test]

@@ -65,6 +65,13 @@ pub fn host_with_peers() -> (Host, Peer, Peer) {
     (host, two, three)
 }
 
+/// Starts node 1 of seven voters. They take all its places, so a stranger can only be its visitor.
+pub fn full_host() -> Host {
+    let mut host = Host::new(config(1, &voters(7), Timing::LOCAL, 5), State::with_value([1; 8]), START);
+    host.poll();
+    host
+}
+
 pub fn acquainted_state() -> State {
     let known = |id| KnownPeer { id: NodeId(id), incarnation: Peer::new(id).incarnation };
     State::with_value([1; 8]).with_peers([2, 3].map(known))
@@ -152,6 +159,12 @@ impl Peer {
     /// Returns a handshake request that names no run of the node.
     pub fn request(&mut self) -> Vec<u8> {
         self.encrypt(REQUEST, Incarnation::default(), 0, &handshake(&Handshake::default()))
+    }
+
+    /// Returns such a request with the origin of the node's cluster.
+    pub fn request_with_origin(&mut self, host: &Host) -> Vec<u8> {
+        let request = Handshake { members_digest: host.node.document().origin(), ..Handshake::default() };
+        self.encrypt(REQUEST, Incarnation::default(), 0, &handshake(&request))
     }
 
     /// Returns the reply to the handshake request with this counter.
