@@ -61,6 +61,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let (Settings { id, keys, cluster, timing }, from) = (local.settings, envelope.header.from);
         let sender = match envelope.header.kind {
             Kind::HandshakeRequest => envelope.sender(&Incarnation::default()),
+            // The datagram is for another run of this node.
             Kind::Message | Kind::Document if envelope.header.to_session != self.session => return None,
             Kind::Message | Kind::Document => self.visitor.filter(|visitor| visitor.id == from)?.incarnation,
             Kind::HandshakeReply => return None,

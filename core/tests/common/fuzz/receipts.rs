@@ -48,7 +48,7 @@ enum Expected {
     NotFresh,
     /// It is genuine, but may be too late.
     Either,
-    /// It is ordinary traffic.
+    /// It is ordinary traffic. A request is accepted, but not fresh.
     Fresh,
 }
 
@@ -179,6 +179,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         use DatagramError::{Cluster, DocumentTooLarge, Malformed, TooLong};
         let is_right = match (expected, result) {
             (Expected::Refused, _) => result.is_err(),
+            // A request may have arrived before the node knew its sender's run.
+            (_, Ok(receipt)) if datagram.kind == REQUEST => !receipt.is_fresh,
             (Expected::NotFresh, Ok(receipt)) => !receipt.is_fresh,
             (Expected::NotFresh, Err(_)) | (Expected::Either, _) => true,
             (Expected::Fresh, Ok(receipt)) => receipt.is_fresh,

@@ -52,8 +52,8 @@ pub(super) const PLANTS: &[Plant] = &[
     ),
     fuzzed(
         "recorded-request-fresh",
-        "A request for an earlier run of the node is fresh.",
-        &[part("node/receive.rs", "receive_from_peer", "&& source.knows_receiver", "")],
+        "A request of the known run of a peer is fresh, although it may be a recording.",
+        &[part("node/receive.rs", "receive_from_peer", "false", "source.sender == peer.incarnation")],
     ),
     fuzzed(
         "lease-kind-kept",
