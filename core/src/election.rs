@@ -23,10 +23,10 @@
 //! This file has what all roles share. The submodules have the transitions of each role, the order in which followers
 //! campaign (`succession`), leases that a hand-over waits for (`exclusive`), promises from before a restart
 //! (`earlier_promise`), and members that are too small for a document (`room`).
+//!
+//! A condition such as `self.rules().ranked_succession` is always true in a running node: see [`Rules`].
 
 mod candidate;
-#[cfg(feature = "record")]
-mod compat;
 mod document;
 mod earlier_promise;
 mod events;
@@ -36,7 +36,10 @@ mod incarnation;
 mod leader;
 mod outgoing;
 mod peer;
+#[cfg(feature = "record")]
+mod recorded;
 mod room;
+mod rules;
 mod saving;
 #[cfg(feature = "messages")]
 mod snapshot;
@@ -60,15 +63,18 @@ use crate::{
     types::{MemberKind, NodeId, Role, Term},
 };
 
-#[cfg(feature = "record")]
-pub(crate) use compat::ElectionOfFormat1;
+use candidate::Rounds;
 pub use events::PeerView;
 use events::Reported;
 use exclusive::{Exclusive, LeaseKind};
+use leader::Leadership;
 pub(crate) use outgoing::Outgoing;
 use peer::{Peer, Pending};
+use rules::Rules;
 #[cfg(feature = "messages")]
 pub use snapshot::{FullSnapshot, PeerSnapshot, RoleSnapshot, Snapshot};
+use succession::Turn;
+use transfer::Preference;
 #[cfg(feature = "messages")]
 pub use typed::ElectionOutput;
 
@@ -78,6 +84,8 @@ const WAIT_MAX: Duration = Duration::from_secs(3600);
 /// An election, without datagrams: messages go in and out as values. [`crate::Node`] adds authentication.
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "record", serde(into = "recorded::Layout<PEERS_MAX, VALUE_MAX>"))]
+#[cfg_attr(feature = "record", serde(from = "recorded::Layout<PEERS_MAX, VALUE_MAX>"))]
 pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     settings: Settings,
     /// The other nodes, in the order of [`PersistentState::peers`]. Some may not be members any longer.
@@ -96,50 +104,31 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     election_timer: Timer,
     /// When it ends, a leader sends its next heartbeats, and a candidate repeats its requests.
     heartbeat_timer: Timer,
-    /// When it ends, a leader checks whether it still hears a quorum.
-    quorum_timer: Timer,
-    /// When it ends, a leader gives up on the successor that it hands over to.
-    transfer_timer: Timer,
     /// Until then this node neither votes nor campaigns, because it has restarted: see [`Self::handle_saved`].
     restart_wait_until: Instant,
     last_heartbeat: Option<LastHeartbeat>,
     /// When this node cast a vote that is not saved yet: see [`Self::stop_timer_until_vote_is_saved`].
     unsaved_vote_since: Option<Instant>,
-    /// How long the save of the latest vote took; before the first vote, that of the start. In microseconds,
-    /// because a node must fit into the `SY_NODE_SIZE` of released C headers.
+    /// How long the save of the latest vote took; before the first vote, that of the start. A [`Duration`] would make
+    /// a [`crate::Node`] larger.
     save_micros: u32,
-    /// Heartbeat intervals since this leader wrote its latest document.
-    document_age: u32,
     /// The program has told this node not to campaign.
     paused: bool,
     /// See [`crate::Command::SetReluctant`].
     is_reluctant: bool,
-    /// This reluctant node has let the others go first since the last leader: see [`Self::stand_back`].
-    stood_back: bool,
-    /// This node has put off its own campaign since the election timer was started: see [`Self::give_way`].
-    gave_way: bool,
-    /// How many rounds of pre-votes in a row got answers from less than a quorum: see [`Self::round_doublings`].
-    rounds_without_quorum: u8,
-    /// Nobody answered the latest of these rounds.
-    is_isolated: bool,
-    /// How many times this node has handed over to a peer that it prefers. The count starts again from zero when
-    /// such a peer has led for long enough: see [`Self::prefer_better_leader`].
-    unproven_transfers: u8,
-    /// The peer that got the latest of these transfers.
-    preferred_peer: Option<NodeId>,
+    turn: Turn,
+    rounds: Rounds,
+    preference: Preference,
     exclusive: Exclusive,
     reported: Reported,
     rng: Rng,
     stats: Stats,
-    /// The format of the recording that this election replays: see [`Self::has_rules_of_release_0_1`].
     #[cfg(feature = "record")]
-    #[serde(skip)]
-    replayed_format: Option<u8>,
+    rules: Rules,
 }
 
 /// The role of a node, with the state that only this role has.
 #[derive(Clone, Copy, Debug)]
-#[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
 enum RoleState {
     Follower,
     PreCandidate {
@@ -154,12 +143,7 @@ enum RoleState {
         granted: VoterSet,
         answered: VoterSet,
     },
-    Leader {
-        elected_at: Instant,
-        /// The peer that was asked to take over. Voters may elect it at once, and the request may arrive late, so this
-        /// leader has no lease for the rest of its term.
-        successor: Option<NodeId>,
-    },
+    Leader(Leadership),
 }
 
 /// The latest heartbeat accepted as proof of a live leader: see [`Election::handle_heartbeat`].
@@ -204,27 +188,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             now,
             election_timer: Timer::STOPPED,
             heartbeat_timer: Timer::STOPPED,
-            quorum_timer: Timer::STOPPED,
-            transfer_timer: Timer::STOPPED,
             restart_wait_until: Instant::MAX,
             last_heartbeat: None,
             unsaved_vote_since: None,
             save_micros: 0,
-            document_age: 0,
             paused: false,
             is_reluctant: false,
-            stood_back: false,
-            gave_way: false,
-            rounds_without_quorum: 0,
-            is_isolated: false,
-            unproven_transfers: 0,
-            preferred_peer: None,
+            turn: Turn::default(),
+            rounds: Rounds::default(),
+            preference: Preference::default(),
             exclusive: Exclusive { is_enabled: has_exclusive_leases, ..Exclusive::default() },
             reported,
             rng,
             stats,
             #[cfg(feature = "record")]
-            replayed_format: None,
+            rules: Rules::ALL,
         };
         election.update_peers();
         election
@@ -236,6 +214,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.end_isolation();
         self.forget_earlier_promise();
         self.compare_documents(from, document);
+
         if term > self.term() && self.accepts_term_of(&body) {
             self.adopt_term(term, member.id, &body);
             if self.term() > term {
@@ -243,6 +222,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 return;
             }
         }
+
         let sender = &Sender { index: from, member, is_current: term == self.term(), document };
         match body {
             Body::Heartbeat { sent, echo } => self.handle_heartbeat(sender, sent, echo),
@@ -275,18 +255,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     fn next_timer(&self) -> Instant {
-        let timers = [self.election_timer, self.heartbeat_timer, self.quorum_timer, self.transfer_timer];
-        timers.iter().fold(Instant::MAX, |next, timer| next.min(timer.deadline()))
+        let next = self.election_timer.deadline().min(self.heartbeat_timer.deadline());
+        self.leadership().map_or(next, |leadership| next.min(leadership.next_timer()))
     }
 
     #[cold] // Few polls find a timer due. See the measurement at `news`.
     fn expire_timers(&mut self) {
         let now = self.now;
         self.forget_earlier_promise();
-        if self.quorum_timer.expire(now) {
+        if self.leadership_mut().is_some_and(|leadership| leadership.quorum_timer.expire(now)) {
             self.handle_quorum_timeout();
         }
-        if self.transfer_timer.expire(now) {
+        if self.leadership_mut().is_some_and(|leadership| leadership.transfer_timer.expire(now)) {
             self.handle_transfer_timeout();
         }
         if self.election_timer.expire(now) {
@@ -294,7 +274,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         if self.heartbeat_timer.expire(now) {
             match self.role {
-                RoleState::Leader { .. } => self.handle_heartbeat_interval(),
+                RoleState::Leader(_) => self.handle_heartbeat_interval(),
                 RoleState::PreCandidate { .. } | RoleState::Candidate { .. } => self.repeat_requests(),
                 RoleState::Follower => {}
             }
@@ -309,12 +289,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Returns whether this node enters the later term of a message.
-    ///
-    /// The three messages below do not show that a new leader exists, so this node ignores their terms while it
-    /// protects a leader. Otherwise a node that was cut off for a while could depose a healthy leader (thesis, section
-    /// 4.2.3).
     fn accepts_term_of(&self, body: &Body) -> bool {
         match body {
+            // These three do not show that a new leader exists. A node that was cut off for a while must not depose a
+            // healthy leader with them (thesis, section 4.2.3).
             Body::RequestVote { released_term } => !self.protects_leader(*released_term),
             Body::RequestPreVote { .. } | Body::CompareDocuments => !self.protects_leader(None),
             _ => true,
@@ -322,19 +300,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Enters the later term of a message.
-    ///
-    /// A leader with a lease that learns of a later term from a reply campaigns at once. The lease proves that nobody
-    /// was elected in the later term: some node has only campaigned without success. If the leader stepped down and did
-    /// nothing else, there would be no leader for an election timeout, because its followers still refuse every other
-    /// candidate.
-    ///
-    /// A leader without a lease does not campaign. Its followers may already hear another leader, elected in the later
-    /// term, and the two would depose each other in turn.
     fn adopt_term(&mut self, term: Term, from: NodeId, body: &Body) {
         let own_term = self.term();
         let had_lease = self.has_lease();
         self.enter_term(term, Reason::HigherTerm { from, term });
+
+        // Without a lease, another leader may exist in the later term, and the two would depose each other in turn.
         if had_lease && body.is_reply() && self.may_campaign() {
+            // The lease proves that the later term has no leader. The followers still refuse every other candidate, so
+            // waiting would leave the cluster without a leader for an election timeout.
             self.campaign(Some(own_term));
         }
     }
@@ -352,36 +326,38 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.role = RoleState::Follower;
         self.leader = None;
         self.heartbeat_timer.stop();
-        self.quorum_timer.stop();
-        self.transfer_timer.stop();
-        self.exclusive.transfer = None;
         self.exclusive.is_of_this_leadership = false;
         if !was_follower {
+            // A follower keeps its timer. Otherwise a node that keeps raising the term would keep it from campaigning.
             self.restart_election_timer();
         }
         self.record(reason);
     }
 
-    /// Returns whether this node refuses votes because there is probably a healthy leader: itself, one that it heard
-    /// less than the shortest election timeout ago, or one that it may have forgotten in a restart (thesis, section
-    /// 4.2.3).
+    /// Returns whether this node refuses votes, because a lease may rest on that (thesis, section 4.2.3).
     ///
     /// `released_term` is the term of a leader that has given up its leadership. This node no longer protects that
-    /// leader, nor leaders of earlier terms. There is no such exception if it is `None`, during the restart wait, or
-    /// while an exclusive lease lasts.
+    /// leader, nor leaders of earlier terms.
     fn protects_leader(&self, released_term: Option<Term>) -> bool {
         if self.bars_successor() {
+            // A program still works under an exclusive lease, whoever has released what.
             return true;
         }
-        let protected_term = if matches!(self.role, RoleState::Leader { .. }) {
+
+        let protected_term = if matches!(self.role, RoleState::Leader(_)) {
             self.term()
         } else if self.has_just_started() {
+            // This node may have forgotten a promise, and does not know the term of that leader.
             return true;
         } else {
-            let (is_bound, promise) = (self.keeps_earlier_promise(), self.settings.timing.election_timeout_min);
+            let is_bound = self.keeps_earlier_promise();
             match self.last_heartbeat {
-                // An earlier run has followed no later leader than this one.
-                Some(heartbeat) if is_bound || self.now - heartbeat.at < promise => heartbeat.term,
+                // The promise of the latest heartbeat reply lasts.
+                Some(heartbeat) if self.now - heartbeat.at < self.settings.timing.election_timeout_min => {
+                    heartbeat.term
+                }
+                // The promise of an earlier run lasts. That run has followed no later leader than this one.
+                Some(heartbeat) if is_bound => heartbeat.term,
                 _ => return is_bound,
             }
         };
@@ -391,7 +367,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns the time since a leader was heard; none if that did not happen since the start.
     fn leader_heard_ago(&self) -> Option<Duration> {
         match self.role {
-            RoleState::Leader { .. } => Some(Duration::ZERO),
+            RoleState::Leader(_) => Some(Duration::ZERO),
+            // This node has stopped leading, but its program still works.
             _ if self.holds_lease() => Some(Duration::ZERO),
             _ => self.last_heartbeat.map(|heartbeat| self.now - heartbeat.at),
         }
@@ -403,7 +380,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     fn start_election_timer(&mut self, timeout: Duration) {
-        self.gave_way = false;
+        self.turn.has_postponed_campaign = false;
         self.election_timer.start(self.now + timeout);
     }
 
@@ -436,17 +413,20 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.now
     }
 
-    /// Returns whether this election replays a recording of release 0.1, and must decide as that release did.
-    const fn has_rules_of_release_0_1(&self) -> bool {
-        self.replays_format_up_to(1)
+    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, reason = "nothing is replayed"))]
+    const fn rules(&self) -> Rules {
+        #[cfg(feature = "record")]
+        return self.rules;
+        #[cfg(not(feature = "record"))]
+        Rules::ALL
     }
 
-    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, unused_variables, reason = "nothing is replayed"))]
-    const fn replays_format_up_to(&self, last: u8) -> bool {
-        #[cfg(feature = "record")]
-        return matches!(self.replayed_format, Some(format) if format <= last);
-        #[cfg(not(feature = "record"))]
-        false
+    const fn leadership(&self) -> Option<&Leadership> {
+        if let RoleState::Leader(leadership) = &self.role { Some(leadership) } else { None }
+    }
+
+    const fn leadership_mut(&mut self) -> Option<&mut Leadership> {
+        if let RoleState::Leader(leadership) = &mut self.role { Some(leadership) } else { None }
     }
 
     fn record(&mut self, reason: Reason) {
@@ -471,7 +451,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             RoleState::Follower => Role::Follower,
             RoleState::PreCandidate { .. } => Role::PreCandidate,
             RoleState::Candidate { .. } => Role::Candidate,
-            RoleState::Leader { .. } => Role::Leader,
+            RoleState::Leader(_) => Role::Leader,
         }
     }
 

@@ -5,9 +5,9 @@
 //!
 //! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and a
 //! checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
-//! number of its format in one byte: see [`format_of`]. Format 1 has no such mark, and is replayed by the rules of release
-//! 0.1. Format 2 is replayed by those of release 0.2, and format 3 by those of release 0.2.1. Format 4 lacks only
-//! [`Input::PeersWithRoom`].
+//! number of its format in one byte: see [`format_of`]. Format 1 has no such mark. A recording of an earlier format is
+//! replayed by the rules of the release that wrote it: format 1 is of release 0.1, format 2 of release 0.2, and format 3 of
+//! release 0.2.1. Format 4 lacks only [`Input::PeersWithRoom`].
 
 mod replay;
 
@@ -117,7 +117,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
     /// Begins a recording, and returns the previous one.
     pub(crate) fn begin_recording(&mut self) -> Vec<u8> {
         let mut bytes = [MARK, &[FORMAT]].concat();
-        append(&mut bytes, &(&self.election, self.election.supplement()));
+        append(&mut bytes, &self.election.to_recorded());
         let checksum = fnv1a(bytes.iter());
         append(&mut bytes, &checksum);
         let tape = self.tape.get_or_insert_default();

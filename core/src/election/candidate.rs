@@ -16,6 +16,15 @@ const QUICK_ROUNDS: u8 = 2;
 /// How often the length of a round is doubled at most.
 const ROUND_DOUBLINGS_MAX: u8 = 3;
 
+/// The latest rounds of pre-votes. It outlasts the role, because a node is a follower between two rounds.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Rounds {
+    /// How many rounds in a row got answers from less than a quorum: see [`Election::round_doublings`].
+    pub(super) without_quorum: u8,
+    /// Nobody answered the latest of these rounds.
+    pub(super) is_isolated: bool,
+}
+
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// No leader was heard, and no election was won in time: starts the next round of pre-votes.
     pub(super) fn handle_election_timeout(&mut self) {
@@ -30,11 +39,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.finish_round(answered);
         }
         self.become_follower(reason);
+
         if self.keeps_earlier_promise() {
-            self.sit_out_timeout();
+            // A campaign would be a vote for this node, against the promise of an earlier run.
+            self.skip_campaign();
         } else if !self.may_campaign() {
+            // A witness, for example, may have the only copy of the newest document.
             self.announce_version();
-        } else if !self.stand_back() {
+        } else if self.must_let_others_go_first() {
+            self.let_others_go_first();
+        } else {
             self.start_pre_vote();
         }
     }
@@ -60,21 +74,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Records how many voters have answered a round that was not won.
     fn finish_round(&mut self, answered: VoterSet) {
         let has_quorum = answered.count() >= self.quorum;
-        self.rounds_without_quorum = if has_quorum { 0 } else { self.rounds_without_quorum.saturating_add(1) };
-        self.is_isolated = answered == VoterSet::OWN;
+        self.rounds.without_quorum = if has_quorum { 0 } else { self.rounds.without_quorum.saturating_add(1) };
+        self.rounds.is_isolated = answered == VoterSet::OWN;
     }
 
     /// Returns how often the length of a round is doubled. Nodes that are cut off from a quorum must not fill the
     /// network with requests for pre-votes, because each of them asks all others.
     fn round_doublings(&self) -> u8 {
-        self.rounds_without_quorum.saturating_sub(QUICK_ROUNDS - 1).min(ROUND_DOUBLINGS_MAX)
+        self.rounds.without_quorum.saturating_sub(QUICK_ROUNDS - 1).min(ROUND_DOUBLINGS_MAX)
     }
 
     /// A peer was heard. If nobody answered before, the network is probably back, so the long round ends soon.
     pub(crate) fn end_isolation(&mut self) {
-        if self.is_isolated {
-            self.is_isolated = false;
-            self.rounds_without_quorum = 0;
+        if self.rounds.is_isolated {
+            self.rounds.is_isolated = false;
+            self.rounds.without_quorum = 0;
             if matches!(self.role, RoleState::PreCandidate { .. }) {
                 self.restart_election_timer();
             }
@@ -90,9 +104,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
         let RoleState::PreCandidate { round: current, ref mut granted, ref mut answered } = self.role else { return };
         if round != current || !from.member.kind.has_vote() {
+            // The reply is to an earlier round, or its sender has lost its vote since the request.
             return;
         }
+
         answered.insert(from.index);
+        // A voter in another term has granted a pre-vote for another election.
         if verdict == Verdict::Granted && from.is_current {
             granted.insert(from.index);
             self.count_pre_votes();
@@ -115,11 +132,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Enters the next term, votes for itself, and asks all voters for their votes (thesis, section 3.4).
     pub(super) fn campaign(&mut self, released_term: Option<Term>) {
         if !self.persistence.enter_next_term(self.settings.timing.election_timeout_min) {
+            // The terms are used up.
             return;
         }
         self.persistence.vote_for(self.settings.id);
         self.leader = None;
-        self.rounds_without_quorum = 0;
+        self.rounds.without_quorum = 0;
         self.role = RoleState::Candidate { released_term, granted: VoterSet::EMPTY, answered: VoterSet::EMPTY };
         count(&mut self.stats.elections);
         self.record(Reason::Campaigned { released_term });
@@ -143,13 +161,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn handle_vote_reply(&mut self, from: &Sender, verdict: Verdict, sent: Instant) {
         let RoleState::Candidate { ref mut answered, .. } = self.role else { return };
         if !from.member.kind.has_vote() {
+            // Only the voters of this node's document count.
             return;
         }
+
         // `StaleTerm` answers an earlier request that arrived late. The request of this term may have been lost, so it
         // is repeated.
         if from.is_current && verdict != Verdict::StaleTerm {
             answered.insert(from.index);
         }
+        // The same voter may vote for another node in this term, so a vote of an earlier term does not count.
         if from.is_current && verdict == Verdict::Granted {
             if let Some(peer) = self.peers.get_mut(from.index) {
                 peer.record_timestamp(sent);
@@ -168,11 +189,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
-    /// Becomes leader if a majority has voted for this node, its own vote included (thesis, section 3.4), and
-    /// everything is saved: see [`crate::persistence`].
+    /// Becomes leader if a majority has voted for this node, its own vote included (thesis, section 3.4).
     fn finish_election(&mut self) {
         if let RoleState::Candidate { granted, .. } = self.role
             && granted.contains_own()
+            // With the voters' incarnations unsaved, a voter could be restored from a copy unnoticed, and vote again.
             && self.persistence.is_all_saved()
             && granted.count() >= self.quorum
         {
@@ -193,7 +214,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 }
             }
             RoleState::Candidate { answered, .. } => self.request_from_voters(Pending::RequestVote, answered),
-            RoleState::Follower | RoleState::Leader { .. } => {}
+            RoleState::Follower | RoleState::Leader(_) => {}
         }
         self.restart_heartbeat_timer();
     }

@@ -59,41 +59,43 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Writes the next document, with this member and this value.
-    ///
-    /// The old and the new list differ by one voter at most. So every old majority shares a voter with every new
-    /// majority, and the two cannot elect different leaders in one term. Lists that are two changes apart have no such
-    /// guarantee. That is why the present document must be committed first: from then on, no older one can win an
-    /// election.
     fn propose(
         &mut self,
         member: Option<Member>,
         value: Option<&[u8]>,
         with_room: VoterSet,
     ) -> Result<(), ChangeError> {
-        match self.role {
-            RoleState::Leader { successor: Some(to), .. } => return Err(ChangeError::HandingOver { to }),
-            RoleState::Leader { .. } => {}
-            _ => return Err(ChangeError::NotLeader),
+        if let Some(to) = self.leadership().ok_or(ChangeError::NotLeader)?.successor {
+            // Voters would refuse the successor, which lacks the new document.
+            return Err(ChangeError::HandingOver { to });
         }
+
         let mut next = self.document().clone();
         if let Some(value) = value {
             next.value = heapless::Vec::from_slice(value).map_err(|_| ChangeError::ValueTooLong)?;
         }
         let is_valid = member.map_or(Ok(()), |member| next.set_member(member));
         let keeps_votes = next.votes() == self.document().votes();
+
+        // Lists that differ by one voter share a voter in all their majorities, so they cannot elect two leaders. Lists
+        // that are two changes apart can. So the present document must be committed, and no older one can win.
         if !(self.is_committed() || is_valid.is_ok() && keeps_votes && self.shrinks_stuck_document(&next)) {
             self.write_own_term();
             let late = self.peers.iter().find(|peer| peer.member.kind.has_vote() && !peer.has_document);
             return Err(ChangeError::InProgress { waiting_for: late.map(|peer| peer.member.id) });
         }
         is_valid?;
+
         if member.is_some() && !self.hears_majority_of(&next) {
+            // The change could never be committed, and this leader would lose its quorum.
             return Err(ChangeError::NoQuorum);
         }
         self.check_room(&next, with_room)?;
         if !keeps_votes && !self.may_change_votes() {
+            // An exclusive lease still rests on the voters before the last change.
             return Err(ChangeError::InProgress { waiting_for: None });
         }
+
         next.version.number = next.version.number.saturating_add(1);
         self.publish(next);
         Ok(())
@@ -106,16 +108,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// committed predecessor if it has the same voters, because it has the same majorities.
     fn shrinks_stuck_document(&self, next: &Document<PEERS_MAX, VALUE_MAX>) -> bool {
         let stuck = self.document();
-        stuck.version.term == self.term()
+        self.rules().shrinks_stuck_documents
+            && stuck.version.term == self.term()
             && self.is_confirmation_overdue()
             && (next.members().count(), next.value.len()) < (stuck.members().count(), stuck.value.len())
-            && !self.has_rules_of_release_0_1()
     }
 
     /// Returns whether this leader's document is an election timeout old, so that every healthy peer has confirmed it.
     pub(super) fn is_confirmation_overdue(&self) -> bool {
         let timing = &self.settings.timing;
-        timing.heartbeat_interval * self.document_age >= timing.election_timeout_max
+        let age = self.leadership().map_or(0, |leadership| leadership.document_age);
+        timing.heartbeat_interval * age >= timing.election_timeout_max
     }
 
     /// Returns whether this leader could keep its quorum with the voters of `document`.
@@ -164,7 +167,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     fn publish(&mut self, mut document: Document<PEERS_MAX, VALUE_MAX>) {
         let grows = document.outgrows(self.document());
         document.version.term = self.term();
-        self.document_age = 0;
+        if let Some(leadership) = self.leadership_mut() {
+            leadership.document_age = 0;
+        }
         self.persistence.set_document(document);
         self.update_peers();
         for peer in &mut self.peers {
@@ -173,7 +178,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             peer.send(Pending::Document);
         }
         // The timer was set for the previous voters, so check the quorum again at once.
-        self.quorum_timer.start(self.now);
+        self.check_quorum_at(self.now);
     }
 
     /// Returns whether a peer must not get this leader's document before it is committed, because the document removes
@@ -182,23 +187,25 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn withholds_document_from(&self, peer: usize) -> bool {
         let version = self.document().version;
         let is_removed = |peer: &Peer| peer.member.kind == MemberKind::NonMember && self.committed <= peer.document;
-        matches!(self.role, RoleState::Leader { .. })
+        self.rules().withholds_removals
+            && matches!(self.role, RoleState::Leader(_))
             && (version.term == self.term() && version != self.committed)
             && self.peers.get(peer).is_some_and(is_removed)
             && self.answering_voters(self.document()) < self.quorum
-            && !self.has_rules_of_release_0_1()
     }
 
     /// Returns whether a peer has shown in the last `time` that it has this leader's document, or catches up.
     pub(super) fn has_kept_up(&self, peer: &Peer, time: Duration) -> bool {
         let lag = self.settings.timing.heartbeat_interval * peer.lag.into();
-        peer.lag < u16::MAX && lag < time && !self.has_rules_of_release_0_1()
+        self.rules().tolerates_lag && peer.lag < u16::MAX && lag < time
     }
 
-    /// Counts the age of this leader's document and the lag of its peers. They are not instants, because a node must
-    /// fit into the `SY_NODE_SIZE` of released C headers.
+    /// Counts the age of this leader's document and the lag of its peers. Instants would make a
+    /// [`crate::Node`] larger.
     pub(super) fn count_heartbeat_interval(&mut self) {
-        self.document_age = self.document_age.saturating_add(1);
+        if let Some(leadership) = self.leadership_mut() {
+            leadership.document_age = leadership.document_age.saturating_add(1);
+        }
         for peer in &mut self.peers {
             peer.lag = peer.lag.saturating_add(1);
         }
@@ -212,9 +219,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             && !peer.has_document
         {
             peer.has_document = true;
-            if matches!(self.role, RoleState::Leader { successor: Some(to), .. } if to == peer.member.id)
-                && !self.has_rules_of_release_0_1()
-            {
+            if self.successor() == Some(from.member.id) && self.rules().successor_needs_document {
+                // The request to the successor has waited for this confirmation.
                 self.send_to(from.member.id, Pending::TimeoutNow);
             }
             self.update_commitment();
@@ -224,9 +230,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Records that this leader's document is committed, if it has just reached a majority.
     fn update_commitment(&mut self) {
         let version = self.document().version;
-        if self.committed != version && matches!(self.role, RoleState::Leader { .. }) && self.is_committed() {
+        if self.committed != version && matches!(self.role, RoleState::Leader(_)) && self.is_committed() {
             self.committed = version;
-            if !self.has_rules_of_release_0_1() {
+            if self.rules().withholds_removals {
+                // Removed members may learn of it now: see `withholds_document_from`.
                 let removed = self.peers.iter_mut().filter(|peer| peer.member.kind == MemberKind::NonMember);
                 removed.for_each(|peer| peer.send(Pending::Document));
             }
@@ -245,8 +252,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Takes the second step of the changes that need two:
     ///
-    /// - A joining member gets its vote. It must have shown a moment ago that it keeps up with the documents. It must
-    ///   also have given its promise (see [`Self::heartbeat_reply`]), because the lease may depend on it from now on.
+    /// - A joining member gets its vote.
     /// - A leader that is no longer a voter hands over, once that change is committed.
     ///
     /// A step that is refused now is tried again at the next heartbeat.
@@ -254,8 +260,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         for index in 0..self.peers.len() {
             let Some(peer @ &Peer { member, .. }) = self.peers.get(index) else { break };
             let kind = member.kind.joined();
-            let keeps_up = self.has_kept_up(peer, self.settings.timing.heartbeat_interval * 2)
-                || peer.has_document && self.has_rules_of_release_0_1();
+            // A joiner that has stopped answering would count against the majority.
+            let keeps_up = if self.rules().tolerates_lag {
+                self.has_kept_up(peer, self.settings.timing.heartbeat_interval * 2)
+            } else {
+                peer.has_document
+            };
+            // The lease may depend on the joiner from now on, so it must have given its promise.
             if kind != member.kind && keeps_up && peer.promised_until > self.now {
                 let _ = self.propose(Some(Member { kind, ..member }), None, VoterSet::EMPTY);
             }
@@ -275,9 +286,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if term > self.term() {
             self.enter_term(term, Reason::HigherTerm { from, term });
         }
-        if matches!(self.role, RoleState::Leader { .. }) || document.version <= self.document().version {
+        if matches!(self.role, RoleState::Leader(_)) || document.version <= self.document().version {
+            // A leader replaces a newer document by its own: see `compare_documents`.
             return;
         }
+
         self.persistence.set_document(document);
         self.update_peers();
         if !matches!(self.role, RoleState::Follower) {
@@ -301,12 +314,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn compare_documents(&mut self, from: usize, theirs: DocumentVersion) {
         if theirs == self.document().version {
             if let Some(peer) = self.peers.get_mut(from) {
-                (peer.document, peer.lag) = (theirs, 0);
+                peer.document = theirs;
+                peer.lag = 0;
                 peer.has_room = true;
             }
             return;
         }
-        if matches!(self.role, RoleState::Leader { .. }) && theirs > self.document().version {
+        if matches!(self.role, RoleState::Leader(_)) && theirs > self.document().version {
             // The peer has an uncommitted change of an earlier leader. Only a document of a later term can replace it.
             self.write_own_term();
         }
@@ -336,7 +350,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             peer.send(Pending::CompareDocuments);
         }
         // Back off as a candidate without a quorum does, because a removed node never hears a leader again.
-        self.rounds_without_quorum = self.rounds_without_quorum.saturating_add(1);
+        self.rounds.without_quorum = self.rounds.without_quorum.saturating_add(1);
         self.start_round_timer();
     }
 

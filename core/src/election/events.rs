@@ -58,11 +58,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         Some(event)
     }
 
-    /// Returns what the program does not know yet. A loss is reported at once. Good news waits until the term and the
-    /// vote that it rests on are saved.
+    /// Returns what the program does not know yet.
     #[inline] // With this and a cold `expire_timers`, an election among five takes 3,000 instructions less of 22,000.
     fn news(&self) -> Option<Event> {
         let reported = &self.reported;
+        // Losses come first, and wait for no save: the program must stop.
         if reported.has_lease && self.reported_lease_end() <= self.now {
             return Some(Event::LeaseLost);
         }
@@ -77,6 +77,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if reported.document != version {
             return Some(Event::DocumentChanged { version });
         }
+
+        // Good news waits until the term and the vote that it rests on are saved.
         let term = self.persistence.saved()?.term();
         if reported.leader != self.leader || self.leader.is_some() && reported.term != term {
             return Some(Event::LeaderChanged { term, leader: self.leader });
@@ -112,7 +114,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Returns the other members, as this node sees them.
     pub fn peers(&self, now: Instant) -> impl Iterator<Item = PeerView> + '_ {
-        let (is_leader, now) = (matches!(self.role, RoleState::Leader { .. }), self.now.max(now));
+        let is_leader = matches!(self.role, RoleState::Leader(_));
+        let now = self.now.max(now);
         let members = self.peers.iter().filter(|peer| peer.member.kind != MemberKind::NonMember);
         members.map(move |peer| PeerView {
             id: peer.member.id,

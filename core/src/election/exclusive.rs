@@ -23,7 +23,6 @@ use crate::{
 
 /// The state of a node's exclusive leases.
 #[derive(Clone, Copy, Debug, Default)]
-#[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Exclusive {
     pub(super) is_enabled: bool,
     /// When the held lease ends. It moves back only when the program releases the lease.
@@ -34,8 +33,6 @@ pub(super) struct Exclusive {
     pub(super) inherited_until: Instant,
     /// The latest leader that this node has followed had plain leases.
     pub(super) followed_plain: bool,
-    /// The transfer that begins when neither lease lasts.
-    pub(super) transfer: Option<WaitingTransfer>,
     /// The program has been asked to release the held lease.
     pub(super) has_asked: bool,
 }
@@ -99,6 +96,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Extends the held lease, even in a later term: the program may need longer than one lease to stop.
     pub(super) fn renew_hold(&mut self) {
+        // A lease that has ended stays ended, because the program has been told to stop by then.
         if self.holds_lease() {
             self.exclusive.until = self.exclusive.until.max(self.backed_until());
         }
@@ -114,9 +112,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if self.bars_successor() {
             return;
         }
-        if let Some(WaitingTransfer { to }) = self.exclusive.transfer.take()
+
+        let waiting = self.leadership_mut().and_then(|leadership| leadership.waiting_transfer.take());
+        if let Some(WaitingTransfer { to }) = waiting
             && self.transfer(to).is_err()
         {
+            // The successor has fallen silent while the program stopped.
             self.record(Reason::HandoverFailed);
         }
         if self.paused {
@@ -131,7 +132,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     fn wants_to_hand_over(&self) -> bool {
-        self.exclusive.transfer.is_some() || self.paused
+        self.paused || self.leadership().is_some_and(|leadership| leadership.waiting_transfer.is_some())
     }
 
     /// Returns the latest end that a held lease may get now. A restart forgets the lease, so it must not outlast the
@@ -146,7 +147,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns how much longer this leader waits for the end of an earlier lease: see [`crate::Node::lease_delay`].
     pub fn lease_delay(&self, now: Instant) -> Option<Duration> {
         let left = self.exclusive.inherited_until - self.now.max(now);
-        (matches!(self.role, RoleState::Leader { .. }) && left > Duration::ZERO).then_some(left)
+        (matches!(self.role, RoleState::Leader(_)) && left > Duration::ZERO).then_some(left)
     }
 
     /// Records whether the present incarnation of a peer has exclusive leases.
@@ -172,12 +173,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Inherits a lease from a peer that votes for this node, and so may have ended a lease early.
-    ///
-    /// A peer that is no voter can have led only if it has changed its own kind. Then [`Self::note_leader`] has
-    /// recorded it, unless this node has missed the term of that change.
     pub(super) fn inherit_from_supporter(&mut self, index: usize) {
         let Some(peer) = self.peers.get(index) else { return };
         let heard_term = self.last_heartbeat.map_or(Term(0), |heartbeat| heartbeat.term);
+        // A peer that is no voter can have led only if it has changed its own kind. Then `note_leader` has recorded it,
+        // unless this node has missed the term of that change.
         let may_have_led = peer.member.kind == MemberKind::Voter || heard_term < self.document().version.term;
         if may_have_led && peer.lease_kind != LeaseKind::Exclusive {
             self.inherit(self.now, self.settings.timing.election_timeout_min);

@@ -1,4 +1,20 @@
 //! Followers: they follow a leader and answer candidates.
+//!
+//! # Which heartbeats count
+//!
+//! Each message has the time on its sender's clock (`sent`), and the latest time that the sender has received (`echo`).
+//! Nobody compares two clocks:
+//!
+//! ```text
+//! leader's clock                                follower's clock
+//!            <---- reply { sent: 70 } ---------- 70
+//!        500 ----- heartbeat { sent: 500, echo: 70 } --->  120   recent: it was sent after 70
+//!            <---- reply { echo: 500, promise: 150 } ---   120   no vote for another node until 270
+//! lease until 500 + 150, less the drift
+//! ```
+//!
+//! A heartbeat *counts* only if its echo is recent. Otherwise an attacker could hold back the last heartbeats of a dead
+//! leader and deliver them one by one, and no follower would ever start an election.
 
 use super::{Election, LastHeartbeat, Peer, Pending, RoleState, Sender};
 use crate::{
@@ -10,42 +26,40 @@ use crate::{
 };
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
-    /// Processes a heartbeat.
-    ///
-    /// This node puts the time of its own clock into its replies, and the leader sends the latest one back as `echo`. A
-    /// heartbeat *counts* as proof of a live leader only if that time is less than the shortest election timeout ago.
-    /// Otherwise an attacker could hold back the last heartbeats of a dead leader and release them one by one, and no
-    /// follower would ever start an election.
+    /// Answers a heartbeat, and follows its sender if the heartbeat counts.
     pub(super) fn handle_heartbeat(&mut self, from: &Sender, sent: Instant, echo: Option<Instant>) {
-        let id = from.member.id;
         let is_recent = self.is_recent(echo);
-        let is_leader_here = matches!(self.role, RoleState::Leader { .. });
-        let follows_sender = self.leader == Some(id);
+        let is_leader_here = matches!(self.role, RoleState::Leader(_));
+        let follows_sender = self.leader == Some(from.member.id);
         let Some(peer) = self.peers.get_mut(from.index) else { return };
+
         if !from.is_current {
-            // The reply tells the leader of an earlier term that its term is over. If this node already follows the
-            // sender in the present term, the heartbeat is only late.
+            // The heartbeat is of an earlier term. If the sender also leads the present one, it is only late.
             if !follows_sender {
+                // The reply tells the sender that its term is over.
                 peer.heartbeat_counted = false;
                 peer.send(Pending::HeartbeatReply);
             }
             return;
         }
         if is_leader_here {
+            // A term cannot have two leaders, unless somebody with the key lies.
             count(&mut self.stats.impossible_messages);
             return;
         }
         if Some(sent) < peer.heartbeat_sent.max(peer.round) {
-            // A later heartbeat or pre-vote request has overtaken this heartbeat, so it does not count. Answer anyway:
-            // the leader needs a recent time to echo, even if an attacker reorders its heartbeats.
+            // A later heartbeat or pre-vote request has overtaken this heartbeat, so it does not count.
             if follows_sender {
+                // The leader still needs a recent time to echo, even if an attacker reorders all its heartbeats.
                 peer.send(Pending::HeartbeatReply);
             }
             return;
         }
+
         peer.record_timestamp(sent);
         peer.heartbeat_sent = Some(sent);
         peer.heartbeat_counted = is_recent;
+        // A heartbeat that does not count gets a reply too, so that the next one has a recent echo.
         peer.send(Pending::HeartbeatReply);
         if is_recent {
             self.follow(from);
@@ -59,9 +73,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.last_heartbeat = Some(LastHeartbeat { at: self.now, term: self.term() });
         let timeout = self.ranked_timeout(id);
         self.start_election_timer(timeout);
+
         if is_new {
-            self.stood_back = false;
-            self.rounds_without_quorum = 0;
+            // This ends a campaign, if there is one (thesis, section 3.4).
+            self.turn.has_let_others_go_first = false;
+            self.rounds.without_quorum = 0;
             self.role = RoleState::Follower;
             self.leader = Some(id);
             self.heartbeat_timer.stop();
@@ -71,20 +87,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.judge_preferred_leader(leader.index, is_new);
     }
 
-    /// Builds the answer to the latest heartbeat of a peer. If that heartbeat counted, this node promises to vote for
-    /// nobody else until the shortest election timeout has passed since the heartbeat arrived. The leader's lease rests
-    /// on this promise: see [`Self::lease_end`].
-    ///
-    /// `echo` is when the leader sent that heartbeat, on the leader's clock. The leader measures the promise from then.
-    /// Do not echo `peer.timestamp`, the latest time that the leader has sent in any kind of message. Only heartbeats
-    /// renew the promise, so a lease measured from a later message could outlast it.
+    /// Builds the reply to the latest heartbeat of a peer. The leader's lease rests on it: see [`Self::lease_end`].
     pub(super) fn heartbeat_reply(&self, peer: &Peer) -> Body {
+        // `protects_leader` keeps this promise, from the arrival of a heartbeat that counted.
         let promise = if peer.heartbeat_counted { self.settings.timing.election_timeout_min } else { Duration::ZERO };
+        // The leader measures the promise from the echo. `peer.timestamp` may be later, and the lease would be too long.
+        let echo = peer.heartbeat_sent;
         let available = self.may_campaign() && !self.is_reluctant;
-        Body::HeartbeatReply { echo: peer.heartbeat_sent, sent: self.now, promise, available }
+        Body::HeartbeatReply { echo, sent: self.now, promise, available }
     }
 
-    /// Processes a request for a pre-vote.
+    /// Answers a request for a pre-vote. It changes neither the term nor the vote.
     pub(super) fn handle_request_pre_vote(&mut self, from: &Sender, term: Term, round: Instant) {
         let Some(peer) = self.peers.get_mut(from.index) else { return };
         if Some(round) < peer.round {
@@ -95,8 +108,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         peer.record_timestamp(round);
         peer.asked_term = peer.asked_term.max(term);
         peer.send(Pending::RequestPreVoteReply);
+
         if self.peers.get(from.index).is_some_and(|peer| self.pre_vote_verdict(peer) == Verdict::Granted) {
-            self.give_way(from.member);
+            // The peer is about to campaign, and a second candidate would split the votes.
+            self.postpone_campaign_for(from.member);
         }
     }
 
@@ -105,34 +120,41 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         if let Some(refusal) = self.refusal(candidate) {
             refusal
         } else if candidate.asked_term < self.term() {
+            // The candidate has missed a term. The reply tells it the present one.
             Verdict::StaleTerm
         } else {
             Verdict::Granted
         }
     }
 
-    /// Processes a request for a vote (thesis, section 3.4). The reply is sent when the vote is saved.
+    /// Votes for a candidate, if it may (thesis, section 3.4). The reply is sent when the vote is saved.
+    ///
+    /// This node does not check who is a voter, because its list of members may be out of date. The candidate's list is
+    /// at least as new, so the candidate decides which votes count.
     pub(super) fn handle_request_vote(&mut self, from: &Sender, term: Term, released_term: Option<Term>) {
         let candidate = from.member.id;
         let may_vote = from.is_current
+            // A leader with an older document could undo a committed change.
             && from.document >= self.document().version
+            // A candidate or a leader has voted for itself.
             && matches!(self.role, RoleState::Follower | RoleState::PreCandidate { .. })
+            // A lease may rest on this node's promise.
             && !self.protects_leader(released_term);
         if may_vote && self.persistence.vote().is_none() {
             self.persistence.vote_for(candidate);
             self.become_follower(Reason::VotedFor { candidate });
             self.stop_timer_until_vote_is_saved();
         }
+
         if let Some(peer) = self.peers.get_mut(from.index) {
             peer.asked_term = peer.asked_term.max(term);
             peer.send(Pending::RequestVoteReply);
         }
     }
 
-    /// Returns the answer to a candidate's latest request for a vote, from the saved state. If the request was refused
-    /// for a reason that has passed since, the answer is `StaleTerm`, because that makes the candidate repeat the
-    /// request.
+    /// Returns the answer to a candidate's latest request for a vote. Only a saved vote is granted.
     pub(super) fn vote_verdict(&self, saved: Saved<'_, PEERS_MAX, VALUE_MAX>, candidate: &Peer) -> Verdict {
+        // The saved vote says nothing about a request of another term.
         let vote = if candidate.asked_term == saved.term() { saved.vote() } else { None };
         if vote == Some(candidate.member.id) {
             Verdict::Granted
@@ -141,35 +163,35 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         } else if vote.is_some() {
             Verdict::AlreadyVoted
         } else {
+            // The request is old, or the reason to refuse it has passed. This verdict makes the candidate ask again.
             Verdict::StaleTerm
         }
     }
 
-    /// Returns why this node would refuse the candidate in any term: the candidate's document is older, or this node
-    /// votes for nobody at present.
-    ///
-    /// This node does not check whether it is a voter, or whether the candidate is. Its own list of members may be out
-    /// of date. The candidate's list is at least as new, so the candidate decides which votes count.
+    /// Returns why this node would refuse the candidate in any term.
     fn refusal(&self, candidate: &Peer) -> Option<Verdict> {
         if candidate.document < self.document().version {
-            Some(Verdict::OldDocument)
-        } else if self.protects_leader(None) {
-            let is_reason =
-                |ago: &Duration| *ago < self.settings.timing.election_timeout_min || !self.keeps_earlier_promise();
-            Some(
-                self.leader_heard_ago()
-                    .filter(is_reason)
-                    .map_or(Verdict::JustStarted, |ago| Verdict::LeaderHeard { ago }),
-            )
-        } else {
-            None
+            return Some(Verdict::OldDocument);
         }
+        if !self.protects_leader(None) {
+            return None;
+        }
+
+        Some(match self.leader_heard_ago() {
+            // This run has made no promise, but the run before the restart may have.
+            None => Verdict::JustStarted,
+            // The promise of this run is over, and a longer one of an earlier run is not.
+            Some(ago) if ago >= self.settings.timing.election_timeout_min && self.keeps_earlier_promise() => {
+                Verdict::JustStarted
+            }
+            Some(ago) => Verdict::LeaderHeard { ago },
+        })
     }
 
-    /// Campaigns at once, because the leader hands its leadership over (thesis, section 3.10). A request that was
-    /// delayed or replayed is not recent, and is ignored.
+    /// Campaigns at once, because the leader hands its leadership over (thesis, section 3.10).
     pub(super) fn handle_timeout_now(&mut self, from: &Sender, echo: Option<Instant>) {
         let is_from_leader = from.is_current && self.leader == Some(from.member.id);
+        // A request that was held back is not recent. The leader has given up on it by now.
         if is_from_leader && self.is_recent(echo) && self.may_campaign() {
             self.campaign(Some(self.term()));
         }

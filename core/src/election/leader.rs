@@ -1,23 +1,57 @@
 //! Leaders: heartbeats, contact with a quorum, and the lease.
 
-use super::{Election, Peer, Pending, RoleState, Sender};
+use super::{Election, Peer, Pending, RoleState, Sender, exclusive::WaitingTransfer};
 use crate::{
     stats::Reason,
-    time::{Duration, Instant},
-    types::MemberKind,
+    time::{Duration, Instant, Timer},
+    types::{MemberKind, NodeId},
 };
+
+/// The state that only a leader has. It ends with the leadership.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Leadership {
+    pub(super) elected_at: Instant,
+    /// When it ends, the leader checks whether it still hears a quorum.
+    pub(super) quorum_timer: Timer,
+    /// Heartbeat intervals since the leader wrote its latest document.
+    pub(super) document_age: u32,
+    /// The transfer that begins when no exclusive lease lasts.
+    pub(super) waiting_transfer: Option<WaitingTransfer>,
+    /// The peer that was asked to take over. Voters may elect it at once, and the request may arrive late, so the
+    /// leader has no lease for the rest of its term.
+    pub(super) successor: Option<NodeId>,
+    /// When it ends, the leader gives up on that successor.
+    pub(super) transfer_timer: Timer,
+}
+
+impl Leadership {
+    pub(super) const fn new(elected_at: Instant) -> Self {
+        Self {
+            elected_at,
+            quorum_timer: Timer::STOPPED,
+            document_age: 0,
+            waiting_transfer: None,
+            successor: None,
+            transfer_timer: Timer::STOPPED,
+        }
+    }
+
+    pub(super) fn next_timer(&self) -> Instant {
+        self.quorum_timer.deadline().min(self.transfer_timer.deadline())
+    }
+}
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     pub(super) fn become_leader(&mut self, votes: u32) {
-        self.role = RoleState::Leader { elected_at: self.now, successor: None };
+        self.role = RoleState::Leader(Leadership::new(self.now));
         self.leader = Some(self.settings.id);
         for peer in &mut self.peers {
             peer.begin_leadership(self.now);
         }
-        self.stood_back = false;
+        self.turn.has_let_others_go_first = false;
         self.inherit_from_voters();
         self.election_timer.stop();
-        self.quorum_timer.start(self.now + self.settings.timing.election_timeout_max);
+        self.check_quorum_at(self.now + self.settings.timing.election_timeout_max);
         self.record(Reason::Elected { votes });
         self.send_heartbeats();
     }
@@ -34,13 +68,19 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.renew_hold();
         self.count_heartbeat_interval();
         self.complete_changes();
-        match self.role {
-            RoleState::Leader { successor: Some(to), .. } => self.send_to(to, Pending::TimeoutNow),
-            _ => {
-                self.continue_handover();
-                self.prefer_better_leader();
-            }
+
+        if let Some(successor) = self.successor() {
+            // The request may have been lost.
+            self.send_to(successor, Pending::TimeoutNow);
+        } else {
+            self.continue_handover();
+            self.prefer_better_leader();
         }
+    }
+
+    /// Returns the peer that this leader has asked to take over.
+    pub(super) fn successor(&self) -> Option<NodeId> {
+        self.leadership()?.successor
     }
 
     pub(super) fn handle_heartbeat_reply(
@@ -51,24 +91,29 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         promise: Duration,
         available: bool,
     ) {
-        let RoleState::Leader { elected_at, .. } = self.role else { return };
+        let RoleState::Leader(Leadership { elected_at, .. }) = self.role else { return };
         // Ignore answers to anything sent before this node was elected, or by an earlier run of it on another clock.
         let Some(heartbeat_sent) = echo.filter(|echo| (elected_at..=self.now).contains(echo)) else { return };
         if !from.is_current {
+            // The reply is to a heartbeat of an earlier term, and promises nothing for this one.
             return;
         }
+
         let gap_max = self.settings.timing.election_timeout_min;
         self.inherit_promise(elected_at, promise);
         let promise = self.discount_drift(promise);
         let Some(peer) = self.peers.get_mut(from.index) else { return };
         peer.record_timestamp(sent);
         if heartbeat_sent >= peer.answered_heartbeat_at {
+            // A reply that was overtaken must not bring an earlier state back.
             peer.available = available;
         }
         if heartbeat_sent - peer.answered_heartbeat_at > gap_max {
+            // The peer was away, so it has to prove its health anew.
             peer.healthy_since = heartbeat_sent;
         }
         peer.answered_heartbeat_at = peer.answered_heartbeat_at.max(heartbeat_sent);
+
         if promise > Duration::ZERO {
             // The promise holds from the heartbeat's arrival. That moment is unknown here, but it is not earlier than
             // the moment of sending.
@@ -116,25 +161,30 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Steps down if no quorum has answered for an election timeout (thesis, section 6.2). The program and its clients
     /// should then look for another leader.
-    ///
-    /// Replies do not move the timer. When it ends, it is started again from the latest replies.
     pub(super) fn handle_quorum_timeout(&mut self) {
         let deadline = self.quorum_time(|peer| peer.answered_heartbeat_at) + self.settings.timing.election_timeout_max;
         if deadline <= self.now {
             self.become_follower(Reason::QuorumLost);
         } else {
-            self.quorum_timer.start(deadline);
+            // Replies do not move the timer, so it starts again from the latest ones.
+            self.check_quorum_at(deadline);
+        }
+    }
+
+    pub(super) fn check_quorum_at(&mut self, time: Instant) {
+        if let Some(leadership) = self.leadership_mut() {
+            leadership.quorum_timer.start(time);
         }
     }
 
     /// Returns when the lease ends; [`Instant::MIN`] if there is none (thesis, section 6.4.1).
     ///
     /// Until then no other node can become leader, because each member of a quorum has promised to vote for nobody
-    /// else. A leader that has asked a successor to campaign has no lease any longer, because that request releases the
-    /// voters from their promise.
+    /// else.
     pub(super) fn lease_end(&self) -> Instant {
         match self.role {
-            RoleState::Leader { successor: None, .. } => self.quorum_time(|peer| peer.promised_until),
+            RoleState::Leader(Leadership { successor: None, .. }) => self.quorum_time(|peer| peer.promised_until),
+            // The request to a successor releases the voters from their promises.
             _ => Instant::MIN,
         }
     }

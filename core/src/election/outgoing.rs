@@ -27,6 +27,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 return Some((index, Outgoing::Document));
             }
             if let Some(body) = self.peers.get(index).and_then(|peer| self.build(saved, peer, pending)) {
+                // Naming a document confirms it, so it must be the saved one.
                 let document = self.persistence.saved_document();
                 return Some((index, Outgoing::Message(Message { term: saved.term(), document, body })));
             }
@@ -50,7 +51,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Builds a message with the latest information; none if there is no longer a reason to send it.
     fn build(&self, saved: Saved<'_, PEERS_MAX, VALUE_MAX>, peer: &Peer, pending: Pending) -> Option<Body> {
-        let (sent, echo) = (self.now, peer.timestamp);
+        let sent = self.now;
+        let echo = peer.timestamp;
         Some(match (pending, self.role) {
             (Pending::HeartbeatReply, _) => self.heartbeat_reply(peer),
             (Pending::RequestVoteReply, _) => Body::RequestVoteReply { verdict: self.vote_verdict(saved, peer), sent },
@@ -58,17 +60,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 let verdict = self.pre_vote_verdict(peer);
                 Body::RequestPreVoteReply { round: peer.round?, verdict, sent }
             }
-            (Pending::TimeoutNow, RoleState::Leader { successor: Some(to), .. }) if to == peer.member.id => {
+            (Pending::TimeoutNow, _) if self.successor() == Some(peer.member.id) => {
                 // Voters would refuse a candidate without the latest document (thesis, section 3.10).
-                if !peer.has_document && !self.has_rules_of_release_0_1() {
+                if !peer.has_document && self.rules().successor_needs_document {
                     return None;
                 }
                 Body::TimeoutNow { echo }
             }
-            (Pending::Heartbeat, RoleState::Leader { .. }) => Body::Heartbeat { sent, echo },
+            (Pending::Heartbeat, RoleState::Leader(_)) => Body::Heartbeat { sent, echo },
             (Pending::RequestVote, RoleState::Candidate { released_term, .. }) => Body::RequestVote { released_term },
             (Pending::RequestPreVote, RoleState::PreCandidate { round, .. }) => Body::RequestPreVote { round },
             (Pending::CompareDocuments, _) => Body::CompareDocuments,
+            // The role has changed since the message was queued, or the document is withheld.
             _ => return None,
         })
     }

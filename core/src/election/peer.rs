@@ -37,6 +37,7 @@ impl Pending {
     }
 }
 
+/// Recordings have the fields in this order: see the module `recorded`.
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Peer {

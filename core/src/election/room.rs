@@ -4,8 +4,8 @@
 //! That cannot happen while the author of each document is one of its voters. A *leaving* leader, which is no voter in
 //! the document that it writes, must know that its successors have room.
 //!
-//! A peer that has saved a document has room for any that is no larger. That holds for the nodes of every release. For
-//! a larger document, the peer must have declared its capacity: see [`crate::secure`].
+//! A peer that has saved a document has room for any that is no larger. For a larger document, the peer must have
+//! declared its capacity: see [`crate::secure`].
 
 use super::Election;
 use crate::{
@@ -23,7 +23,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         next: &Document<PEERS_MAX, VALUE_MAX>,
         declared: VoterSet,
     ) -> Result<(), ChangeError> {
-        if next.own.kind == MemberKind::Voter || self.replays_format_up_to(3) {
+        if next.own.kind == MemberKind::Voter || !self.rules().checks_room {
+            // This leader has room for the document, and can be elected with it.
             return Ok(());
         }
 
@@ -48,6 +49,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
 
         Err(match doubtful {
+            // The peer may still show its room.
             Some(id) if !self.is_confirmation_overdue() => ChangeError::InProgress { waiting_for: Some(id) },
             _ if grows => ChangeError::GrowsWhileLeaving,
             Some(id) => ChangeError::MayLackRoom(id),

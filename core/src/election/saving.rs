@@ -21,9 +21,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.confirm_document();
         }
         if !is_news {
+            // The state has changed since, or was saved before.
             return;
         }
+
         if self.restart_wait_until == Instant::MAX {
+            // This is the first save of this run. Only now can the node send the handshakes that would reveal an old copy.
             self.restart_wait_until = now + self.settings.timing.election_timeout_min;
             self.measure_save(self.stats.change.0);
             self.restart_election_timer();

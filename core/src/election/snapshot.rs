@@ -1,6 +1,6 @@
 //! A copy of everything that decides what an election does next, for model checkers.
 
-use super::{Election, Exclusive, LeaseKind, Peer, RoleState};
+use super::{Election, Exclusive, Leadership, LeaseKind, Peer, Preference, RoleState, Rounds, Turn};
 use crate::{
     config::Member,
     document::DocumentVersion,
@@ -171,37 +171,25 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             now: _,
             election_timer,
             heartbeat_timer,
-            quorum_timer,
-            transfer_timer,
             restart_wait_until,
             last_heartbeat,
             unsaved_vote_since,
             save_micros: _,
-            document_age,
             paused,
             is_reluctant,
-            stood_back,
-            gave_way,
-            rounds_without_quorum,
-            is_isolated,
-            unproven_transfers,
-            preferred_peer,
+            turn: Turn { has_let_others_go_first, has_postponed_campaign },
+            rounds: Rounds { without_quorum, is_isolated },
+            preference: Preference { unproven_transfers, peer: preferred_peer },
             exclusive:
-                Exclusive {
-                    is_enabled: _,
-                    until,
-                    is_of_this_leadership,
-                    inherited_until,
-                    followed_plain,
-                    transfer,
-                    has_asked,
-                },
+                Exclusive { is_enabled: _, until, is_of_this_leadership, inherited_until, followed_plain, has_asked },
             reported: _,
             rng: _,
             stats: _,
             #[cfg(feature = "record")]
-                replayed_format: _,
+                rules: _,
         } = self;
+        let Leadership { elected_at: _, successor: _, quorum_timer, document_age, waiting_transfer, transfer_timer } =
+            self.leadership().copied().unwrap_or(Leadership::new(self.now));
         let basic = Snapshot {
             term: persistence.term(),
             vote: persistence.vote(),
@@ -214,7 +202,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             role: role.snapshot(),
             leader: *leader,
             paused: *paused,
-            gave_way: *gave_way,
+            gave_way: *has_postponed_campaign,
             restart_wait_until: *restart_wait_until,
             last_heartbeat: last_heartbeat.map(|heartbeat| (heartbeat.at, heartbeat.term)),
             election_timer: election_timer.deadline(),
@@ -222,7 +210,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             quorum_timer: quorum_timer.deadline(),
             transfer_timer: transfer_timer.deadline(),
             unsaved_vote_since: *unsaved_vote_since,
-            rounds_without_quorum: *rounds_without_quorum,
+            rounds_without_quorum: *without_quorum,
             is_isolated: *is_isolated,
             unproven_transfers: *unproven_transfers,
             preferred_peer: *preferred_peer,
@@ -231,14 +219,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         FullSnapshot {
             basic,
             save_time: self.save_time(),
-            document_age: *document_age,
+            document_age,
             is_reluctant: *is_reluctant,
-            stood_back: *stood_back,
+            stood_back: *has_let_others_go_first,
             held: (*until, *is_of_this_leadership),
             inherited_until: *inherited_until,
             followed_plain: *followed_plain,
-            has_waiting_transfer: transfer.is_some(),
-            waiting_successor: transfer.and_then(|transfer| transfer.to),
+            has_waiting_transfer: waiting_transfer.is_some(),
+            waiting_successor: waiting_transfer.and_then(|transfer| transfer.to),
             has_asked_for_release: *has_asked,
             lag: core::array::from_fn(|index| peers.get(index).map_or(u16::MAX, |peer| peer.lag)),
             is_exclusive: core::array::from_fn(|index| {
@@ -262,7 +250,7 @@ impl RoleState {
             Self::Candidate { released_term, granted, answered } => {
                 RoleSnapshot::Candidate { released_term, granted: granted.bits(), answered: answered.bits() }
             }
-            Self::Leader { elected_at, successor } => RoleSnapshot::Leader { elected_at, successor },
+            Self::Leader(Leadership { elected_at, successor, .. }) => RoleSnapshot::Leader { elected_at, successor },
         }
     }
 }

@@ -13,16 +13,28 @@ use crate::{
     types::{MemberKind, NodeId},
 };
 
+/// Whether this node has left its turn to others. It does each only once, so that it cannot be put off for ever.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Turn {
+    /// Since the last leader: see [`Election::let_others_go_first`].
+    pub(super) has_let_others_go_first: bool,
+    /// Since the election timer was started: see [`Election::postpone_campaign_for`].
+    pub(super) has_postponed_campaign: bool,
+}
+
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// Returns how long this node waits for the next heartbeat of `leader`: the shortest election timeout, and one
     /// heartbeat interval for each voter that ranks higher, up to the longest timeout.
     pub(super) fn ranked_timeout(&mut self, leader: NodeId) -> Duration {
         let own = self.document().own;
-        if own.kind != MemberKind::Voter || self.has_rules_of_release_0_1() {
+        if own.kind != MemberKind::Voter || !self.rules().ranked_succession {
+            // A witness has no rank, because it never campaigns.
             return self.draw_election_timeout();
         }
+
         let mut timeout = self.settings.timing.election_timeout_min;
         for peer in &self.peers {
+            // The leader is the one that will be missing.
             if peer.member.id != leader && outranks(peer.member, own) {
                 timeout = timeout + self.settings.timing.heartbeat_interval;
             }
@@ -30,52 +42,58 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         timeout.min(self.settings.timing.election_timeout_max)
     }
 
-    /// Lets a peer go first that gets this node's pre-vote, once per election timeout. The peer needs time to save its
-    /// new term, and a second candidate in that time would split the votes.
-    pub(super) fn give_way(&mut self, to: Member) {
-        if self.gave_way {
+    /// Postpones this node's campaign, so that a peer that has got its pre-vote has time to save a new term and to ask
+    /// for votes.
+    pub(super) fn postpone_campaign_for(&mut self, candidate: Member) {
+        if self.turn.has_postponed_campaign {
+            // A candidate that never wins must not hold this node back for ever.
             return;
         }
+
         let timing = self.settings.timing;
-        let is_ranked_round = !self.has_rules_of_release_0_1()
-            && self.leader_heard_ago().is_some_and(|ago| ago < timing.election_timeout_max + timing.heartbeat_interval);
+        let is_first_round =
+            self.leader_heard_ago().is_some_and(|ago| ago < timing.election_timeout_max + timing.heartbeat_interval);
+        let is_ranked_round = is_first_round && self.rules().ranked_succession;
         // The peer's storage is probably as slow as this one. If a save takes longer than a heartbeat interval, ranked
         // timers would otherwise make one candidate after the other.
-        let until =
-            self.now + timing.heartbeat_interval + if is_ranked_round { self.save_time() } else { Duration::ZERO };
+        let save_time = if is_ranked_round { self.save_time() } else { Duration::ZERO };
+        let until = self.now + timing.heartbeat_interval + save_time;
+
         match self.role {
             RoleState::Follower => self.election_timer.put_off(until),
-            // This node has missed the last heartbeat, so the two have timed out together.
-            RoleState::PreCandidate { .. } if is_ranked_round && outranks(to, self.document().own) => {
+            // This node has missed the last heartbeat, so the two have timed out together. The higher rank goes on.
+            RoleState::PreCandidate { .. } if is_ranked_round && outranks(candidate, self.document().own) => {
                 #[cfg(feature = "defmt")]
-                defmt::debug!("{}: giving way to {}", self.term(), to.id);
+                defmt::debug!("{}: giving way to {}", self.term(), candidate.id);
                 self.role = RoleState::Follower;
                 self.heartbeat_timer.stop();
                 self.election_timer.start(until);
             }
             _ => return,
         }
-        self.gave_way = true;
+        self.turn.has_postponed_campaign = true;
     }
 
     /// Repeats the requests for pre-votes as soon as a voter stops protecting the leader that it heard `ago`. That
     /// voter may have got the last heartbeat a moment later than this node.
     pub(super) fn ask_again_after_protection(&mut self, ago: Duration) {
         let left = self.settings.timing.election_timeout_min - ago;
-        if left > Duration::ZERO && !self.has_rules_of_release_0_1() {
+        if left > Duration::ZERO && self.rules().ranked_succession {
             self.heartbeat_timer.start(self.heartbeat_timer.deadline().min(self.now + left));
         }
     }
 
-    /// Lets the others go first if this node is reluctant, once after each leader. Returns whether it has done so.
-    pub(super) fn stand_back(&mut self) -> bool {
-        let stands_back = self.is_reluctant && !self.stood_back && self.quorum > 1;
-        if stands_back {
-            self.stood_back = true;
-            let timeout = self.settings.timing.election_timeout_max + self.draw_election_timeout();
-            self.start_election_timer(timeout);
-        }
-        stands_back
+    /// Returns whether this node is reluctant, and the others have not had their turn since the last leader.
+    pub(super) const fn must_let_others_go_first(&self) -> bool {
+        // With a quorum of one, there is nobody to wait for.
+        self.is_reluctant && !self.turn.has_let_others_go_first && self.quorum > 1
+    }
+
+    /// Waits until the election timers of all other voters have ended.
+    pub(super) fn let_others_go_first(&mut self) {
+        self.turn.has_let_others_go_first = true;
+        let timeout = self.settings.timing.election_timeout_max + self.draw_election_timeout();
+        self.start_election_timer(timeout);
     }
 }
 

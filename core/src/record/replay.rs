@@ -2,7 +2,7 @@
 
 use super::{FORMAT, Input, MARK, checksum, format_of, id_of, index_of, message_of};
 use crate::{
-    election::{Election, ElectionOfFormat1},
+    election::Election,
     encoding::fnv1a,
     event::{Change, Event},
     message::Message,
@@ -67,18 +67,14 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
     /// # Errors
     /// [`ReplayError::Unreadable`].
     pub fn new(recording: &'a [u8]) -> Result<Self, ReplayError> {
-        let body = recording.get(MARK.len() + 1..).unwrap_or_default();
-        let decoded = match format_of(recording) {
-            1 => postcard::take_from_bytes::<ElectionOfFormat1<PEERS_MAX, VALUE_MAX>>(recording)
-                .map(|(election, rest)| (election.into(), rest)),
-            2 => postcard::take_from_bytes(body).map(|(election, rest)| (Election::of_format_2(election), rest)),
-            3 => postcard::take_from_bytes(body)
-                .map(|((election, supplement), rest)| (Election::of_format_3(election, supplement), rest)),
-            4 | FORMAT => postcard::take_from_bytes(body)
-                .map(|((election, supplement), rest)| (Election::with_supplement(election, supplement), rest)),
+        let format = format_of(recording);
+        let body = match format {
+            1 => recording,
+            2..=FORMAT => recording.get(MARK.len() + 1..).unwrap_or_default(),
             _ => return Err(ReplayError::Unreadable),
         };
-        let (election, rest) = decoded.map_err(|_| ReplayError::Unreadable)?;
+        let (election, rest) = Election::from_recorded(format, body).map_err(|_| ReplayError::Unreadable)?;
+
         let expected = fnv1a(recording.iter().take(recording.len() - rest.len()));
         match postcard::take_from_bytes::<u32>(rest) {
             Ok((checksum, entries)) if checksum == expected => Ok(Self { election, entries, with_room: 0 }),

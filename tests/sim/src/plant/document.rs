@@ -101,7 +101,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "new-quorum-not-checked",
         "A leader that began alone never checks its quorum again.",
-        &[part("election/document.rs", "publish", "self.quorum_timer.start(self.now);", "")],
+        &[part("election/document.rs", "publish", "self.check_quorum_at(self.now);", "")],
     )
     .found_by(CHANGES),
     plant(

@@ -144,7 +144,7 @@ pub(super) const PLANTS: &[Plant] = &[
         &[body(
             "election/transfer.rs",
             "handle_transfer_timeout",
-            "if let RoleState::Leader { ref mut successor, .. } = self.role { *successor = None; }",
+            "if let Some(leadership) = self.leadership_mut() { leadership.successor = None; }",
         )],
     ),
     plant(

@@ -21,7 +21,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "reluctant-node-goes-first",
         "A reluctant node campaigns like the others.",
-        &[body(SUCCESSION, "stand_back", "false")],
+        &[body(SUCCESSION, "must_let_others_go_first", "false")],
     )
     .found_by(CHANGES),
     plant(
