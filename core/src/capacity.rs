@@ -1,9 +1,9 @@
 //! The largest document that a node can hold.
 
 /// A node's `PEERS_MAX` in the upper 6 bits, and its `VALUE_MAX` in the lower 10, as handshake requests carry them.
-/// Two bytes are all that the `SY_NODE_SIZE` of released C headers has left for each peer.
+/// Two numbers would make a [`crate::Node`] larger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Capacity(pub(crate) u16);
+pub(crate) struct Capacity(u16);
 
 const VALUE_BITS: u32 = 10;
 const VALUE_MASK: usize = (1 << VALUE_BITS) - 1;
@@ -15,6 +15,14 @@ impl Capacity {
     /// Returns the capacity for up to 63 peers. Room for a value of more than 1,023 bytes counts as that much.
     pub(crate) fn new(peers_max: usize, value_max: usize) -> Self {
         u16::try_from(peers_max << VALUE_BITS | value_max.min(VALUE_MASK)).map_or(Self::UNKNOWN, Self)
+    }
+
+    pub(crate) const fn from_bits(bits: u16) -> Self {
+        Self(bits)
+    }
+
+    pub(crate) const fn to_bits(self) -> u16 {
+        self.0
     }
 
     /// Returns whether one of so many members can hold them all, and a value of this length.

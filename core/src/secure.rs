@@ -65,6 +65,14 @@
 //! 3. The request itself may be a replay, so the peer has learned nothing from it. If it comes from an unknown
 //!    incarnation, the reply asks for a reply in turn.
 //!
+//! ```text
+//! A has restarted                               B knows A's earlier run
+//!     ---- request 1 ------------------------->  may be a recording, so B learns nothing
+//!     <--- reply 7: answers 1, wants a reply --
+//! A knows B's run
+//!     ---- reply 2: answers 7 ---------------->  B knows A's new run
+//! ```
+//!
 //! A node also sends a request when a peer has not answered for some time, because the peer may have restarted
 //! unnoticed.
 //!
@@ -153,6 +161,7 @@
 mod channel;
 mod cipher;
 mod claim;
+mod content;
 mod datagram;
 mod handshake;
 mod replay;
@@ -174,9 +183,11 @@ use crate::{
 pub(crate) use channel::Source;
 use channel::{Channel, RateLimit};
 use claim::check_claim;
+pub use content::Handshake;
+pub(crate) use content::{Reply, Request};
 
 pub(crate) use datagram::document_size_max;
-pub use datagram::{Content, Endpoints, Envelope, Handshake, HandshakeHeader, Header, Kind};
+pub use datagram::{Content, Endpoints, Envelope, HandshakeHeader, Header, Kind};
 pub(crate) use handshake::HandshakeResult;
 pub(crate) use stranger::FromStranger;
 use stranger::Visitor;
@@ -196,9 +207,30 @@ pub(crate) struct Local<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> {
 pub(crate) struct Received<'a> {
     /// The index of the peer that sent it.
     pub(crate) from: usize,
-    pub(crate) content: Content<'a>,
+    pub(crate) payload: Payload<'a>,
     /// What is needed to answer it, if it is a handshake.
     pub(crate) source: Source,
+}
+
+/// The decrypted content of a datagram.
+#[derive(Debug)]
+pub(crate) enum Payload<'a> {
+    Message(Message),
+    /// An encoded [`crate::Document`].
+    Document(&'a [u8]),
+    Request(Request),
+    Reply(Reply),
+}
+
+impl<'a> Payload<'a> {
+    fn new(kind: Kind, content: Content<'a>) -> Self {
+        match content {
+            Content::Message(message) => Self::Message(message),
+            Content::Document(bytes) => Self::Document(bytes),
+            Content::Handshake(request) if kind == Kind::HandshakeRequest => Self::Request(Request::decode(&request)),
+            Content::Handshake(reply) => Self::Reply(Reply::decode(&reply)),
+        }
+    }
 }
 
 /// The encrypted channels to all peers.
@@ -280,8 +312,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     pub(crate) fn restart(&mut self, now: Instant, heartbeat_interval: Duration) {
         self.session = Session(self.session.0.wrapping_add(1).max(1));
         self.unknown_id_limit = RateLimit::new(now);
-        (self.visitor, self.sent_to_visitors) = (None, 0);
-        (self.other_cluster_alarm, self.too_large_alarm) = (RecurringAlarm::CLEAR, RecurringAlarm::CLEAR);
+        self.visitor = None;
+        self.sent_to_visitors = 0;
+        self.other_cluster_alarm = RecurringAlarm::CLEAR;
+        self.too_large_alarm = RecurringAlarm::CLEAR;
         for channel in &mut self.channels {
             channel.restart(now, heartbeat_interval);
         }
@@ -306,9 +340,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     }
 
     /// Checks and decrypts a datagram. A refused one changes nothing but rate limits.
-    ///
-    /// The order of the checks matters: what costs least comes first, and the replay window is updated last, because a
-    /// forged counter must not move it.
     pub(crate) fn decrypt<'a>(
         &mut self,
         now: Instant,
@@ -318,6 +349,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if self.retirement.is_some() {
             return Err(DatagramError::Retired);
         }
+
+        // The checks of the header come first, because they cost less than the decryption.
         let envelope = Envelope::read(datagram)?;
         let header = &envelope.header;
         if header.cluster_tag != cluster_tag(local.settings.cluster) {
@@ -332,28 +365,35 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let known = peer.incarnation;
         let sender = envelope.sender(&known);
         if !is_for_session(&envelope, self.session, &known, channel) {
+            // The datagram is of an earlier run of either node, or the peer has restarted and is not known yet.
             return Err(DatagramError::Session);
         }
+        // Only the known incarnation has a replay window. Others can send nothing but handshakes.
         let is_known = sender == known;
         if is_known && !channel.received.is_new(header.counter) {
             return Err(DatagramError::Replayed);
         }
         let knows_receiver = header.to_session == self.session;
         channel.check_rate(now, check_claim(&known, &sender), knows_receiver)?;
+
         let receiver = Incarnation { salt: local.state.salt, boot: local.state.boot, session: self.session };
         let settings = local.settings;
         let content = envelope.decrypt(datagram, &settings.keys, settings.cluster, &Endpoints { sender, receiver })?;
+
         if is_known {
+            // The window moves only now, because a forged counter must not shut out genuine datagrams.
             channel.received.insert(header.counter);
             channel.unanswered = 0;
         }
         if let Content::Message(Message { term, body, .. }) = content
             && body.grants_vote()
         {
+            // A copy of the peer that has forgotten this vote learns of it from a handshake reply, and retires.
             channel.voted_term = channel.voted_term.max(term);
         }
         let is_request = header.kind == Kind::HandshakeRequest;
-        Ok(Received { from, content, source: Source { sender, counter: header.counter, is_request, knows_receiver } })
+        let source = Source { sender, counter: header.counter, is_request, knows_receiver };
+        Ok(Received { from, payload: Payload::new(header.kind, content), source })
     }
 
     /// Writes a message or a document into `buffer` and returns its length; none if the peer is not known yet.
@@ -364,7 +404,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         outgoing: &Outgoing,
         buffer: &mut [u8],
     ) -> Option<usize> {
-        let (sender, peer) = (self.incarnation(local), local.state.peers.get(to)?);
+        let sender = self.incarnation(local);
+        let peer = local.state.peers.get(to)?;
         let receiver = peer.incarnation;
         if self.retirement.is_some() || !receiver.is_known() {
             return None;
@@ -478,6 +519,7 @@ fn is_for_session(envelope: &Envelope, own: Session, known: &Incarnation, channe
     let is_current = match kind {
         Kind::Message | Kind::Document => to_session == own && from_session == known.session,
         Kind::HandshakeRequest => answers == 0,
+        // A reply to a request that was answered before, or of an earlier run, may be a recording.
         Kind::HandshakeReply => to_session == own && channel.has_requested(answers),
     };
     is_current && from_session != Session(0)

@@ -5,7 +5,7 @@ use crate::{
     alarm::RecurringAlarm,
     document::{Document, DocumentVersion},
     error::DatagramError,
-    secure::{Content, FromStranger, Handshake, HandshakeResult, Received, Source},
+    secure::{FromStranger, HandshakeResult, Payload, Received, Reply, Source},
     stats::count,
     time::Instant,
     types::NodeId,
@@ -51,26 +51,26 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     }
 
     fn receive_from_peer(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
-        let Received { from, content, source } = self.channels.decrypt(now, local(&self.election), datagram)?;
+        let Received { from, payload, source } = self.channels.decrypt(now, local(&self.election), datagram)?;
         let peer = *self.state().peers.get(from).ok_or(DatagramError::Sender)?;
-        let is_fresh = match content {
-            Content::Message(message) => {
+        let is_fresh = match payload {
+            Payload::Message(message) => {
                 self.election.receive(from, message);
                 self.declare_capacity(now, from);
                 true
             }
-            Content::Document(bytes) => {
+            Payload::Document(bytes) => {
                 self.receive_document(now, peer.id, bytes)?;
                 self.declare_capacity(now, from);
                 true
             }
-            Content::Handshake(request) if source.is_request => {
+            Payload::Request(request) => {
                 self.channels.handle_request(now, local(&self.election), from, source, &request);
                 self.note_lease_kind(from, source);
                 // Even the request of the known run may have arrived before, when that run had no replay window yet.
                 false
             }
-            Content::Handshake(reply) => {
+            Payload::Reply(reply) => {
                 let result = self.receive_reply(from, source, &reply);
                 self.note_lease_kind(from, source);
                 matches!(result, HandshakeResult::Accepted { .. })
@@ -79,29 +79,31 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         Ok(Receipt { sender: peer.id, is_fresh })
     }
 
-    /// Declares this node's capacity to a peer that leads and has written a document, as it does before any change.
+    /// Tells the leader how much room this node has. The leader needs that if it removes itself: see [`crate::secure`].
     fn declare_capacity(&mut self, now: Instant, peer: usize) {
         let leads = self.state().peers.get(peer).is_some_and(|peer| Some(peer.id) == self.leader());
+        // A leader writes its term into the document before its first change. Until then it needs no capacity.
         if leads && self.document().version.term == self.term() {
             self.channels.declare_capacity(now, self.election.settings(), peer);
         }
     }
 
-    /// Listens to an unknown node of this cluster while there is no leader: this node may have missed the change that
-    /// has added it.
-    ///
-    /// A joining node without an origin cannot tell that cluster from the one before a recovery. So the members that it
-    /// has named get time to answer, and a recovered one does that even before it has added the node. Afterwards the
-    /// node listens only to a leader, because its own vote could revive a cluster that has none.
+    /// Processes the datagram of a node that is not a peer. This node may have missed the change that has added it.
     fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
         let received = self.channels.decrypt_from_stranger(now, local(&self.election), datagram);
-        let ((id, content), own_origin) = (received.ok_or(DatagramError::Sender)?, self.document().origin);
+        let (id, content) = received.ok_or(DatagramError::Sender)?;
+        let own_origin = self.document().origin;
         match content {
+            // A recovered cluster tells a joiner its origin early, before a former member can tell it the old one.
             FromStranger::Joiner(request) if self.term().recoveries() > 0 => {
                 self.channels.begin_visit(id, request, own_origin);
             }
+            // Any other joiner waits until it is added.
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
+            // A node with a leader gets every change from that leader.
             _ if self.leader().is_some() => return Err(DatagramError::Sender),
+            // This node is joining, and the stranger may be of the cluster before a recovery. The named members get time
+            // to answer first. Afterwards only a leader is heard, because this node's vote could revive a dead cluster.
             FromStranger::Request { leads, .. } if own_origin == 0 && (!leads || self.election.has_just_started()) => {
                 return Err(DatagramError::Sender);
             }
@@ -109,6 +111,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 self.election.admit(id);
                 self.channels.update(now, local(&self.election));
             }
+            // Members take up all places, so the stranger can only bring a newer document.
             FromStranger::Request { source, origin, .. } => self.channels.begin_visit(id, source, origin),
             FromStranger::Message => {}
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
@@ -121,6 +124,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let is_newer =
             postcard::from_bytes(bytes).is_ok_and(|theirs: DocumentVersion| theirs > self.document().version);
         let Some(document) = Document::decode_for(self.id(), bytes) else {
+            // An older document that does not fit does no harm.
             if is_newer {
                 let timing = &self.election.settings().timing;
                 self.channels.too_large_alarm.raise(from, now, timing);
@@ -142,7 +146,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         Ok(())
     }
 
-    fn receive_reply(&mut self, from: usize, source: Source, reply: &Handshake) -> HandshakeResult {
+    fn receive_reply(&mut self, from: usize, source: Source, reply: &Reply) -> HandshakeResult {
         self.election.end_isolation();
         let has_just_started = self.election.has_just_started();
         let result = self.channels.handle_reply(local(&self.election), from, source, reply, has_just_started);
@@ -150,7 +154,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             HandshakeResult::Refused => {}
             HandshakeResult::Accepted { is_new } => {
                 if self.document().origin == 0 {
-                    self.election.set_origin(reply.members_digest);
+                    // This node is joining, and has met its cluster.
+                    self.election.set_origin(reply.origin);
                 }
                 if is_new {
                     self.election.set_incarnation(from, source.sender);

@@ -201,8 +201,11 @@ impl Channel {
         has_own_session: bool,
     ) -> Result<(), DatagramError> {
         let is_allowed = if !claim.is_accepted() {
+            // A copy of the peer gets answers, so that it can retire, but only a few.
             self.rejected_limit.allow(now)
         } else {
+            // An attacker who does not see the traffic cannot know this node's session. After a restart of both nodes,
+            // the peer does not know it either, and a flood must not keep the two apart.
             has_own_session || self.looks_for_peer() || self.stranger_limit.allow(now)
         };
         if is_allowed { Ok(()) } else { Err(DatagramError::Flood) }

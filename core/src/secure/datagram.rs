@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{cipher, cluster_tag};
+use super::{Handshake, cipher, cluster_tag};
 use crate::{
     error::DatagramError,
     keys::KeyRing,
@@ -110,29 +110,6 @@ pub struct Endpoints {
     pub sender: Incarnation,
     /// The receiver's. A handshake request does not depend on it.
     pub receiver: Incarnation,
-}
-
-/// The encrypted content of a handshake. A request uses only `members_digest` and `voted_term`. The other fields are
-/// zero in it, so that it is as long as a reply.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "defmt", derive(defmt::Format))]
-pub struct Handshake {
-    /// The sender of this reply wants a reply, too.
-    pub wants_reply: bool,
-    /// The sender's [`crate::Document::origin`]. For a new cluster it is the FNV-1a hash (32 bits) of its members in
-    /// the order of their ids, or 1 if that hash is zero. Each member has four bytes: its id (2, little-endian), its
-    /// kind (0 voter, 1 witness, 2 observer) and its priority.
-    #[serde(with = "postcard::fixint::le")]
-    pub members_digest: u32,
-    /// The latest incarnation of the receiver that the sender knows.
-    pub known: Incarnation,
-    /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
-    ///
-    /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
-    /// The highest 6 bits may have its `PEERS_MAX`, and the next 10 its `VALUE_MAX`, up to 1,023. Receivers ignore the
-    /// other bits.
-    #[serde(with = "postcard::fixint::le")]
-    pub voted_term: u64,
 }
 
 /// The encrypted part of a datagram.
@@ -271,6 +248,7 @@ impl Envelope {
         ends: &Endpoints,
         buffer: &'a mut [u8; ASSOCIATED_SIZE_MAX],
     ) -> Option<&'a [u8]> {
+        // The sender of a request may not know the receiver's incarnation.
         let receiver = if self.header.kind == Kind::HandshakeRequest { Incarnation::default() } else { ends.receiver };
         let mut size = 0;
         for part in [header, &cluster.0, &receiver.salt, &receiver.boot.0.to_le_bytes()] {

@@ -1,7 +1,9 @@
 //! Handshakes: how a node sends and processes them.
 
+use core::cmp::Ordering;
+
 use super::{
-    Channels, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local,
+    Channels, Endpoints, Envelope, HandshakeHeader, Kind, Local, Reply, Request,
     channel::{NextHandshake, Source},
     claim::{Claim, check_claim},
     header, replay,
@@ -20,15 +22,6 @@ use crate::{
 /// The longest interval between two requests to a peer that does not answer, as a multiple of the longest election
 /// timeout. A peer that comes back sends a request itself.
 const REQUEST_INTERVAL_MAX: u32 = 4;
-
-/// The bit of a request that says that its sender has exclusive leases: see [`Handshake::voted_term`].
-const EXCLUSIVE_LEASES: u64 = 1;
-
-/// The bit of a request that says that its sender leads.
-pub(super) const LEADS: u64 = 2;
-
-/// The position of the sender's [`Capacity`] among those bits.
-const CAPACITY_SHIFT: u32 = 48;
 
 /// What follows from a handshake reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,18 +42,24 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
         from: usize,
         source: Source,
-        request: &Handshake,
+        request: &Request,
     ) {
         let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else { return };
         channel.reply_to(source, &peer.incarnation);
-        if request.voted_term & EXCLUSIVE_LEASES != 0 && check_claim(&peer.incarnation, &source.sender).is_accepted() {
+
+        if request.has_exclusive_leases && check_claim(&peer.incarnation, &source.sender).is_accepted() {
+            // The statement names its incarnation, so it holds even in a recording. One of an earlier run must not
+            // replace it.
             channel.exclusive_session = source.sender.session;
         }
-        let capacity = Capacity((request.voted_term >> CAPACITY_SHIFT) as u16);
-        if source.sender == peer.incarnation && capacity != Capacity::UNKNOWN {
-            channel.capacity = capacity;
+        if source.sender == peer.incarnation && request.capacity != Capacity::UNKNOWN {
+            // Another incarnation may run other firmware, with other room.
+            channel.capacity = request.capacity;
         }
+
+        // The peer may not have heard of this node's exclusive leases. Only a request tells it.
         let must_announce = self.has_exclusive_leases && (channel.looks_for_peer() || !source.knows_receiver);
+        // The peer may have restarted. Only its reply to a request of this node proves that.
         if source.sender != peer.incarnation || must_announce {
             channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
@@ -102,7 +101,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
         from: usize,
         source: Source,
-        reply: &Handshake,
+        reply: &Reply,
         has_just_started: bool,
     ) -> HandshakeResult {
         let own = self.incarnation(local);
@@ -112,18 +111,22 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if reply.wants_reply {
             channel.reply_to(source, &peer.incarnation);
         }
-        if reply.members_digest == 0 {
+
+        if reply.origin == 0 {
             // The peer is joining. It learns the origin from this node's reply, and is accepted at the next request.
             return HandshakeResult::Refused;
         }
-        let own_digest = local.state.document.origin;
-        let is_other_cluster = own_digest != 0 && own_digest != reply.members_digest;
-        let is_too_old = is_other_cluster && reply.members_digest == compat::members_digest(&local.state.document);
+        let own_origin = local.state.document.origin;
+        let is_other_cluster = own_origin != 0 && own_origin != reply.origin;
+        // The oldest nodes compute the origin of the same members in another way.
+        let is_too_old = is_other_cluster && reply.origin == compat::members_digest(&local.state.document);
         channel.too_old.set(is_too_old);
         channel.members_differ.set(is_other_cluster && !is_too_old);
         if is_other_cluster {
+            // Two groups that began with different members could each elect a leader.
             return HandshakeResult::Refused;
         }
+
         let claim = check_claim(&peer.incarnation, &source.sender);
         match claim {
             Claim::Impostor => channel.impostor.set(true),
@@ -131,24 +134,30 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             Claim::Known | Claim::New => {}
         }
         if !claim.is_accepted() {
+            // A copy of the peer must not vote, and must not make this node retire either.
             return HandshakeResult::Refused;
         }
         channel.impostor.set(false);
         channel.rolled_back.set(false);
+
         if let Some(retirement) = check_own_state(local.state, &own, peer.id, reply) {
             let named = &local.state.document;
             let awaits_others = has_just_started && named.others.len() > 1;
-            if own_digest == 0 && (awaits_others || named.member(peer.id).kind == MemberKind::NonMember) {
-                // This node is joining, and the peer may be of the cluster before a recovery.
+            if own_origin == 0 && (awaits_others || named.member(peer.id).kind == MemberKind::NonMember) {
+                // This node is joining, and the peer may be of the cluster before a recovery, in which another node had
+                // this id. Only a member that this node has named is believed, after the others had time to answer.
                 return HandshakeResult::Refused;
             }
             self.retire(retirement);
             return HandshakeResult::Retired;
         }
+
         channel.peer_found();
         if claim == Claim::Known {
             return HandshakeResult::Accepted { is_new: false };
         }
+
+        // The new incarnation counts from 1 again.
         channel.received = replay::Window::starting_with(source.counter);
         // The peer may run other firmware now.
         channel.capacity = Capacity::UNKNOWN;
@@ -172,27 +181,24 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         for ((index, channel), peer) in self.channels.iter_mut().enumerate().zip(&local.state.peers) {
             let Some(next) = channel.next_handshake(now, interval_max) else { continue };
             let counter = channel.next_counter()?;
-            let members_digest = local.state.document.origin;
+            let origin = local.state.document.origin;
             let (kind, receiver, answers, handshake) = match next {
                 NextHandshake::Request => {
                     channel.record_request(counter);
-                    let lease_kind = if self.has_exclusive_leases { EXCLUSIVE_LEASES } else { 0 };
-                    let mut voted_term = if leads { lease_kind | LEADS } else { lease_kind };
-                    if channel.declares_capacity {
-                        voted_term |= u64::from(Capacity::new(PEERS_MAX, VALUE_MAX).0) << CAPACITY_SHIFT;
-                    }
-                    let handshake = Handshake { members_digest, voted_term, ..Handshake::default() };
-                    (Kind::HandshakeRequest, peer.incarnation, 0, handshake)
+                    let capacity =
+                        if channel.declares_capacity { Capacity::new(PEERS_MAX, VALUE_MAX) } else { Capacity::UNKNOWN };
+                    let request = Request { origin, has_exclusive_leases: self.has_exclusive_leases, leads, capacity };
+                    (Kind::HandshakeRequest, peer.incarnation, 0, request.encode())
                 }
                 NextHandshake::Reply(source) => {
-                    // A reply to a reply never asks in turn, or there would be no end to it.
+                    // A reply to a reply never asks in turn, or there would be no end to it. A node with exclusive
+                    // leases asks with a request instead, because only a request declares them.
                     let wants_reply = source.is_request && channel.looks_for_peer() && !self.has_exclusive_leases;
                     if wants_reply {
                         channel.record_request(counter);
                     }
-                    let (known, voted_term) = (peer.incarnation, channel.voted_term.0);
-                    let handshake = Handshake { wants_reply, members_digest, known, voted_term };
-                    (Kind::HandshakeReply, source.sender, source.counter, handshake)
+                    let reply = Reply { origin, wants_reply, known: peer.incarnation, voted_term: channel.voted_term };
+                    (Kind::HandshakeReply, source.sender, source.counter, reply.encode())
                 }
             };
             let envelope = Envelope {
@@ -219,15 +225,23 @@ pub(super) fn check_own_state<const PEERS_MAX: usize, const VALUE_MAX: usize>(
     state: &PersistentState<PEERS_MAX, VALUE_MAX>,
     own: &Incarnation,
     by: NodeId,
-    reply: &Handshake,
+    reply: &Reply,
 ) -> Option<Retirement> {
-    let voted_term = Term(reply.voted_term);
-    let vote_is_lost =
-        voted_term > state.term || voted_term == state.term && voted_term > Term(0) && state.vote != Some(by);
-    // Check this node as the peer does: against the incarnation that the peer knows.
+    // The peer remembers a vote of this node for it. The state must have that vote, or be of a later term.
+    let vote_is_lost = match reply.voted_term.cmp(&state.term) {
+        Ordering::Greater => true,
+        // Term 0 stands for no vote.
+        Ordering::Equal => state.term > Term(0) && state.vote != Some(by),
+        Ordering::Less => false,
+    };
+
+    // `reply.known` is this node's id as the peer has met it last.
     match check_claim(&reply.known, own) {
+        // The peer has met another salt: this node has lost its state, or another device has its id.
         Claim::Impostor => Some(Retirement::IdTaken { by }),
+        // The peer has met a later boot.
         Claim::RolledBack => Some(Retirement::RolledBack { by }),
+        // The state was copied during a run, before the vote.
         Claim::Known | Claim::New if vote_is_lost => Some(Retirement::RolledBack { by }),
         Claim::Known | Claim::New => None,
     }

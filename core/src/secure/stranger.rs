@@ -1,8 +1,7 @@
 //! Datagrams of nodes that are not peers.
 
 use super::{
-    Channels, Content, Endpoints, Envelope, Handshake, HandshakeHeader, Kind, Local, channel::Source, handshake::LEADS,
-    header,
+    Channels, Endpoints, Envelope, HandshakeHeader, Kind, Local, Payload, Reply, Request, channel::Source, header,
 };
 use crate::{
     config::Settings,
@@ -58,46 +57,55 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         datagram: &'a mut [u8],
     ) -> Option<(NodeId, FromStranger<'a>)> {
         let envelope = Envelope::read(datagram).ok()?;
-        let (Settings { id, keys, cluster, timing }, from) = (local.settings, envelope.header.from);
+        let Settings { id, keys, cluster, timing } = local.settings;
+        let from = envelope.header.from;
         let sender = match envelope.header.kind {
             Kind::HandshakeRequest => envelope.sender(&Incarnation::default()),
             // The datagram is for another run of this node.
             Kind::Message | Kind::Document if envelope.header.to_session != self.session => return None,
             Kind::Message | Kind::Document => self.visitor.filter(|visitor| visitor.id == from)?.incarnation,
+            // This node sends no requests to strangers.
             Kind::HandshakeReply => return None,
         };
+        // Anybody can reflect this node's own datagrams, or make it decrypt a flood.
         if from == *id || !self.unknown_id_limit.allow(now) {
             return None;
         }
-        let (ends, own) = (Endpoints { sender, receiver: self.incarnation(local) }, &local.state.document);
-        let received = match envelope.decrypt(datagram, keys, *cluster, &ends).ok()? {
-            Content::Handshake(Handshake { members_digest: origin, voted_term, .. }) => {
+
+        let ends = Endpoints { sender, receiver: self.incarnation(local) };
+        let content = envelope.decrypt(datagram, keys, *cluster, &ends).ok()?;
+        let own = &local.state.document;
+        let received = match Payload::new(envelope.header.kind, content) {
+            Payload::Request(Request { origin, leads, .. }) => {
                 let counter = envelope.header.counter;
                 let source = Source { sender, counter, is_request: true, knows_receiver: false };
                 if origin == 0 {
                     FromStranger::Joiner(source)
                 } else if own.origin != 0 && own.origin != origin {
+                    // The sender has the key, but is of another cluster, which may have a leader too.
                     self.other_cluster_alarm.raise(from, now, timing);
                     return None;
                 } else {
-                    FromStranger::Request { source, origin, leads: voted_term & LEADS != 0 }
+                    FromStranger::Request { source, origin, leads }
                 }
             }
-            Content::Message(message) => {
+            Payload::Reply(_) => return None,
+            Payload::Message(message) => {
+                // The visitor sends its newer document when it learns this node's version.
                 if let Some(visitor) = self.visitor.as_mut().filter(|_| message.document > own.version) {
                     visitor.owed.get_or_insert(Owed::Version);
                 }
                 FromStranger::Message
             }
-            Content::Document(bytes) => FromStranger::Document(bytes),
+            Payload::Document(bytes) => FromStranger::Document(bytes),
         };
         Some((from, received))
     }
 
     /// Makes the sender of a request the visitor.
     pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source, origin: u32) {
-        let (incarnation, owed) = (request.sender, Some(Owed::Reply));
-        self.visitor = Some(Visitor { id, incarnation, origin, request: request.counter, owed });
+        let owed = Some(Owed::Reply);
+        self.visitor = Some(Visitor { id, incarnation: request.sender, origin, request: request.counter, owed });
     }
 
     /// Sends nothing more to this node as a visitor.
@@ -115,7 +123,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let owed = visitor.owed.take()?;
         let Visitor { id: to, incarnation: receiver, origin, request: answers, .. } = *visitor;
         self.sent_to_visitors = self.highest_counter().checked_add(1)?;
-        let (sender, document) = (self.incarnation(local), &local.state.document);
+        let sender = self.incarnation(local);
+        let document = &local.state.document;
         let (kind, handshake) = match owed {
             Owed::Reply => {
                 (Kind::HandshakeReply, Some(HandshakeHeader { salt: sender.salt, boot: sender.boot, answers }))
@@ -126,14 +135,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let envelope = Envelope { header, handshake };
         let plaintext = buffer.get_mut(envelope.size()..)?;
         let encoded = match owed {
-            Owed::Reply => postcard::to_slice(&Handshake { members_digest: origin, ..Handshake::default() }, plaintext),
+            Owed::Reply => postcard::to_slice(&Reply { origin, ..Reply::default() }.encode(), plaintext),
             Owed::Version => {
                 let message =
                     Message { term: local.state.term, document: document.version, body: Body::CompareDocuments };
                 postcard::to_slice(&message, plaintext)
             }
         };
-        let (size, Settings { keys, cluster, .. }) = (encoded.ok()?.len(), local.settings);
+        let size = encoded.ok()?.len();
+        let Settings { keys, cluster, .. } = local.settings;
         Some((to, envelope.encrypt(keys, *cluster, &Endpoints { sender, receiver }, size, buffer)?))
     }
 }

@@ -170,7 +170,12 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "exclusive-leases-not-announced",
         "A node does not say that it has exclusive leases, so its successors wait.",
-        &[part("secure/handshake.rs", "poll_handshake", "{ EXCLUSIVE_LEASES }", "{ 0 }")],
+        &[part(
+            "secure/handshake.rs",
+            "poll_handshake",
+            "has_exclusive_leases: self.has_exclusive_leases",
+            "has_exclusive_leases: false",
+        )],
     )
     .found_by(CHANGES),
     plant(

@@ -1,0 +1,95 @@
+//! The content of handshake requests and replies, and its encoding.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    capacity::Capacity,
+    types::{Incarnation, Term},
+};
+
+/// The bits of [`Handshake::voted_term`] in a request.
+const EXCLUSIVE_LEASES: u64 = 1;
+const LEADS: u64 = 2;
+const CAPACITY_SHIFT: u32 = 48;
+
+/// What the sender of a handshake request says about itself.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Request {
+    /// See [`crate::Document::origin`].
+    pub(crate) origin: u32,
+    pub(crate) has_exclusive_leases: bool,
+    pub(crate) leads: bool,
+    /// [`Capacity::UNKNOWN`] unless the sender has heard that the receiver leads and writes documents.
+    pub(crate) capacity: Capacity,
+}
+
+/// What the sender of a handshake reply says about itself, and remembers about the receiver.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Reply {
+    /// See [`crate::Document::origin`].
+    pub(crate) origin: u32,
+    /// The sender does not know the receiver's present incarnation, so this reply is a request too.
+    pub(crate) wants_reply: bool,
+    /// The latest incarnation of the receiver that the sender knows.
+    pub(crate) known: Incarnation,
+    /// The latest term in which the receiver voted for the sender.
+    pub(crate) voted_term: Term,
+}
+
+/// The encrypted content of a handshake. A request uses only `members_digest` and `voted_term`. The other fields are
+/// zero in it, so that it is as long as a reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct Handshake {
+    /// The sender of this reply wants a reply, too.
+    pub wants_reply: bool,
+    /// The sender's [`crate::Document::origin`]. For a new cluster it is the FNV-1a hash (32 bits) of its members in
+    /// the order of their ids, or 1 if that hash is zero. Each member has four bytes: its id (2, little-endian), its
+    /// kind (0 voter, 1 witness, 2 observer) and its priority.
+    #[serde(with = "postcard::fixint::le")]
+    pub members_digest: u32,
+    /// The latest incarnation of the receiver that the sender knows.
+    pub known: Incarnation,
+    /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
+    ///
+    /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
+    /// The highest 6 bits may have its `PEERS_MAX`, and the next 10 its `VALUE_MAX`, up to 1,023. Receivers ignore the
+    /// other bits.
+    #[serde(with = "postcard::fixint::le")]
+    pub voted_term: u64,
+}
+
+impl Request {
+    pub(super) fn encode(self) -> Handshake {
+        let mut bits = u64::from(self.capacity.to_bits()) << CAPACITY_SHIFT;
+        if self.has_exclusive_leases {
+            bits |= EXCLUSIVE_LEASES;
+        }
+        if self.leads {
+            bits |= LEADS;
+        }
+        Handshake { members_digest: self.origin, voted_term: bits, ..Handshake::default() }
+    }
+
+    pub(super) const fn decode(handshake: &Handshake) -> Self {
+        let bits = handshake.voted_term;
+        Self {
+            origin: handshake.members_digest,
+            has_exclusive_leases: bits & EXCLUSIVE_LEASES != 0,
+            leads: bits & LEADS != 0,
+            capacity: Capacity::from_bits((bits >> CAPACITY_SHIFT) as u16),
+        }
+    }
+}
+
+impl Reply {
+    pub(super) const fn encode(self) -> Handshake {
+        let Self { origin, wants_reply, known, voted_term } = self;
+        Handshake { wants_reply, members_digest: origin, known, voted_term: voted_term.0 }
+    }
+
+    pub(super) const fn decode(handshake: &Handshake) -> Self {
+        let Handshake { wants_reply, members_digest, known, voted_term } = *handshake;
+        Self { origin: members_digest, wants_reply, known, voted_term: Term(voted_term) }
+    }
+}
