@@ -61,11 +61,20 @@
 //! | storage | for a [`PersistentState`] of at most [`PersistentState::SIZE_MAX`] bytes. It is written at starts, at elections, and when a peer has restarted. |
 //! | randomness | a secret key that all members share, 8 bytes when a node is set up, and a seed for each start |
 //!
-//! A program that acts as leader should do so only while [`Node::lease`] returns a time. [`Node::term`] is a fencing
-//! token: store it with what you write, and refuse writes of earlier terms.
+//! # Which lease to ask for
+//!
+//! Being elected is not enough, because a leader that is cut off learns that late. **Act as leader only while
+//! [`Node::lease`] returns a time.** [`Node::term`] is then a fencing token: store it with what you write, and refuse
+//! writes of earlier terms.
 //!
 //! Work that cannot be fenced, such as driving a motor, needs time to stop before another node begins. Use
-//! [`Config::with_exclusive_leases`] for it.
+//! [`Config::with_exclusive_leases`] for it. Only then do the other two queries return a time.
+//!
+//! | to know | ask |
+//! |---|---|
+//! | whether you may begin or continue work, and for how long | [`Node::lease`] |
+//! | how long you have to stop, after [`Event::ReleaseRequested`] | [`Node::held_lease`] |
+//! | why a new leader has no lease yet, for the log | [`Node::lease_delay`] |
 //!
 //! # Storing the state
 //!
@@ -105,20 +114,18 @@
 //! - `record` lets a node record its inputs, and replays them. It needs an allocator.
 //! - `messages` gives access to the election without datagrams, for tests.
 //!
-//! # Modules
+//! # Where things are
 //!
-//! - `node`, `event`, `alarm`, `error`: `Node`, the public interface; its events, alarms and errors.
-//! - `election`: follower, candidate, leader; transfer of leadership; what each peer is owed.
-//! - `election::succession`, `election::exclusive`: the order in which followers campaign; leases that a hand-over
-//!   waits for.
-//! - `document`, `election::document`: the members and one shared value; the eight rules by which they change without a
-//!   log.
-//! - `persistence`, `state`, `stored`: holds back messages until the state is saved; the state itself; its form for serde.
-//! - `message`: messages between nodes, and their encoding.
-//! - `secure`, `keys`: handshake, encryption, replay window; specifies every byte of a datagram.
-//! - `supervisor`: what both drivers decide about failed work, the watchdog, the shared value, silent or moved members,
-//!   and replacements.
-//! - `record`: feature `record`, the only part that allocates: records every input of the election, and replays them.
+//! The root has what every program needs. [`members`] has the changes of members and value, [`diagnostics`] the details
+//! for monitoring, and [`wire`] and [`secure`] the datagrams.
+//!
+//! To audit the source, read it in this order:
+//!
+//! 1. `election.rs` has the table of Raft's rules, and `election/` a file for each role and each addition to Raft.
+//! 2. `persistence.rs` holds messages back until the state is saved.
+//! 3. `secure.rs` specifies the handshake and the encryption.
+//! 4. `node.rs` joins the three.
+//! 5. `supervisor.rs` has what both drivers decide about failed work, the shared value and missing members.
 
 #![no_std]
 #![forbid(unsafe_code)]
@@ -162,24 +169,65 @@ pub mod supervisor;
 mod time;
 mod types;
 
-pub use alarm::{Alarm, Retirement, WorkFailure};
+pub use alarm::Alarm;
 pub use config::{Config, Member, Timing};
-pub use document::{Document, DocumentVersion};
-pub use election::PeerView;
 #[cfg(feature = "messages")]
 pub use election::{Election, ElectionOutput, FullSnapshot, PeerSnapshot, RoleSnapshot, Snapshot};
-pub use error::{ChangeError, CommandError, ConfigError, DatagramError, RecoverError, StateError};
-pub use event::{Change, Command, Event, MemberChange};
+pub use error::{CommandError, ConfigError, StateError};
+pub use event::{Command, Event};
 pub use keys::{KEY_SIZE, Key, KeyRing};
-pub use limits::{DATAGRAM_SIZE_MAX, MEMBERS_MAX};
-pub use message::{Body, Message, Verdict};
-#[cfg(feature = "messages")]
-pub use message::{decode, encode};
-pub use node::{Node, Output, Receipt};
-pub use promise::PROMISE_ASSUMED;
-pub use state::{KnownPeer, PersistentState};
-pub use stats::{Reason, Stats};
+pub use limits::DATAGRAM_SIZE_MAX;
+pub use node::{Node, Output};
+pub use state::PersistentState;
 pub use stored::StoredState;
-pub use supervisor::{members::MemberError, value::ValueError};
 pub use time::{Duration, Instant};
-pub use types::{Boot, ClusterId, Incarnation, MemberKind, NodeId, Role, Session, Term};
+pub use types::{ClusterId, NodeId, Role, Term};
+
+// Programs may also name the items of these modules at the root.
+#[doc(no_inline)]
+pub use self::{diagnostics::*, members::*, wire::*};
+
+/// Changes of the members and of the shared value.
+///
+/// All members keep one [`Document`], which lists them and has the value. The leader proposes a [`Change`] with
+/// [`Node::change`], and [`Event::Committed`] reports when a majority has saved it. The two drivers do both in one call,
+/// which fails with a [`MemberError`] or a [`ValueError`].
+pub mod members {
+    pub use crate::{
+        document::{Document, DocumentVersion},
+        error::{ChangeError, RecoverError},
+        event::{Change, MemberChange},
+        limits::MEMBERS_MAX,
+        supervisor::{members::MemberError, value::ValueError},
+        types::MemberKind,
+    };
+}
+
+/// What a node reports about itself, for logs and monitoring.
+///
+/// [`Node::stats`] returns counters and the [`Reason`] for the node's role, and [`Node::peers`] its view of the other
+/// members. [`Retirement`] and [`WorkFailure`] are the details of an [`Alarm`].
+pub mod diagnostics {
+    pub use crate::{
+        alarm::{Retirement, WorkFailure},
+        election::PeerView,
+        promise::PROMISE_ASSUMED,
+        stats::{Reason, Stats},
+    };
+}
+
+/// What nodes send to each other, and how they tell one run of a peer from another.
+///
+/// A program needs these types only to learn addresses from datagrams ([`Receipt`]), to log refused ones
+/// ([`DatagramError`]), or to decode them. The module [`secure`] specifies every byte.
+pub mod wire {
+    #[cfg(feature = "messages")]
+    pub use crate::message::{decode, encode};
+    pub use crate::{
+        error::DatagramError,
+        message::{Body, Message, Verdict},
+        node::Receipt,
+        state::KnownPeer,
+        types::{Boot, Incarnation, Session},
+    };
+}

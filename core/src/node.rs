@@ -6,7 +6,7 @@ pub use self::receive::Receipt;
 #[cfg(not(feature = "record"))]
 use crate::election::Election;
 #[cfg(feature = "record")]
-use crate::record::{Contact, Recorder as Election};
+use crate::record::{Contact, Recorder};
 use crate::{
     alarm::{Alarm, Retirement},
     config::Config,
@@ -22,6 +22,12 @@ use crate::{
     time::{Duration, Instant},
     types::{Incarnation, MemberKind, NodeId, Role, Term},
 };
+
+/// The election of a node. With the feature `record`, it is behind a recorder, which has the same functions.
+#[cfg(feature = "record")]
+type MaybeRecorded<const PEERS_MAX: usize, const VALUE_MAX: usize> = Recorder<PEERS_MAX, VALUE_MAX>;
+#[cfg(not(feature = "record"))]
+type MaybeRecorded<const PEERS_MAX: usize, const VALUE_MAX: usize> = Election<PEERS_MAX, VALUE_MAX>;
 
 /// What the program does next for a node.
 #[derive(Debug)]
@@ -53,10 +59,13 @@ pub enum Output<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 /// The clock must keep running while the machine sleeps (on Linux `CLOCK_BOOTTIME`), and should not go back. If it goes
 /// back by more than a heartbeat interval, as a counter does that wraps, the node gives up its lease, raises
 /// [`Alarm::ClockWentBack`], and starts over as after a restart.
+// A node cannot grow freely. C programs reserve `SY_NODE_SIZE` bytes for it, by the formula of the header that they were
+// compiled with, and must keep working with later libraries. That formula has no byte left for each peer. So some fields
+// are counts of 16 or 32 bits, where a time would read better. `node-mcu/ffi/src/layout.rs` checks the size.
 #[derive(Clone, Debug)]
 pub struct Node<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     pub(crate) channels: Channels<PEERS_MAX, VALUE_MAX>,
-    pub(crate) election: Election<PEERS_MAX, VALUE_MAX>,
+    pub(crate) election: MaybeRecorded<PEERS_MAX, VALUE_MAX>,
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
@@ -64,7 +73,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     #[must_use]
     pub fn new(config: Config<PEERS_MAX>, mut state: PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         state.start(&config);
-        Self { channels: Channels::new(&config, &state, now), election: Election::start(config, state, now) }
+        Self { channels: Channels::new(&config, &state, now), election: MaybeRecorded::start(config, state, now) }
     }
 
     /// The smallest buffer for [`Self::poll`]: the longest datagram of a node with this many peers, and this long a
@@ -93,6 +102,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             return Output::Save(state);
         }
         if !self.election.may_send() {
+            // Save before send. That holds for handshakes too, whose nonces depend on the saved boot.
             return Output::Wait(self.election.wait(Instant::MAX));
         }
         if let Some((to, length)) = self.poll_datagram(now, buffer)
@@ -246,6 +256,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     /// Returns how much longer this node is certain to be the only leader; none if it is not certain now.
     ///
+    /// **Ask this before you act as leader.** [The front page](crate#which-lease-to-ask-for) compares it with the other two
+    /// queries.
+    ///
     /// It holds if no clock drifts more than the configuration says. Subtract the time that passes between this call
     /// and what you do. A command, a change of members, a transfer to a peer of higher priority, or a later term can
     /// end the lease early. So a lease that you remember ends with its time or with [`Event::LeaseLost`], whichever
@@ -325,7 +338,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
 /// Takes only the election, so that `channels` can be borrowed mutably at the same time.
 const fn local<const PEERS_MAX: usize, const VALUE_MAX: usize>(
-    election: &Election<PEERS_MAX, VALUE_MAX>,
+    election: &MaybeRecorded<PEERS_MAX, VALUE_MAX>,
 ) -> Local<'_, PEERS_MAX, VALUE_MAX> {
     Local { settings: election.settings(), state: election.state() }
 }

@@ -10,7 +10,7 @@ pub const PROMISE_ASSUMED: Duration = Duration::from_secs(10);
 
 /// For how long after its end a run may have promised not to vote, or may have reported a lease.
 ///
-/// It counts microseconds in 32 bits, because a node must fit into the `SY_NODE_SIZE` of released C headers.
+/// It counts microseconds in 32 bits. A [`Duration`] would make a [`crate::Node`] larger.
 #[derive(Clone, Copy, Debug, Default, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub(crate) struct Promise(pub(crate) u32);
