@@ -65,6 +65,9 @@
 //! 3. The request itself may be a replay, so the peer has learned nothing from it. If it comes from an unknown
 //!    incarnation, the reply asks for a reply in turn.
 //!
+//! With plain leases, a handshake looks like this. With [exclusive ones](#exclusive-leases), B asks in a request of its
+//! own.
+//!
 //! ```text
 //! A has restarted                               B knows A's earlier run
 //!     ---- request 1 ------------------------->  may be a recording, so B learns nothing

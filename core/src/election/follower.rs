@@ -2,15 +2,15 @@
 //!
 //! # Which heartbeats count
 //!
-//! Each message has the time on its sender's clock (`sent`), and the latest time that the sender has received (`echo`).
-//! Nobody compares two clocks:
+//! A heartbeat and its reply each have a time on the sender's clock (`sent`), and return a time on the receiver's clock
+//! (`echo`). Nobody compares two clocks. Here, the shortest election timeout is 150:
 //!
 //! ```text
-//! leader's clock                                follower's clock
-//!            <---- reply { sent: 70 } ---------- 70
-//!        500 ----- heartbeat { sent: 500, echo: 70 } --->  120   recent: it was sent after 70
-//!            <---- reply { echo: 500, promise: 150 } ---   120   no vote for another node until 270
-//! lease until 500 + 150, less the drift
+//! leader's clock                                           follower's clock
+//!      <---- reply { sent: 70 } --------------------------  70
+//! 500  ----- heartbeat { sent: 500, echo: 70 } ---------->  120  the echo is recent: 120 - 70 < 150
+//!      <---- reply { echo: 500, promise: 150 } -----------  120  no vote for another node until 120 + 150
+//! the lease lasts until 500 + 150, less the drift
 //! ```
 //!
 //! A heartbeat *counts* only if its echo is recent. Otherwise an attacker could hold back the last heartbeats of a dead
@@ -34,9 +34,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let Some(peer) = self.peers.get_mut(from.index) else { return };
 
         if !from.is_current {
-            // The heartbeat is of an earlier term. If the sender also leads the present one, it is only late.
+            // The heartbeat is of an earlier term. The present leader's late heartbeat needs no reply.
             if !follows_sender {
-                // The reply tells the sender that its term is over.
+                // Any other sender learns from the reply that its term is over.
                 peer.heartbeat_counted = false;
                 peer.send(Pending::HeartbeatReply);
             }
@@ -89,15 +89,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Builds the reply to the latest heartbeat of a peer. The leader's lease rests on it: see [`Self::lease_end`].
     pub(super) fn heartbeat_reply(&self, peer: &Peer) -> Body {
-        // `protects_leader` keeps this promise, from the arrival of a heartbeat that counted.
+        // Only a heartbeat that counted makes this node refuse votes: see `protects_leader`.
         let promise = if peer.heartbeat_counted { self.settings.timing.election_timeout_min } else { Duration::ZERO };
-        // The leader measures the promise from the echo. `peer.timestamp` may be later, and the lease would be too long.
+        // The leader counts the promise from the echo. Do not echo `peer.timestamp`: it may come from a later message of
+        // another kind, and the lease would outlast the promise.
         let echo = peer.heartbeat_sent;
         let available = self.may_campaign() && !self.is_reluctant;
         Body::HeartbeatReply { echo, sent: self.now, promise, available }
     }
 
-    /// Answers a request for a pre-vote. It changes neither the term nor the vote.
+    /// Answers a request for a pre-vote. A pre-vote binds this node to nothing.
     pub(super) fn handle_request_pre_vote(&mut self, from: &Sender, term: Term, round: Instant) {
         let Some(peer) = self.peers.get_mut(from.index) else { return };
         if Some(round) < peer.round {
@@ -191,7 +192,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Campaigns at once, because the leader hands its leadership over (thesis, section 3.10).
     pub(super) fn handle_timeout_now(&mut self, from: &Sender, echo: Option<Instant>) {
         let is_from_leader = from.is_current && self.leader == Some(from.member.id);
-        // A request that was held back is not recent. The leader has given up on it by now.
+        // An attacker must not be able to hold a request back, and start an election at a time of their choice.
         if is_from_leader && self.is_recent(echo) && self.may_campaign() {
             self.campaign(Some(self.term()));
         }

@@ -47,13 +47,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else { return };
         channel.reply_to(source, &peer.incarnation);
 
+        // The recorded request of an earlier incarnation must not replace what the present one has declared.
         if request.has_exclusive_leases && check_claim(&peer.incarnation, &source.sender).is_accepted() {
-            // The statement names its incarnation, so it holds even in a recording. One of an earlier run must not
-            // replace it.
             channel.exclusive_session = source.sender.session;
         }
+        // Only the capacity of the known incarnation counts. Another may run other firmware, with other room.
         if source.sender == peer.incarnation && request.capacity != Capacity::UNKNOWN {
-            // Another incarnation may run other firmware, with other room.
             channel.capacity = request.capacity;
         }
 
@@ -118,7 +117,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         }
         let own_origin = local.state.document.origin;
         let is_other_cluster = own_origin != 0 && own_origin != reply.origin;
-        // The oldest nodes compute the origin of the same members in another way.
+        // Nodes of release 0.0 compute the origin of the same members in another way.
         let is_too_old = is_other_cluster && reply.origin == compat::members_digest(&local.state.document);
         channel.too_old.set(is_too_old);
         channel.members_differ.set(is_other_cluster && !is_too_old);
@@ -141,11 +140,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         channel.rolled_back.set(false);
 
         if let Some(retirement) = check_own_state(local.state, &own, peer.id, reply) {
-            let named = &local.state.document;
-            let awaits_others = has_just_started && named.others.len() > 1;
-            if own_origin == 0 && (awaits_others || named.member(peer.id).kind == MemberKind::NonMember) {
-                // This node is joining, and the peer may be of the cluster before a recovery, in which another node had
-                // this id. Only a member that this node has named is believed, after the others had time to answer.
+            // A joining node may hear the cluster from before a recovery, in which another node had its id.
+            let is_joining = own_origin == 0;
+            let configured = &local.state.document;
+            if is_joining && configured.member(peer.id).kind == MemberKind::NonMember {
+                // Only a member in its configuration is believed.
+                return HandshakeResult::Refused;
+            }
+            if is_joining && has_just_started && configured.others.len() > 1 {
+                // The other members in its configuration get time to answer first.
                 return HandshakeResult::Refused;
             }
             self.retire(retirement);
@@ -157,7 +160,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             return HandshakeResult::Accepted { is_new: false };
         }
 
-        // The new incarnation counts from 1 again.
+        // The new incarnation has counters of its own.
         channel.received = replay::Window::starting_with(source.counter);
         // The peer may run other firmware now.
         channel.capacity = Capacity::UNKNOWN;
@@ -235,13 +238,13 @@ pub(super) fn check_own_state<const PEERS_MAX: usize, const VALUE_MAX: usize>(
         Ordering::Less => false,
     };
 
-    // `reply.known` is this node's id as the peer has met it last.
+    // `reply.known` is the latest incarnation that the peer has met under this node's id.
     match check_claim(&reply.known, own) {
         // The peer has met another salt: this node has lost its state, or another device has its id.
         Claim::Impostor => Some(Retirement::IdTaken { by }),
         // The peer has met a later boot.
         Claim::RolledBack => Some(Retirement::RolledBack { by }),
-        // The state was copied during a run, before the vote.
+        // The state is restored from a copy that was made before the vote.
         Claim::Known | Claim::New if vote_is_lost => Some(Retirement::RolledBack { by }),
         Claim::Known | Claim::New => None,
     }
