@@ -53,7 +53,7 @@ pub enum Alarm {
     Removed,
     /// The leader's work has failed on this node, so the node leaves it to the others for a while. Only a driver raises
     /// this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed; and before the first
-    /// call, when that begins.
+    /// call, when that begins. It also lasts while the node leaves the work to a leader of lower priority.
     WorkFailed(WorkFailure),
     /// A member is not at its configured address, so datagrams do not reach it. Only a driver raises this alarm. A
     /// replayed datagram can raise it for a member that is silent.

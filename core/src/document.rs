@@ -192,7 +192,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         Some((own, others))
     }
 
-    fn count(&self, kind: MemberKind) -> u32 {
+    pub(crate) fn count(&self, kind: MemberKind) -> u32 {
         u32::from(self.own.kind == kind) + self.others.iter().map(|member| u32::from(member.kind == kind)).sum::<u32>()
     }
 }

@@ -88,6 +88,9 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     /// Gives the node the commands that are due, and updates the alarms.
     pub fn update(&mut self, node: &mut Node<P, V>, now: Instant) {
         self.work.note_role(now, node.role() == Role::Leader);
+        if let Some(leader) = node.leader() {
+            self.work.note_leader(now, leader, node.document().count(MemberKind::Voter));
+        }
         self.check_watchdog(node, now);
         self.check_lease_limit(node, now);
         self.move_work(node, now);
@@ -107,7 +110,8 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         watchdog.min(self.reluctant_until.unwrap_or(Instant::MAX)).min(self.lease_limit)
     }
 
-    /// Carries out a command of the program. It cannot end a pause or a reluctance that the supervisor has begun.
+    /// Carries out a command of the program. It cannot end a pause or a reluctance that the supervisor has begun, except
+    /// that [`Command::Resume`] ends a deferral.
     ///
     /// For [`Command::ReleaseLease`], the driver calls [`Self::release_lease`] instead.
     pub fn handle_command(
@@ -120,6 +124,10 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             #[expect(deprecated, reason = "programs of release 0.0 send it")]
             Command::Pause | Command::Resign | Command::Resume => {
                 self.wants_pause = command != Command::Resume;
+                if command == Command::Resume {
+                    // Somebody has repaired the node, and wants it to lead again.
+                    self.work.end_deferral(now);
+                }
                 self.pause_command()
             }
             Command::SetReluctant(is_reluctant) => {
@@ -250,7 +258,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         if let Some(left) = self.limit_lease(now, node.held_lease(now)) {
             // Hung work never returns, so its lease must run out.
             self.lease_limit = now + left;
-            self.work.defer(now);
+            self.work.defer(now, WorkFailure::Hung);
         }
         give(node, now, self.pause_command());
     }
@@ -296,8 +304,10 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             return (should_work && is_voter && is_overdue).then_some(WorkFailure::NotBegun);
         }
 
+        // A node that defers refuses hand-overs, so the alarm lasts for as long.
+        let deferred_for = self.work.deferral_cause(now).filter(|_| self.is_resting());
         // A program that shuts down pauses its node, and then drops its work.
-        self.work.recent_failure(now).filter(|failure| should_work || *failure != WorkFailure::Dropped)
+        self.work.recent_failure(now).or(deferred_for).filter(|failure| should_work || *failure != WorkFailure::Dropped)
     }
 
     fn pause_command(&self) -> Command {

@@ -42,8 +42,8 @@ impl<const P: usize> Replacements<P> {
         match (task.add, task.remove) {
             // The program gives up on a spare.
             (None, Some(removed)) => self.unfinished.retain(|replacement| replacement.new.id != removed),
-            // The leader has no room for the new member, for example. Nothing has changed, and the caller knows why.
-            (Some(new), Some(old)) if is_final(error) && !is_listed(node.document(), new.id) => {
+            // The cluster has no room for the new member, for example. Nothing has changed, and the leader says why.
+            (Some(new), Some(old)) if is_refused(node.document(), new, error) => {
                 self.unfinished.retain(|replacement| replacement.old != old);
             }
             (Some(new), Some(old)) => {
@@ -96,7 +96,8 @@ impl<const P: usize> Replacements<P> {
             return;
         }
 
-        self.unfinished.retain(|known| known.old != old);
+        // A call that corrects an earlier one must not leave that one to be carried out too.
+        self.unfinished.retain(|known| known.old != old && known.new.id != new.id);
         // Without room, all peers are being replaced already. A leader can take no further member then.
         let _ = self.unfinished.push(Replacement { old, new, added_in: None, alarm_at, alarm: AlarmState::Clear });
     }
@@ -110,6 +111,16 @@ impl Replacement {
 
 fn is_listed<const P: usize, const V: usize>(document: &Document<P, V>, id: NodeId) -> bool {
     document.member(id).kind != MemberKind::NonMember
+}
+
+/// Returns whether the leader refuses to add `new`. A follower gets no such error, so it tries the change on a copy.
+fn is_refused<const P: usize, const V: usize>(
+    document: &Document<P, V>,
+    new: Member,
+    error: Option<MemberError>,
+) -> bool {
+    let joining = Member { kind: new.kind.joining(), ..new };
+    !is_listed(document, new.id) && (is_final(error) || document.clone().set_member(joining).is_err())
 }
 
 /// Returns whether waiting would not help.

@@ -20,6 +20,10 @@ const SILENCE_MIN: Duration = Duration::from_secs(30);
 /// back meanwhile, unheard.
 const RECHECK_TIMEOUTS: u32 = 4;
 
+/// A silence fades this many times more slowly than it has grown, while the node follows. Of five voters that take turns,
+/// each follows four times as long as it leads.
+const FADING: u64 = 8;
+
 /// The probes that fit into that silence, so that a lost one raises no alarm.
 const PROBES: u64 = 4;
 
@@ -74,6 +78,7 @@ impl<const P: usize> Silence<P> {
         let elapsed = now - core::mem::replace(&mut self.updated_at, now);
         // A process that was frozen has not listened.
         let was_frozen = elapsed * 2 > limit;
+        let faded = Duration::from_micros(elapsed.as_micros() / FADING);
 
         self.members.retain(|member| node.document().member(member.id).kind != MemberKind::NonMember);
         for peer in node.peers(now) {
@@ -82,7 +87,7 @@ impl<const P: usize> Silence<P> {
             member.silent_for = match contact(node, peer, was_heard) {
                 Contact::Missing if !was_frozen => member.silent_for + elapsed,
                 // If the work fails everywhere, no node leads for the whole limit at once.
-                Contact::Unknown => member.silent_for.min(carried_max),
+                Contact::Unknown => member.silent_for.min(carried_max) - faded,
                 Contact::Missing | Contact::Present => Duration::ZERO,
             };
             member.alarm.set(member.silent_for >= limit && !has_other_alarm(node, peer.id, moved));

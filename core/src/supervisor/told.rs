@@ -10,7 +10,7 @@ use crate::Instant;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct ToldTime {
     until: Instant,
-    /// The value of `until` when the latest run failed or was dropped.
+    /// The part of that time that no orderly end gives up.
     owed_until: Instant,
     /// The runs of work that go on. Several calls can share a lease.
     runs: u32,
@@ -27,11 +27,16 @@ impl ToldTime {
         self.until = self.until.max(until);
     }
 
+    /// Lets the time that was told so far hold, however the runs end.
+    pub const fn owe(&mut self) {
+        self.owed_until = self.until;
+    }
+
     /// Records the end of a run. It is in order if the work has returned without an error.
     pub fn run_ended(&mut self, now: Instant, is_in_order: bool) {
         self.runs = self.runs.saturating_sub(1);
         if !is_in_order {
-            self.owed_until = self.until;
+            self.owe();
         } else if self.runs == 0 && now >= self.owed_until {
             // No other run goes on, or has left a timer behind.
             self.until = Instant::MIN;

@@ -5,7 +5,7 @@
 //! | *backoff* | 1 to 64 election timeouts | does not start the work, and leads only if no other can |
 //! | *deferral* | 2 to 32 times as long as the work took to fail | does not take the work from a leader of lower priority |
 
-use crate::{Duration, Instant, WorkFailure};
+use crate::{Duration, Instant, NodeId, WorkFailure};
 
 /// The longest backoff, in election timeouts. Each retry may cost an election, and so wears the flash of boards.
 const BACKOFF_TIMEOUTS_MAX: u32 = 64;
@@ -32,6 +32,11 @@ pub(super) struct Work {
     retry_at: Instant,
     deferral_factor: u32,
     defers_until: Instant,
+    /// The failure that has begun the latest deferral.
+    deferral_cause: WorkFailure,
+    latest_leader: Option<NodeId>,
+    /// How often the leadership has moved since the deferral began.
+    moves: u32,
 }
 
 /// The calls that run work that can fail.
@@ -56,6 +61,9 @@ impl Work {
             retry_at: Instant::MIN,
             deferral_factor: 1,
             defers_until: Instant::MIN,
+            deferral_cause: WorkFailure::Error,
+            latest_leader: None,
+            moves: 0,
         }
     }
 
@@ -95,7 +103,7 @@ impl Work {
 
     /// Returns the backoff. It doubles, unless the node has had no failure for as long as the longest backoff.
     pub(super) fn failed(&mut self, now: Instant, failure: WorkFailure) -> Duration {
-        self.defer(now);
+        self.defer(now, failure);
 
         if now - self.retry_at > self.longest_backoff() {
             self.backoff = Duration::ZERO;
@@ -107,7 +115,7 @@ impl Work {
     }
 
     /// Begins a deferral, because an attempt has failed or hung.
-    pub(super) fn defer(&mut self, now: Instant) {
+    pub(super) fn defer(&mut self, now: Instant, cause: WorkFailure) {
         // A follower that drops its call has wasted no time.
         let Some(leading_since) = self.leading_since else { return };
         let attempt = now - leading_since.max(self.retry_at);
@@ -120,7 +128,30 @@ impl Work {
             self.deferral_factor = (self.deferral_factor * 2).min(DEFERRAL_FACTOR_MAX);
             // A second call may fail just after the first, which has then begun a backoff.
             self.defers_until = self.defers_until.max(now + attempt * self.deferral_factor);
+            self.deferral_cause = cause;
+            self.moves = 0;
         }
+    }
+
+    pub(super) fn end_deferral(&mut self, now: Instant) {
+        self.defers_until = self.defers_until.min(now);
+    }
+
+    /// Records the present leader of a cluster with so many voters.
+    pub(super) fn note_leader(&mut self, now: Instant, leader: NodeId, voters: u32) {
+        if self.latest_leader.replace(leader) == Some(leader) {
+            return;
+        }
+        self.moves = self.moves.saturating_add(1);
+        if self.moves >= voters {
+            // The leadership goes round among the others, so none of them is healthy.
+            self.end_deferral(now);
+        }
+    }
+
+    /// Returns the failure for which this node defers; none if it does not.
+    pub(super) fn deferral_cause(&self, now: Instant) -> Option<WorkFailure> {
+        (now < self.defers_until).then_some(self.deferral_cause)
     }
 
     pub(super) fn longest_backoff(&self) -> Duration {

@@ -1,6 +1,6 @@
 //! A preferred node whose work has failed leaves it to a healthy leader for longer than it took to fail.
 
-use symphony_raft::{Command, Duration, Member, Timing};
+use symphony_raft::{Alarm, Command, Duration, Member, Timing, WorkFailure};
 
 use super::{
     driver::Driver,
@@ -133,6 +133,39 @@ fn a_new_leader_without_a_call_waits_for_answers_before_it_steps_down() {
 
     let led = world.run_until(TIMEOUT, |world| world.leader().is_none());
     assert!(led >= TIMEOUT_MIN, "{led:?}");
+}
+
+#[test]
+fn the_alarm_lasts_as_long_as_the_deferral() {
+    let mut world = with_long_timeouts();
+    world.run(SECOND * 900);
+    world.driver(1).fail();
+    world.run(SECOND * 1700);
+    assert_eq!(world.alarms(1), [Alarm::WorkFailed(WorkFailure::Error)]);
+
+    world.run(SECOND * 200);
+    assert_eq!(world.alarms(1), []);
+}
+
+#[test]
+fn resume_ends_the_deferral() {
+    let mut world = deferring(&PREFERRED);
+    world.driver(1).command(Command::Resume);
+    world.await_worker(1, TIMEOUT * 11);
+}
+
+#[test]
+fn the_deferral_ends_when_the_work_has_failed_on_all_other_voters() {
+    let mut world = deferring(&[PREFERRED[0], Member::voter(2), Member::voter(3)]);
+    for (failing, next) in [(2, 3), (3, 2)] {
+        world.run(TIMEOUT * 2);
+        assert!(world.driver(1).supervisor.is_resting());
+        world.driver(failing).fail();
+        world.await_worker(next, MOMENT);
+    }
+
+    world.run(HEARTBEAT);
+    assert!(!world.driver(1).supervisor.is_resting());
 }
 
 /// Returns members whose work has just moved to node 2, after an [`ATTEMPT`] of node 1.

@@ -209,6 +209,25 @@ fn a_replacement_goes_on_after_its_call_has_waited_in_vain_for_a_commit() {
     world.run_until(TIMEOUT * 6, |world| world.members(1) == REPLACED);
 }
 
+#[test]
+fn a_corrected_call_does_not_remove_the_member_that_was_named_by_mistake() {
+    let mut world = without_node_3(&VOTERS);
+    begin(&mut world, 1, 2, SPARE);
+    begin(&mut world, 1, 3, SPARE);
+
+    world.start(4);
+    world.run(TIMEOUT * 10);
+    assert_eq!(world.members(1), REPLACED);
+}
+
+#[test]
+fn a_follower_does_not_remember_a_replacement_for_which_the_cluster_has_no_room() {
+    let mut world = without_node_3(&voters(7));
+    begin(&mut world, 2, 3, Member::voter(8));
+    world.run(TIMEOUT * 21);
+    assert_eq!(world.reported(2), []);
+}
+
 fn without_node_3(members: &[Member]) -> World {
     let mut world = World::working(members);
     world.stop(3);

@@ -132,6 +132,20 @@ fn a_dead_witness_is_named_although_the_leadership_keeps_moving() {
 }
 
 #[test]
+fn a_silence_of_long_ago_does_not_shorten_the_next() {
+    let mut world = with_alarm_about_node_3();
+    world.driver(1).command(Command::Transfer(Some(NodeId(2))));
+    world.run(TIMEOUT);
+    world.start(3);
+    world.run(LIMIT * 8);
+
+    world.stop(3);
+    world.driver(2).command(Command::Transfer(Some(NodeId(1))));
+    let waited = world.run_until(LONG, |world| world.alarms(1) == [silent(3)]);
+    assert!(waited >= LIMIT, "{waited:?}");
+}
+
+#[test]
 fn a_member_that_has_come_back_under_another_leader_is_not_named_again() {
     let mut world = with_alarm_about_node_3();
     for leader in [1, 2] {

@@ -13,6 +13,8 @@ pub struct Lease<'d> {
     shared: &'d Shared,
     number: u64,
     term: Term,
+    /// [`Shared::failed_runs`] when the work began.
+    failed_runs: u32,
 }
 
 impl<'d> Lease<'d> {
@@ -29,7 +31,7 @@ impl<'d> Lease<'d> {
     #[must_use]
     pub fn remaining(&self) -> Option<Duration> {
         let remaining = self.time_left()?;
-        self.shared.tell(remaining.into());
+        self.shared.tell(remaining.into(), self.failed_runs);
         Some(remaining)
     }
 
@@ -53,7 +55,12 @@ impl<'d> Lease<'d> {
 
             // The lease may have ended during the confirmation.
             if shared.lease() == latest {
-                return Self { shared, number: latest.number, term: latest.term };
+                return Self {
+                    shared,
+                    number: latest.number,
+                    term: latest.term,
+                    failed_runs: shared.failed_runs.get(),
+                };
             }
         }
     }

@@ -41,6 +41,8 @@ pub(super) struct Shared {
     pub(super) needs_poll: Signal<NoopRawMutex, ()>,
     lease: Cell<LatestLease>,
     told: Cell<ToldTime>,
+    /// Counts the runs of work that have failed or were dropped.
+    pub(super) failed_runs: Cell<u32>,
     /// The number of [`Hold`]s.
     holds: Cell<usize>,
     waiting: RefCell<MultiWakerRegistration<WAITING_TASKS_MAX>>,
@@ -76,6 +78,7 @@ impl Shared {
             needs_poll: Signal::new(),
             lease: Cell::new(LatestLease { number: 0, term: Term(0), is_ending: true }),
             told: Cell::default(),
+            failed_runs: Cell::new(0),
             holds: Cell::new(0),
             waiting: RefCell::new(MultiWakerRegistration::new()),
         }
@@ -109,9 +112,13 @@ impl Shared {
         Ok(())
     }
 
-    /// Records that the work has learned the rest of its lease.
-    pub(super) fn tell(&self, remaining: Duration) {
+    /// Records that the work has learned the rest of its lease. It has begun after `failed_runs` failures.
+    pub(super) fn tell(&self, remaining: Duration, failed_runs: u32) {
         self.change_told(|told| told.tell(now() + remaining));
+        if failed_runs != self.failed_runs.get() {
+            // The caller may be a task that failed work has left behind, with a copy of its lease.
+            self.change_told(ToldTime::owe);
+        }
     }
 
     /// Leaves a deadline for the runner. A [`crate::Board`] may call this at every poll, while the node is borrowed.
@@ -226,6 +233,7 @@ impl Shared {
 impl Drop for Hold<'_> {
     fn drop(&mut self) {
         self.shared.change_told(|told| told.run_ended(now(), self.has_ended_in_order));
+        self.shared.failed_runs.update(|runs| runs.wrapping_add((!self.has_ended_in_order).into()));
         self.shared.holds.update(|holds| holds - 1);
         self.shared.needs_poll.signal(());
     }

@@ -1,6 +1,9 @@
 //! What one lease leaves to the next: the shared value, and the time that the work was told.
 
-use std::{cell::RefCell, future::pending};
+use std::{
+    cell::{Cell, RefCell},
+    future::pending,
+};
 
 use embassy_futures::select::select;
 use embassy_time::{Duration, Instant, Timer};
@@ -96,6 +99,34 @@ fn no_command_shortens_the_time_that_dropped_work_was_told() {
     assert!(world.run_until(2 * TIMEOUT, |world| world.leader().is_some_and(|id| id != leader)));
     let told_until = *told_until.borrow();
     assert!((told_until..told_until + AT_ONCE).contains(&Instant::now()));
+}
+
+#[test]
+fn the_time_holds_that_a_task_of_failed_work_is_told_while_other_work_stops() {
+    let (mut world, handles) = idle_cluster();
+    let leader = world.leader().unwrap();
+    let handle = handles[usize::from(leader) - 1];
+    let copy = &*leak(Cell::new(None));
+    let told_until = &*leak(Cell::new(Instant::MIN));
+    world.spawn(leader, async move { handle.while_leading(async |_| Timer::after(3 * TIMEOUT).await).await });
+    world.spawn(leader, async move {
+        let work = async |lease| {
+            copy.set(Some(lease));
+            Timer::after(AT_ONCE).await;
+            Err("broken")
+        };
+        handle.try_while_leading(work).await
+    });
+    world.spawn(leader, async move {
+        loop {
+            let left = copy.get().and_then(|lease| lease.remaining());
+            told_until.update(|until| left.map_or(until, |left| Instant::now() + left));
+            Timer::after(AT_ONCE).await;
+        }
+    });
+
+    assert!(world.run_until(5 * TIMEOUT, |world| world.leader().is_some_and(|id| id != leader)));
+    assert!(told_until.get() <= Instant::now());
 }
 
 /// Returns boards that have a leader, but no work.
