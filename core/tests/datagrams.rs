@@ -8,7 +8,7 @@ use crate::common::{
 use proptest::prelude::*;
 use symphony_raft::{
     Body, Boot, DATAGRAM_SIZE_MAX, DatagramError, Document, DocumentVersion, Duration, Incarnation, Instant, Key,
-    KeyRing, Member, Session, Term, Verdict, decode, encode, secure::Handshake,
+    KeyRing, Member, Message, Node, Session, Term, Verdict, decode, encode, secure::Handshake,
 };
 
 #[test]
@@ -95,6 +95,17 @@ fn a_datagram_counts_once_and_up_to_63_later_ones_may_overtake_it() {
     }
 }
 
+#[test]
+fn the_oldest_datagram_in_the_window_counts_once() {
+    let mut host = acquainted_host();
+    let mut two = Peer::new(2);
+    let datagrams: Vec<_> = (0..64).map(|_| two.question(&host)).collect();
+    host.receive(&datagrams[63]).unwrap();
+
+    assert_eq!(host.receive(&datagrams[0]), Ok(()));
+    assert_eq!(host.receive(&datagrams[0]), Err(DatagramError::Replayed));
+}
+
 /// A forged high counter would shut out the true sender. And with plaintext that is not authentic, an attacker could try out
 /// changes.
 #[test]
@@ -179,6 +190,26 @@ fn the_document_of_a_visitor_counts_only_for_the_present_session() {
     let earlier = Incarnation { session: Session(own.session.0 ^ 1), ..own };
     assert_eq!(host.receive(&visitor.encrypt(DOCUMENT, earlier, 0, &content)), Err(DatagramError::Sender));
     assert_eq!(host.receive(&visitor.encrypt(DOCUMENT, own, 0, &content)), Ok(()));
+}
+
+/// The visitor then sends its document.
+#[test]
+fn a_visitor_is_told_the_version_of_the_document_only_if_it_has_a_newer_one() {
+    let mut host = full_host();
+    let mut visitor = Peer::new(9);
+    host.receive(&visitor.request_with_origin(&host)).unwrap();
+    host.take_sent();
+
+    let own = host.node.document().version();
+    let newer = DocumentVersion { number: own.number + 1, ..own };
+    for (document, expected) in [(DocumentVersion::default(), vec![]), (own, vec![]), (newer, vec![own])] {
+        let mut buffer = [0; DATAGRAM_SIZE_MAX];
+        let size = encode(&Message { document, ..message(0, Body::CompareDocuments) }, &mut buffer).unwrap();
+        host.receive(&visitor.encrypt(MESSAGE, host.node.incarnation(), 0, &buffer[..size])).unwrap();
+
+        let told: Vec<_> = visitor.take(&mut host).iter().map(|received| received.message().document).collect();
+        assert_eq!(told, expected, "{document:?}");
+    }
 }
 
 /// Encodes a document of node 9, in which it has replaced node 7.
@@ -308,4 +339,11 @@ fn the_longest_message_fits_into_a_datagram() {
     };
     assert_eq!([heartbeat(&host, 1, 0), heartbeat(&host, 300, 86_400 * 365)], [43, 56]);
     assert!(host.take_sent().iter().all(|(_, datagram)| datagram.len() == 81), "handshakes");
+}
+
+#[test]
+fn the_smallest_buffer_holds_the_longest_message_and_the_longest_document() {
+    // The header and the tag take 36 bytes. The longest message has 63, and a document without peers and value 32.
+    assert_eq!(Node::<1>::BUFFER_SIZE_MIN, 36 + 63);
+    assert_eq!(Node::<6, 100>::BUFFER_SIZE_MIN, 36 + 32 + 6 * 4 + 100);
 }

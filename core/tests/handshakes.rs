@@ -1,10 +1,14 @@
 //! When handshakes are sent and answered, and what a flood of them costs.
 
 use crate::common::{
-    Host, State, TIMEOUT_MAX, ms,
-    peer::{MESSAGE, Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host, host_with_peers, known},
+    CLUSTER, HEARTBEAT, Host, START, State, TIMEOUT_MAX, config, keys, ms,
+    peer::{
+        MESSAGE, Peer, REPLY, REQUEST, acquainted_host, acquainted_state, agreeing, full_host, handshake, host,
+        host_with_peers, known,
+    },
+    voters,
 };
-use symphony_raft::{DatagramError, Incarnation, Role, secure::Handshake};
+use symphony_raft::{Config, DatagramError, Incarnation, Member, NodeId, Role, Timing, secure::Handshake};
 
 /// Returns at which of the next milliseconds the node sends a handshake request to a peer.
 fn request_times(host: &mut Host, peer: &Peer, millis: u64) -> Vec<u64> {
@@ -126,6 +130,41 @@ fn a_request_names_the_known_session_of_its_receiver_and_the_digest_of_the_membe
     }
 }
 
+/// Such a peer may have had no place for the node, and then has not kept its statement.
+#[test]
+fn a_node_with_exclusive_leases_declares_them_again_to_a_peer_that_does_not_know_its_session() {
+    let config = config(1, &voters(3), Timing::LOCAL, 5).with_exclusive_leases();
+    let mut host = Host::new(config, acquainted_state(), START);
+    host.poll();
+    let mut two = Peer::new(2);
+    two.answer(&mut host, &agreeing()).unwrap();
+
+    host.receive(&informed_request(&mut two, &host)).unwrap();
+    assert_eq!(request_times(&mut host, &two, HEARTBEAT + 1), [0; 0]);
+
+    host.receive(&two.request()).unwrap();
+    assert_eq!(request_times(&mut host, &two, HEARTBEAT + 1), [HEARTBEAT]);
+}
+
+/// With several named members, the others would get time to answer.
+#[test]
+fn the_only_member_that_a_joiner_has_named_retires_it_at_once() {
+    let config = Config::join(CLUSTER, NodeId(1), &[Member::voter(2)], Timing::LOCAL, keys(), 5).unwrap();
+    let mut host = Host::new(config, State::with_value([1; 8]), START);
+    host.poll();
+
+    let other_device = Incarnation { salt: [8; 8], ..host.node.incarnation() };
+    Peer::new(2).answer(&mut host, &Handshake { known: other_device, ..agreeing() }).unwrap();
+    assert!(host.saved.is_retired());
+}
+
+#[test]
+fn a_request_with_the_id_of_the_node_itself_is_refused() {
+    let mut host = full_host();
+    let request = Peer::new(1).request_with_origin(&host);
+    assert_eq!(host.receive(&request), Err(DatagramError::Sender));
+}
+
 /// Returns a request that names the present session of the node.
 fn informed_request(peer: &mut Peer, host: &Host) -> Vec<u8> {
     let session = host.node.incarnation().session;
@@ -157,6 +196,13 @@ fn a_flood_of_requests_costs_little_and_does_not_delay_others() {
     assert_eq!([host.receive(&two.request()), host.receive(&two.request())], [Ok(()), Err(DatagramError::Flood)]);
     host.pass(160);
     assert_eq!((0..20).filter(|_| host.receive(&two.request()).is_ok()).count(), 16);
+}
+
+#[test]
+fn all_strangers_share_one_limit() {
+    let mut host = full_host();
+    let requests: Vec<_> = (10..40).map(|id| Peer::new(id).request_with_origin(&host)).collect();
+    assert_eq!(requests.iter().filter(|request| host.receive(request).is_ok()).count(), 16);
 }
 
 /// Neither knows the other's session, so genuine requests look like forged ones.
