@@ -141,10 +141,15 @@ fn member_list(count: usize) -> Vec<Member> {
     members().into_iter().chain((6..).map(Member::observer)).take(count).collect()
 }
 
-/// Returns the kinds of datagram that can have this length, and one of those that cannot.
+/// Returns the kinds of datagram that can have this length, and now and then one of those that cannot.
 fn kinds(length: usize, random: Random<'_>) -> Vec<u8> {
     let short = [MESSAGE, REQUEST, REPLY];
-    if length <= SHORT_MAX { [&[DOCUMENT], &short[..]].concat() } else { vec![DOCUMENT, short[random() % short.len()]] }
+    if length <= SHORT_MAX {
+        return [&[DOCUMENT], &short[..]].concat();
+    }
+    // The length alone refuses these, whatever the role. So three of the eleven roles are enough, on average.
+    let impossible = short.get(random() % (4 * short.len()));
+    iter::once(DOCUMENT).chain(impossible.copied()).collect()
 }
 
 const fn header_size(kind: u8) -> usize {
