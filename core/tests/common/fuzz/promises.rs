@@ -87,8 +87,9 @@ impl Promises {
         if promise == Duration::ZERO {
             return;
         }
-        let arrival = echo.and_then(|sent| self.heartbeats.get(&(to, sent)));
-        let arrival = arrival.expect("a promise for a heartbeat that has not arrived");
+        let Some(arrival) = echo.and_then(|sent| self.heartbeats.get(&(to, sent))) else {
+            panic!("a promise for a heartbeat that has not arrived");
+        };
         if !arrival.is_released {
             self.given.push(Promise { until: arrival.at + promise, term: arrival.term });
         }
