@@ -1,8 +1,9 @@
 //! Authenticated datagrams: the protocol between nodes.
 //!
 //! An attacker on the network can drop datagrams, but cannot forge or usefully delay them, and no message or document
-//! counts twice. A recorded handshake request gets a reply, but proves nothing: see [`crate::Receipt::is_fresh`]. All
-//! members share a key of 32 random bytes, so an attacker who steals one node can speak for all.
+//! counts twice while its sender is a peer. A recorded handshake request gets a reply, but proves nothing: see
+//! [`crate::Receipt::is_fresh`]. All members share a key of 32 random bytes, so an attacker who steals one node can
+//! speak for all.
 //!
 //! An *incarnation* is one run of one node. Three numbers identify it:
 //!

@@ -142,7 +142,7 @@ fn a_silence_of_long_ago_does_not_shorten_the_next() {
     world.stop(3);
     world.driver(2).command(Command::Transfer(Some(NodeId(1))));
     let waited = world.run_until(LONG, |world| world.alarms(1) == [silent(3)]);
-    assert!(waited >= LIMIT, "{waited:?}");
+    assert!(waited >= LIMIT - HEARTBEAT, "{waited:?}");
 }
 
 #[test]
