@@ -3,7 +3,7 @@
 use symphony_raft::{Alarm, Command, Duration, Key, KeyRing, Member, NodeId, Timing};
 
 use super::world::{HEARTBEAT, PAIR, TIMEOUT, VOTERS, World};
-use crate::common::{KEY_ID, SECOND, voters};
+use crate::common::{KEY_ID, SECOND, TICK, voters};
 
 const LIMIT: Duration = Duration::from_millis(TIMEOUT.as_millis() * 20);
 
@@ -133,16 +133,35 @@ fn a_dead_witness_is_named_although_the_leadership_keeps_moving() {
 
 #[test]
 fn a_silence_of_long_ago_does_not_shorten_the_next() {
-    let mut world = with_alarm_about_node_3();
+    let mut world = World::working(&PAIR);
+    world.cut_off(3);
+    world.run(LONG);
     world.driver(1).command(Command::Transfer(Some(NodeId(2))));
     world.run(TIMEOUT);
-    world.start(3);
+
+    // Node 1 does not hear that the witness is back.
+    world.heal();
+    world.cut(1, 3);
     world.run(LIMIT * 8);
 
     world.stop(3);
     world.driver(2).command(Command::Transfer(Some(NodeId(1))));
     let waited = world.run_until(LONG, |world| world.alarms(1) == [silent(3)]);
     assert!(waited >= LIMIT - HEARTBEAT, "{waited:?}");
+}
+
+#[test]
+fn a_node_that_is_polled_often_does_not_flood_silent_members_with_probes() {
+    let mut world = World::working(&PAIR);
+    world.stop(1);
+    world.stop(2);
+    world.run(LONG);
+
+    for _ in 0..20 {
+        world.skip(TICK);
+        world.driver(3).poll();
+    }
+    assert!(world.driver(3).host.take_sent().len() <= 2);
 }
 
 #[test]
