@@ -102,6 +102,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         self.others.iter().find(|member| member.id == id).copied().unwrap_or(Member::outside(id))
     }
 
+    /// Returns whether a node is a member.
+    pub(crate) fn lists(&self, id: NodeId) -> bool {
+        self.member(id).kind != MemberKind::NonMember
+    }
+
     /// Returns the number of members that have a vote.
     pub(crate) fn votes(&self) -> u32 {
         self.count(MemberKind::Voter) + self.count(MemberKind::Witness)

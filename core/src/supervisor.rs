@@ -329,6 +329,11 @@ pub fn settled_retirement<const P: usize, const V: usize>(node: &Node<P, V>, can
     node.alarms().find_map(|alarm| if let Alarm::Retired(reason) = alarm { Some(reason) } else { None })
 }
 
+/// Returns the time after which a call that changes the members or the value gives up.
+fn patience<const P: usize, const V: usize>(node: &Node<P, V>) -> Duration {
+    node.election.settings().timing.election_timeout_max * PATIENCE_TIMEOUTS
+}
+
 /// Gives a command that only a retired node refuses.
 fn give<const P: usize, const V: usize>(node: &mut Node<P, V>, now: Instant, command: Command) {
     let _ = node.handle_command(now, command);

@@ -2,8 +2,8 @@
 
 use core::{fmt, ops::ControlFlow};
 
-use super::{PATIENCE_TIMEOUTS, Progress};
-use crate::{Change, ChangeError, Instant, Member, MemberChange, MemberKind, Node, NodeId, Role};
+use super::{Progress, patience};
+use crate::{Change, ChangeError, Instant, Member, MemberChange, Node, NodeId, Role};
 
 /// Why a driver has not finished a change of the members. A part of it may be done, and the call is safe to repeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,11 +67,10 @@ impl MemberTask {
             Ok(member) => MemberError::Refused(propose(node, now, member)?),
             Err(obstacle) => obstacle,
         };
-        let timing = node.election.settings().timing;
-        if now - *self.began_at.get_or_insert(now) > timing.election_timeout_max * PATIENCE_TIMEOUTS {
+        if now - *self.began_at.get_or_insert(now) > patience(node) {
             return Err(obstacle);
         }
-        Ok(ControlFlow::Continue(timing.heartbeat_interval))
+        Ok(ControlFlow::Continue(node.election.settings().timing.heartbeat_interval))
     }
 
     /// Returns the first change that the document lacks, or an error while the new member waits for its vote.
@@ -88,7 +87,7 @@ impl MemberTask {
                 return Err(MemberError::NoAnswer(wanted.id));
             }
         }
-        let listed = self.remove.filter(|id| node.document().member(*id).kind != MemberKind::NonMember);
+        let listed = self.remove.filter(|id| node.document().lists(*id));
         Ok(listed.map(MemberChange::Remove))
     }
 }

@@ -1,14 +1,15 @@
 //! Finishes the replacement of a member after its call has returned.
 //!
-//! The program makes the call on every member. Each remembers it until the old member is gone, so whoever leads takes
-//! the next step. A restart forgets the call. An old member that is dead then still raises [`Alarm::MemberSilent`].
+//! The program makes the call on every member. Each remembers it until the old member is gone, and takes the next
+//! step while it leads.
+//!
+//! A restart forgets the call. An old member that is dead then still raises [`Alarm::MemberSilent`].
 
 use heapless::Vec;
 
-use super::{MemberTask, PATIENCE_TIMEOUTS};
+use super::{MemberTask, patience};
 use crate::{
-    Alarm, Change, ChangeError, Document, Instant, Member, MemberError, MemberKind, Node, NodeId, Role,
-    alarm::AlarmState,
+    Alarm, Change, ChangeError, Document, Instant, Member, MemberError, Node, NodeId, Role, alarm::AlarmState,
 };
 
 #[derive(Debug)]
@@ -46,10 +47,7 @@ impl<const P: usize> Replacements<P> {
             (Some(new), Some(old)) if is_refused(node.document(), new, error) => {
                 self.unfinished.retain(|replacement| replacement.old != old);
             }
-            (Some(new), Some(old)) => {
-                let patience = node.election.settings().timing.election_timeout_max * PATIENCE_TIMEOUTS;
-                self.remember(old, new, now + patience);
-            }
+            (Some(new), Some(old)) => self.remember(old, new, now + patience(node)),
             // The program gives a spare another kind or priority. The replacement must not undo that.
             (Some(changed), None) => {
                 for replacement in self.unfinished.iter_mut().filter(|replacement| replacement.new.id == changed.id) {
@@ -63,12 +61,12 @@ impl<const P: usize> Replacements<P> {
     pub(super) fn update<const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant) {
         let number = node.document().version().number;
         self.unfinished.retain_mut(|replacement| {
-            let is_added = is_listed(node.document(), replacement.new.id);
+            let is_added = node.document().lists(replacement.new.id);
             // A removal has a higher number than the addition. Otherwise the addition was lost with its leader.
             let is_given_up = !is_added && replacement.added_in.is_some_and(|added_in| number > added_in);
             replacement.added_in = is_added.then_some(replacement.added_in.unwrap_or(number));
             replacement.alarm.set(now >= replacement.alarm_at);
-            is_listed(node.document(), replacement.old) && !is_given_up
+            node.document().lists(replacement.old) && !is_given_up
         });
 
         if node.role() != Role::Leader {
@@ -109,10 +107,6 @@ impl Replacement {
     }
 }
 
-fn is_listed<const P: usize, const V: usize>(document: &Document<P, V>, id: NodeId) -> bool {
-    document.member(id).kind != MemberKind::NonMember
-}
-
 /// Returns whether the leader refuses to add `new`. A follower gets no such error, so it tries the change on a copy.
 fn is_refused<const P: usize, const V: usize>(
     document: &Document<P, V>,
@@ -120,7 +114,7 @@ fn is_refused<const P: usize, const V: usize>(
     error: Option<MemberError>,
 ) -> bool {
     let joining = Member { kind: new.kind.joining(), ..new };
-    !is_listed(document, new.id) && (is_final(error) || document.clone().set_member(joining).is_err())
+    !document.lists(new.id) && (is_final(error) || document.clone().set_member(joining).is_err())
 }
 
 /// Returns whether waiting would not help.

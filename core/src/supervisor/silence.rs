@@ -80,7 +80,7 @@ impl<const P: usize> Silence<P> {
         let was_frozen = elapsed * 2 > limit;
         let faded = Duration::from_micros(elapsed.as_micros() / FADING);
 
-        self.members.retain(|member| node.document().member(member.id).kind != MemberKind::NonMember);
+        self.members.retain(|member| node.document().lists(member.id));
         for peer in node.peers(now) {
             let Some(member) = self.entry(peer.id) else { continue };
             let was_heard = core::mem::take(&mut member.was_heard);

@@ -2,11 +2,11 @@
 
 use core::{fmt, ops::ControlFlow};
 
-use super::{PATIENCE_TIMEOUTS, Progress};
+use super::{Progress, patience};
 use crate::{Change, ChangeError, DocumentVersion, Instant, Node, Role, Term};
 
 /// The election timeouts for which the work waits until its value is confirmed. A member that has no room for the
-/// document must not stop the work for good.
+/// document must not stop the work permanently.
 const CONFIRMATION_TIMEOUTS: u32 = 4;
 
 /// Why a driver has not committed the shared value. The call is safe to repeat.
@@ -62,7 +62,7 @@ impl WriteTask {
         let start = *self.start.get_or_insert(Start { term: node.term(), at: now });
         // Another leader may have written since, so a write does not go on in a later term.
         let leads = node.role() == Role::Leader && node.term() == start.term;
-        let is_overdue = now - start.at > timing.election_timeout_max * PATIENCE_TIMEOUTS;
+        let is_overdue = now - start.at > patience(node);
 
         let committed = node.election.committed();
         let obstacle = match self.written {
