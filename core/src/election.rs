@@ -340,7 +340,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// leader, nor leaders of earlier terms.
     fn protects_leader(&self, released_term: Option<Term>) -> bool {
         if self.bars_successor() {
-            // A program still works under an exclusive lease, whoever has released what.
+            // A program still works under an exclusive lease, so `released_term` does not count.
             return true;
         }
 

@@ -213,7 +213,7 @@ impl EventLoop {
     }
 
     fn release_lease(&mut self) -> Result<(), CommandError> {
-        // From here on, the work is told no further time.
+        // The holds end first, so that `remaining` returns no later time than the one that is read below.
         self.holders = None;
         self.supervisor.release_lease(&mut self.node, self.clock.now(), self.links.told.time())
     }

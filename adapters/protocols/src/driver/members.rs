@@ -31,8 +31,9 @@ impl Commander {
 
     /// Does what [`Self::add_member`] does for `new`, and then removes `old`. The two may have the same address.
     ///
-    /// Call it on every member. Each remembers the call until `old` is gone, so whoever leads finishes it, also after an
-    /// error. Meanwhile they raise [`symphony_raft::Alarm::ReplacementUnfinished`]. To give up, remove `new`.
+    /// Call it on every member. Each remembers the call until `old` is gone, even after an error, so a later
+    /// leader can finish it. Meanwhile the members raise [`symphony_raft::Alarm::ReplacementUnfinished`]. To give up,
+    /// remove `new`.
     pub async fn replace_member(&self, old: NodeId, new: Member, address: &str) -> Result<(), DriverError> {
         let task = MemberTask::new(Some(new), Some(old))?;
         self.set_address(new.id, address).await?;

@@ -54,7 +54,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     }
 
     fn check_state(&mut self) {
-        let (before, state) = (&self.before, self.node.state());
+        let before = &self.before;
+        let state = self.node.state();
         assert!(state.term() >= before.term(), "the term has decreased");
         let may_change = state.term() > before.term() || before.vote().is_none();
         assert!(may_change || state.vote() == before.vote(), "the vote has changed");

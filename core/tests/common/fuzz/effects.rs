@@ -75,7 +75,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
         let is_of_stranger = known.is_none();
         for sent in &self.sent {
-            // A visitor is told the version of the node's document, so that it sends a newer one.
+            // The node sends a visitor its document's version. The visitor then sends a newer document, if it has one.
             let is_answer = matches!(sent.kind, REQUEST | REPLY) || sent.kind == MESSAGE && is_of_stranger;
             assert!(sent.to == datagram.from && is_answer, "{sent:?} in answer to {datagram:?}");
         }

@@ -147,7 +147,7 @@ fn kinds(length: usize, random: Random<'_>) -> Vec<u8> {
     if length <= SHORT_MAX {
         return [&[DOCUMENT], &short[..]].concat();
     }
-    // The length alone refuses these, whatever the role. So three of the eleven roles are enough, on average.
+    // Every role refuses these by their length alone. So about three of the eleven roles get each of them.
     let impossible = short.get(random() % (4 * short.len()));
     iter::once(DOCUMENT).chain(impossible.copied()).collect()
 }

@@ -15,7 +15,7 @@ use super::{
 /// A datagram still counts if fewer than this many later ones have overtaken it.
 const WINDOW: u32 = 64;
 
-/// What has passed between the node and all others.
+/// The datagrams that the node has sent and received.
 #[derive(Clone, Default)]
 pub(super) struct Ledger {
     /// The datagrams that were fresh, in any run of the node.

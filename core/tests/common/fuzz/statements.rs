@@ -26,7 +26,7 @@ const VALUE_MAX_SHIFT: u32 = 48;
 const VALUE_MAX_MASK: u64 = 1023;
 const PEERS_MAX_SHIFT: u32 = 58;
 
-/// What one peer has told the node.
+/// The statements of one peer about itself.
 #[derive(Clone, Default)]
 pub(super) struct Statements {
     /// The latest term in which a run of the peer has voted for the node, while that run was the known one.

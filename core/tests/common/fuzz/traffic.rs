@@ -231,7 +231,7 @@ impl Full {
         Ok(100 + 2 * self.other_runs.len() as u32 + u.int_in_range(0..=1)?)
     }
 
-    /// Completes a handshake with the present run of a peer. Whatever has happened before, that must succeed.
+    /// Completes a handshake with the present run of a peer. The test fails if earlier events prevent that.
     fn meet(&mut self, id: NodeId) {
         let run = self.peers[&id].incarnation;
         self.save();
