@@ -29,6 +29,7 @@ use symphony_protocols::{
     http::{
         Bearer, ClientError,
         client::{build, check, default_tls, read, read_up_to, send, unavailable},
+        health::Report,
     },
     tls::Tls,
 };
@@ -192,6 +193,11 @@ impl WebClient {
     /// Checks whether a process is ready: `GET /readyz`.
     pub async fn readiness(&self, base_url: &str) -> Result<(), ClientError> {
         check(send(self.client.get(join(base_url, "/readyz")).timeout(LEADER_TIMEOUT)).await?).await.map(drop)
+    }
+
+    /// Returns the state of each dependency of a process, also if that is not ready: `GET /readyz`.
+    pub async fn health(&self, base_url: &str) -> Result<Report, ClientError> {
+        read(send(self.client.get(join(base_url, "/readyz")).timeout(LEADER_TIMEOUT)).await?).await
     }
 
     /// Returns the report of a web node, manager or scraper on the pipeline: `GET /v1/pipeline`.

@@ -11,6 +11,7 @@ mod pool;
 mod postgres;
 mod session;
 mod sqlite;
+mod storage;
 mod writable;
 
 use std::{
@@ -28,7 +29,7 @@ pub use self::{
     session::Session,
     sqlite::SqliteFile,
 };
-use self::{damage::Damage, pool::Pool};
+use self::{damage::Damage, pool::Pool, storage::Storage};
 
 /// A pool of connections to one database. Cheap to clone.
 #[derive(Clone)]
@@ -38,7 +39,21 @@ pub struct Database {
     write_turn: Arc<tokio::sync::Mutex<()>>,
     /// Whether commits waited for a standby at the latest health check.
     commits_wait: Arc<AtomicBool>,
-    damage: Arc<Damage>,
+    incidents: Arc<Incidents>,
+}
+
+/// The errors that statements have met, and that a health check would miss.
+#[derive(Default)]
+struct Incidents {
+    damage: Damage,
+    storage: Storage,
+}
+
+impl Incidents {
+    fn note_error(&self, error: &sqlx::Error) {
+        self.damage.note_error(error);
+        self.storage.note_error(error);
+    }
 }
 
 impl Database {
@@ -62,7 +77,7 @@ impl Database {
             pool: Pool::new(connector),
             write_turn: Arc::default(),
             commits_wait: Arc::default(),
-            damage: Arc::default(),
+            incidents: Arc::default(),
         };
         Ok((database, connection))
     }

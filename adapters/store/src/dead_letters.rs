@@ -20,6 +20,12 @@ const SELECT: &str = "
     WHERE ($1 IS NULL OR message_id = $1 OR item_id = $2) AND id > $3 ORDER BY id LIMIT $4";
 const DISCARD: &str = "DELETE FROM dead_letters WHERE $1 IS NULL OR message_id = $1 OR item_id = $2";
 
+/// Only the beginning of a reason counts, because the rest may quote the message.
+const REASONS: &str = "
+    SELECT same.reason, same.total, oldest.message_id, oldest.rejected_at_ms
+    FROM (SELECT SUBSTR(reason, 1, 400) AS reason, COUNT(*) AS total, MIN(id) AS id FROM dead_letters GROUP BY 1) AS same
+    JOIN dead_letters AS oldest ON oldest.id = same.id ORDER BY same.id";
+
 const EXPIRE: &str = "
     DELETE FROM dead_letters WHERE id IN (
         SELECT id FROM dead_letters WHERE COALESCE(rejected_at_ms, $1) >= $2
@@ -62,6 +68,19 @@ pub struct StoredLetter {
     pub info: DeadLetterInfo,
 }
 
+/// The letters that have one reason.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct LetterReason {
+    /// The beginning of the reason.
+    pub reason: String,
+    /// The number of letters.
+    pub total: u64,
+    /// The id of the first.
+    pub message_id: String,
+    /// When the first was rejected, in milliseconds since the Unix epoch, if known.
+    pub rejected_at_ms: Option<i64>,
+}
+
 impl Store {
     /// Keeps letters in one transaction. A letter that is kept already changes nothing.
     pub async fn keep_letters(&self, letters: &[NewLetter<'_>]) -> Result<(), DatabaseError> {
@@ -88,6 +107,11 @@ impl Store {
         }
         let row = self.read("SELECT COUNT(*) AS total, COALESCE(MAX(id), 0) AS latest FROM dead_letters", &[]).await?;
         Ok(row.first()?.map_or((0, 0), |CountRow { total, latest }| (total, latest)))
+    }
+
+    /// Returns the reasons of all letters, in the order of their first letters.
+    pub async fn letter_reasons(&self) -> Result<Vec<LetterReason>, DatabaseError> {
+        self.read(REASONS, &[]).await?.all()
     }
 
     /// Returns up to `limit` letters with numbers above `after`, the oldest first.

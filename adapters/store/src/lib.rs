@@ -180,7 +180,7 @@ pub use symphony_protocols::sql::{DatabaseError, Lock};
 pub use self::{
     alerts::bundle::Bundle,
     credentials::{CredentialKind, ProgramToken},
-    dead_letters::{LetterFilter, NewLetter, StoredLetter},
+    dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     definitions::latest::{DefinitionHead, Revised},
     fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,

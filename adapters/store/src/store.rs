@@ -103,6 +103,17 @@ impl Store {
         self.database.why_unwritable().await
     }
 
+    /// See [`Database::storage_failure`].
+    #[must_use]
+    pub fn storage_failure(&self) -> Option<String> {
+        self.database.storage_failure()
+    }
+
+    /// See [`Database::storage_change`].
+    pub async fn storage_change(&self, known: Option<&str>) -> Option<String> {
+        self.database.storage_change(known).await
+    }
+
     /// See [`Database::damage`].
     #[must_use]
     pub fn damage(&self) -> Option<String> {

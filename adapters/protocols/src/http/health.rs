@@ -94,6 +94,12 @@ impl Health {
         Report { status, dependencies: watched.iter().map(|watched| watched.report.clone()).collect() }
     }
 
+    /// Returns why the dependency `name` is down; none if it is up, or does not exist.
+    #[must_use]
+    pub fn error_of(&self, name: &str) -> Option<String> {
+        self.report().error_of(name)
+    }
+
     fn lock(&self) -> MutexGuard<'_, Vec<Watched>> {
         self.0.dependencies.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -151,6 +157,12 @@ pub struct Report {
 }
 
 impl Report {
+    /// Returns why the dependency `name` is down; none if it is up, or does not exist.
+    #[must_use]
+    pub fn error_of(&self, name: &str) -> Option<String> {
+        self.dependencies.iter().find(|dependency| dependency.name == name)?.detail.clone()
+    }
+
     /// Returns the same as metrics in Prometheus's text format.
     ///
     /// The global recorder cannot hold them, because several roles of one process share it.

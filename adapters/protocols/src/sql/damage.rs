@@ -42,7 +42,7 @@ impl Database {
     /// Returns the damage that a statement has met, with the remedy.
     pub fn damage(&self) -> Option<String> {
         let is_sqlite = self.connector().is_sqlite();
-        let latest = self.damage.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let latest = self.incidents.damage.0.lock().unwrap_or_else(PoisonError::into_inner);
         let report = latest.as_ref().filter(|report| is_sqlite || report.at.elapsed() < REPORT_LIFETIME)?;
         let remedy = if is_sqlite { REMEDY_SQLITE } else { REMEDY_POSTGRES };
         Some(format!("the database is damaged ({}); {remedy}", report.text))
@@ -58,7 +58,7 @@ impl Database {
         let found = connection.first_damage("PRAGMA quick_check(1)").await;
         connection.close().await;
         if let Some(text) = found? {
-            self.damage.note(text);
+            self.incidents.damage.note(text);
         }
         Ok(())
     }

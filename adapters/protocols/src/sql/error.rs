@@ -10,6 +10,9 @@ use crate::tls::Refusal;
 /// SQLite's result codes for a damaged page, and for a damaged header.
 const CORRUPT: u32 = 11;
 const NOTADB: u32 = 26;
+/// Its result codes for a failed operation on the file, and for a full disk.
+const IOERR: u32 = 10;
+const FULL: u32 = 13;
 
 /// An error of the database.
 #[derive(Debug, Error)]
@@ -106,6 +109,13 @@ pub(super) fn is_damage(error: &sqlx::Error) -> bool {
     let primary_code = error.as_database_error().and_then(sqlite_code).map(|code| code & 0xff);
     // PostgreSQL's `data_corrupted` and `index_corrupted`.
     matches!(sqlstate(error), Some("XX001" | "XX002")) || matches!(primary_code, Some(CORRUPT | NOTADB))
+}
+
+/// Returns whether the database's disk is full or has failed.
+pub(super) fn is_storage_failure(error: &sqlx::Error) -> bool {
+    let primary_code = error.as_database_error().and_then(sqlite_code).map(|code| code & 0xff);
+    // PostgreSQL's `disk_full` and `io_error`.
+    matches!(sqlstate(error), Some("53100" | "58030")) || matches!(primary_code, Some(IOERR | FULL))
 }
 
 /// Returns the extended result code of an error of SQLite.

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use sqlx::{Any, any::AnyArguments, query::Query};
 use tokio::{sync::OwnedMutexGuard, time::timeout};
 
-use super::{Database, DatabaseError, connection::Answer, damage::Damage, pool::Pooled};
+use super::{Database, DatabaseError, Incidents, connection::Answer, pool::Pooled};
 
 /// Longest wait for an answer. PostgreSQL's own `statement_timeout` is shorter, so this one means that the network has
 /// failed.
@@ -22,7 +22,7 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The database then rolls the transaction back.
 pub struct Session {
     connection: Pooled,
-    damage: Arc<Damage>,
+    incidents: Arc<Incidents>,
     in_flight: bool,
     in_transaction: bool,
     closes_on_drop: bool,
@@ -35,7 +35,7 @@ impl Database {
         Box::pin(async {
             Ok(Session {
                 connection: self.pool.acquire().await?,
-                damage: Arc::clone(&self.damage),
+                incidents: Arc::clone(&self.incidents),
                 in_flight: false,
                 in_transaction: false,
                 closes_on_drop: false,
@@ -82,7 +82,7 @@ impl Session {
     ) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
         Box::pin(async {
             self.in_flight = true;
-            let answer = answer(self.connection.connection()?.query(query), &self.damage).await?;
+            let answer = answer(self.connection.connection()?.query(query), &self.incidents).await?;
             self.in_flight = false;
             Ok(answer)
         })
@@ -91,7 +91,7 @@ impl Session {
     fn raw(&mut self, statement: &'static str) -> BoxFuture<'_, Result<(), DatabaseError>> {
         Box::pin(async move {
             self.in_flight = true;
-            answer(self.connection.connection()?.script(statement), &self.damage).await?;
+            answer(self.connection.connection()?.script(statement), &self.incidents).await?;
             self.in_flight = false;
             Ok(())
         })
@@ -106,9 +106,9 @@ impl Drop for Session {
     }
 }
 
-async fn answer<T>(query: impl Future<Output = sqlx::Result<T>>, damage: &Damage) -> Result<T, DatabaseError> {
+async fn answer<T>(query: impl Future<Output = sqlx::Result<T>>, incidents: &Incidents) -> Result<T, DatabaseError> {
     match timeout(ANSWER_TIMEOUT, query).await {
-        Ok(result) => Ok(result.inspect_err(|error| damage.note_error(error))?),
+        Ok(result) => Ok(result.inspect_err(|error| incidents.note_error(error))?),
         Err(_) => Err(DatabaseError::Unavailable(format!("no answer within {ANSWER_TIMEOUT:?}"))),
     }
 }
