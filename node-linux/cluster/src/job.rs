@@ -1,7 +1,7 @@
 //! The job of a node: the state of its program and its check, and whether the node should lead.
 //!
-//! A node is *reluctant* while its check fails, while it cannot have the floating addresses, and for a while after its
-//! program has failed: see [`Command::SetReluctant`].
+//! A node is *reluctant* while its check fails, while it cannot have the floating addresses or reach its database, and for
+//! a while after its program has failed: see [`Command::SetReluctant`].
 //! The core never hands over to a reluctant node. So a leader that has no better successor
 //! first *calls* one, which suspends that node's reluctance.
 
@@ -44,6 +44,8 @@ pub(crate) const CHECK_FAILED: HandoverReason =
     HandoverReason { code: EndCode::Unhealthy, text: "handed over, because its check failed" };
 const CHECK_PENDING: HandoverReason =
     HandoverReason { code: EndCode::Unhealthy, text: "handed over, because its check had no result yet" };
+const DATABASE_LOST: HandoverReason =
+    HandoverReason { code: EndCode::Unhealthy, text: "handed over, because it could not reach the database" };
 pub(crate) const ADDRESS_FAILED: HandoverReason = HandoverReason {
     code: EndCode::AddressFailed,
     text: "handed over, because it could not have the floating address",
@@ -104,6 +106,10 @@ impl JobMonitor {
     pub(crate) fn set_stray_addresses(&self, strays: Vec<IpAddr>) {
         self.state
             .send_if_modified(|state| std::mem::replace(&mut state.stray_addresses, strays) != state.stray_addresses);
+    }
+
+    pub(crate) fn set_lacks_database(&self, lacks: bool) {
+        self.state.send_if_modified(|state| std::mem::replace(&mut state.lacks_database, lacks) != lacks);
     }
 
     /// Waits until this node cannot have the floating addresses.

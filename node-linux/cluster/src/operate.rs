@@ -4,6 +4,7 @@
 //! the members need to resolve only inside the cluster.
 
 mod actions;
+mod alarms;
 mod api;
 mod follower_shutdown;
 mod history;
@@ -113,6 +114,11 @@ impl Cluster {
         task::spawn(cluster.clone().keep_history());
         task::spawn(cluster.clone().hand_over_without_address());
         cluster
+    }
+
+    /// Makes this node reluctant to lead while it cannot reach its database.
+    pub fn set_lacks_database(&self, lacks: bool) {
+        self.monitor.set_lacks_database(lacks);
     }
 
     /// Reads a public resource of the member with this id.

@@ -373,11 +373,21 @@ pub struct Mail {
     pub run_digest: Option<bool>,
     /// Whether each of the scraper's reports causes a mail, as other files do.
     pub reports: bool,
+    /// Time for which a fault of a member or a server must last before it causes a mail.
+    #[serde(with = "crate::duration")]
+    pub fault_after: Duration,
 }
 
 impl Default for Mail {
     fn default() -> Self {
-        Self { url: None, from: "symphony@localhost".into(), to: Vec::new(), run_digest: None, reports: false }
+        Self {
+            url: None,
+            from: "symphony@localhost".into(),
+            to: Vec::new(),
+            run_digest: None,
+            reports: false,
+            fault_after: Duration::from_secs(90),
+        }
     }
 }
 

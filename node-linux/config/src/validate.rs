@@ -180,6 +180,7 @@ fn ftp(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
 
 fn mail(check: &mut Check<'_>, config: &Config) {
     let mail = &config.mail;
+    check.require(!mail.fault_after.is_zero(), &Path::new("mail", "fault_after"), "must be above 0");
     let Some(url) = &mail.url else { return };
     if let Err(message) = text::url(url.expose(), &["smtp", "smtps"], &["file"]) {
         check.secret_problem(&Path::new("mail", "url"), message);

@@ -65,6 +65,13 @@ impl KnownLeader {
         self.leader.borrow().clone()
     }
 
+    /// Returns the base URLs of the leader and then of the other nodes of `web`.
+    pub(crate) fn nodes(&self, web: &[String]) -> Vec<String> {
+        let leader = self.current().map(|leader| leader.url);
+        let others = web.iter().map(|url| url.trim_end_matches('/').to_owned());
+        leader.iter().cloned().chain(others.filter(|url| Some(url) != leader.as_ref())).collect()
+    }
+
     /// Returns a receiver that wakes up at every change.
     #[must_use]
     pub(crate) fn subscribe(&self) -> watch::Receiver<Option<Leader>> {

@@ -8,6 +8,7 @@
 //! - `relay`: passes the scrapers' requests for work on to the leader.
 //! - `api`: the HTTP routes. `compat` has their responses for earlier releases.
 //! - `known_leader`, `leader_search`, `write_check`: which node leads, and whether it can store anything.
+//! - `faults`: finds the lasting faults of the cluster, and mails them.
 //! - `health`, `retention`: check the dependencies, and delete old data.
 //! - `backlog`, `message`, `metric_help`: helpers.
 //!
@@ -19,6 +20,7 @@ mod backlog;
 pub mod compat;
 mod consumer;
 mod dead_letters;
+mod faults;
 mod files;
 mod health;
 mod known_leader;
@@ -38,19 +40,29 @@ mod tests;
 mod webhooks;
 mod write_check;
 
+use symphony_client::WebClient;
 use symphony_config::{self as config, Config};
-use symphony_pipeline::{PipelineError, changes, items, leader_api::LeaderApi, open_database};
-use symphony_protocols::{broker, http::Health, smtp::Mailer, tls::Tls};
+use symphony_pipeline::{ManagerError, PipelineError, changes, items, leader_api::LeaderApi, open_database};
+use symphony_protocols::{
+    broker,
+    http::{Health, Proxy},
+    smtp::Mailer,
+    tls::Tls,
+};
 use symphony_service::{listen, openapi::Tag};
 use symphony_store::Store;
 use tokio_util::sync::CancellationToken;
 
-use self::api::{dead, leader, trace};
 pub use self::{
     api::previews::{Fetchers, Preview},
     files::media_type,
     links::Download,
     role::ManagerRole,
+};
+use self::{
+    api::{dead, leader, live::LivePages, trace},
+    faults::Reporter,
+    known_leader::KnownLeader,
 };
 
 /// Returns the OpenAPI document of a manager that passes these routes on.
@@ -61,7 +73,7 @@ pub fn openapi(leader_api: LeaderApi) -> serde_json::Value {
     ];
     tags.extend(leader_api.tags);
     tags.extend([
-        Tag::new("Problems", dead::routes().into_operations()),
+        Tag::new("Problems", dead::routes().also_document(vec![faults::operation()]).into_operations()),
         Tag::new("Traces", trace::routes().into_operations()),
         Tag::new("Leader", leader::routes().into_operations()),
     ]);
@@ -80,7 +92,17 @@ pub async fn run(
     let mailer = mailer(&config.mail, &tls)?;
     let bearer = config.api.bearer()?;
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
-    let opened = open_database(&config.database, &tls, &health, listener, &shutdown).await?;
+
+    // The operator must hear of a database that never answers, and see the pages meanwhile.
+    let fault_log = faults::new_log(&config);
+    let client = WebClient::with_tls(&tls, Some(bearer.clone())).map_err(ManagerError::from)?;
+    let reporter = Reporter::new(fault_log.clone(), &config, client);
+    let proxy = Proxy::with_tls(&tls, listener.scheme()).map_err(ManagerError::from)?;
+    let pages = LivePages::new(&config, KnownLeader::new(), proxy, &bearer).router_while_starting();
+    let opened = tokio::select! {
+        opened = open_database(&config.database, &tls, &health, pages, listener, &shutdown) => opened?,
+        never = faults::watch_start(&config, &health, reporter, mailer.as_ref()) => match never {},
+    };
     let Some((database, listener)) = opened else { return Ok(()) };
     let manager = ManagerRole {
         config,
@@ -94,7 +116,7 @@ pub async fn run(
         tls,
         health,
     };
-    let result = manager.run(listener, shutdown).await;
+    let result = manager.run_with_log(fault_log, listener, shutdown).await;
     broker.close().await;
     database.close().await;
     Ok(result?)

@@ -9,7 +9,10 @@ use symphony_protocols::{
     tls::Tls,
 };
 use symphony_store::Store;
-use tokio::{sync::Notify, time::sleep};
+use tokio::{
+    sync::{Notify, watch},
+    time::sleep,
+};
 use tokio_util::sync::CancellationToken;
 
 use super::mails::Mails;
@@ -27,6 +30,8 @@ pub(crate) struct MailServers {
     pub(crate) known_leader: KnownLeader,
     pub(crate) health: Health,
     pub(crate) wake: Arc<Notify>,
+    /// Receives the server that counts, for the mails about faults. It stays while the database is away.
+    pub(crate) chosen: watch::Sender<Option<Arc<Mailer>>>,
 }
 
 impl MailServers {
@@ -41,6 +46,7 @@ impl MailServers {
                 Some(server) => Some(Mailer::with_tls(&server.settings(), &self.outside_tls).map(Arc::new)),
                 None => self.configured.clone().map(Ok),
             };
+            self.chosen.send_replace(mailer.as_ref().and_then(|mailer| mailer.as_ref().ok().cloned()));
             let send = async {
                 let Some(mailer) = mailer else { return health.iter().for_each(Dependency::up) };
                 let health = health.get_or_insert_with(|| self.health.side_task("mail")).clone();

@@ -296,7 +296,7 @@ fn retry_delay(attempts_before: u32) -> Duration {
     Backoff::after(attempts_before, SEND_BACKOFF_MIN, SEND_BACKOFF_MAX).next_wait()
 }
 
-fn count(outcome: &'static str) {
+pub(crate) fn count(outcome: &'static str) {
     counter!("symphony_manager_mails_total", "outcome" => outcome).increment(1);
 }
 

@@ -5,8 +5,13 @@ use std::sync::Arc;
 use axum::{Json, Router};
 use futures_util::FutureExt as _;
 use symphony_client::WebClient;
-use symphony_config::Config;
-use symphony_pipeline::{ManagerError, access, changes, items, leader_api::LeaderApi};
+use symphony_config::{Config, Ftp};
+use symphony_pipeline::{
+    ManagerError, access, changes,
+    faults::{Subject, observe_every},
+    items,
+    leader_api::LeaderApi,
+};
 use symphony_protocols::{
     broker::Broker,
     http::{Bearer, ClientError, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
@@ -23,7 +28,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     audit::Audit,
-    dead_letters::{self, Collector, LetterStore},
+    dead_letters::{Collector, DeadLetters, LetterStore},
+    faults::{self, MailedStore, Observer, Reporter, SharedLog},
     files::Files,
     links::Links,
     mail_server::MailServers,
@@ -80,10 +86,21 @@ impl ManagerRole {
     /// # Errors
     /// [`ManagerError`]. An unavailable dependency is not an error.
     pub async fn run(self, listener: Listener, shutdown: CancellationToken) -> Result<(), ManagerError> {
+        let fault_log = faults::new_log(&self.config);
+        self.run_with_log(fault_log, listener, shutdown).await
+    }
+
+    /// As [`Self::run`], with the faults of the wait for the database.
+    pub(crate) async fn run_with_log(
+        self,
+        fault_log: SharedLog,
+        listener: Listener,
+        shutdown: CancellationToken,
+    ) -> Result<(), ManagerError> {
         // Stop the tasks on `shutdown`, and also if one of them fails.
         let stop = CancellationToken::new();
         let health = self.health.clone();
-        let mut tasks = self.start(listener, &stop)?;
+        let mut tasks = self.start(fault_log, listener, &stop)?;
         let result = tokio::select! {
             biased;
             () = shutdown.cancelled() => Ok(()),
@@ -100,7 +117,12 @@ impl ManagerRole {
     }
 
     /// Starts every task. They run until `stop`.
-    fn start(mut self, listener: Listener, stop: &CancellationToken) -> Result<Tasks, ManagerError> {
+    fn start(
+        mut self,
+        fault_log: SharedLog,
+        listener: Listener,
+        stop: &CancellationToken,
+    ) -> Result<Tasks, ManagerError> {
         let client = WebClient::with_tls(&self.tls, Some(self.bearer.clone()))?;
         let outside_tls =
             self.tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
@@ -118,12 +140,15 @@ impl ManagerRole {
         let mut tasks = Tasks::new();
         tasks.spawn(collector.run(stop.clone()).map(Ok));
         startup.start_leader_search(&mut tasks);
-        let mut report = startup.start_queue(&mut tasks, check);
+        let reporter = Reporter::new(fault_log.clone(), &startup.role.config, startup.client.clone());
+        let mut report = startup.start_queue(&mut tasks, check.clone(), reporter.error.subscribe());
         let new_mail = startup.start_downloads(&mut tasks, &mut report);
-        startup.start_outbox(&mut tasks, mailer.clone(), new_mail);
+        let report = Arc::new(report);
+        startup.start_outbox(&mut tasks, mailer.clone(), new_mail, reporter);
         startup.start_maintenance(&mut tasks, mailer);
+        startup.start_observer(&mut tasks, fault_log.clone(), Arc::clone(&report));
 
-        let router = startup.router(report, &listener)?;
+        let router = startup.router(report, fault_log, check, &listener)?;
         let listener = access::with_host_policy(listener, &startup.role.config);
         let stop = stop.clone();
         tasks.spawn(async move { Ok(serve(listener, router, stop).await?) });
@@ -157,15 +182,19 @@ impl Startup {
     }
 
     /// Starts the tasks that read the queue. Returns the sources of the report on the pipeline, which watch them.
-    fn start_queue(&self, tasks: &mut Tasks, check: WriteCheck) -> PipelineSources {
+    fn start_queue(
+        &self,
+        tasks: &mut Tasks,
+        check: WriteCheck,
+        fault_mail_error: watch::Receiver<Option<String>>,
+    ) -> PipelineSources {
         let ManagerRole { config, broker, database, health, .. } = &self.role;
         let settings = &config.manager;
 
         let relay = Relay { client: self.client.clone(), known_leader: self.known_leader.clone() };
         tasks.spawn(relay.run(Arc::clone(broker), self.stop.clone()).map(Ok));
 
-        let (dead_letters, dead_letter_mails) = dead_letters::channel();
-        let dead_letters = dead_letters.kept_in(self.letters.clone());
+        let dead_letters = DeadLetters::kept_in(self.letters.clone());
         let uploader = Uploader::new(
             check.clone(),
             dead_letters.clone(),
@@ -195,11 +224,12 @@ impl Startup {
             health: health.clone(),
             items: consumer.backlog.clone(),
             files: None,
+            cluster: watch::Sender::default(),
+            fault_mail_error,
         };
 
         tasks.spawn(consumer.run(self.stop.clone()).map(Ok));
         tasks.spawn(audit.run(self.stop.clone()).map(Ok));
-        tasks.spawn(dead_letter_mails.run(database.clone(), self.known_leader.clone(), self.stop.clone()).map(Ok));
         report
     }
 
@@ -233,8 +263,12 @@ impl Startup {
     }
 
     /// Starts sending mails and webhooks.
-    fn start_outbox(&self, tasks: &mut Tasks, mailer: Option<Arc<Mailer>>, new_mail: Arc<Notify>) {
+    fn start_outbox(&self, tasks: &mut Tasks, mailer: Option<Arc<Mailer>>, new_mail: Arc<Notify>, reporter: Reporter) {
         let ManagerRole { database, tls, health, .. } = &self.role;
+        let chosen = watch::Sender::new(mailer.clone());
+        let mailed = MailedStore { database: database.clone(), known_leader: self.known_leader.clone() };
+        tasks.spawn(reporter.run(mailed, chosen.subscribe(), self.stop.clone()).map(Ok));
+
         let mails = MailServers {
             configured: mailer,
             database: database.clone(),
@@ -242,6 +276,7 @@ impl Startup {
             known_leader: self.known_leader.clone(),
             health: health.clone(),
             wake: new_mail,
+            chosen,
         };
         tasks.spawn(mails.run(self.stop.clone()).map(Ok));
 
@@ -265,20 +300,46 @@ impl Startup {
         tasks.spawn(health::run(checked, self.letters.clone(), self.stop.clone()).map(Ok));
     }
 
+    /// Starts looking for lasting faults.
+    fn start_observer(&self, tasks: &mut Tasks, log: SharedLog, pipeline: Arc<PipelineSources>) {
+        let ManagerRole { config, broker, tls, .. } = &self.role;
+        let mut unwatched = Vec::new();
+        // Nobody has set an FTP server up.
+        if config.ftp == Ftp::default() {
+            unwatched.push(Subject::Files);
+        }
+        // A single process is often offline with its machine, and the problem of the unsent mails says it all.
+        if broker.server().is_none() {
+            unwatched.push(Subject::Mails);
+        }
+
+        let observer = Observer {
+            log,
+            every: observe_every(config.mail.fault_after),
+            pipeline,
+            web: config.manager.web.clone(),
+            client: self.client.clone().private_if(config.api.private).for_reading(),
+            expiries: tls.expiries(),
+            unwatched,
+        };
+        tasks.spawn(observer.run(self.stop.clone()).map(Ok));
+    }
+
     /// Returns all routes of the manager, behind the access gate.
-    fn router(&self, report: PipelineSources, listener: &Listener) -> Result<Router, ManagerError> {
+    fn router(
+        &self,
+        report: Arc<PipelineSources>,
+        fault_log: SharedLog,
+        check: WriteCheck,
+        listener: &Listener,
+    ) -> Result<Router, ManagerError> {
         let ManagerRole { config, database, bearer, tls, health, .. } = &self.role;
         let leader_api = self.role.leader_api;
 
         let proxy = Proxy::with_tls(tls, listener.scheme())?;
-        let forwarder =
-            Forwarder { known_leader: self.known_leader.clone(), mode: config.manager.route, proxy: proxy.clone() };
-        let live = LivePages {
-            known_leader: self.known_leader.clone(),
-            web: config.manager.web.clone().into(),
-            proxy,
-            relay_bearer: config.api.private.then(|| bearer.clone()),
-        };
+        let live = LivePages::new(config, self.known_leader.clone(), proxy.clone(), bearer);
+        let known_leader = self.known_leader.clone();
+        let forwarder = Forwarder { known_leader, mode: config.manager.route, proxy, check, any_node: live.clone() };
         let announcements = leader::routes().into_router().with_state(self.known_leader.clone());
         let reads = items::routes()
             .merge(changes::routes())
@@ -289,6 +350,7 @@ impl Startup {
             .merge(require_token(self.private_router()?, bearer.clone()))
             .merge(reads.into_router().with_state(database.clone()))
             .merge(report.router())
+            .merge(faults::router(fault_log))
             .merge(forwarder.router(&leader_api().paths))
             .merge(live.router(&self.stop));
         Ok(access::protect(router, config, database.clone(), bearer.clone()))

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use symphony_client::WebClient;
 use symphony_model::records::Leader;
+use symphony_pipeline::faults::STORAGE;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::timeout;
 
@@ -38,6 +39,13 @@ impl WriteCheck {
         let info = self.known_leader.ask(leader, self.client.leader(&leader.url)).await;
         matches!(info, Ok(Some(info)) if info.term == leader.token.term)
             && self.known_leader.ask(leader, self.client.readiness(&leader.url)).await.is_ok()
+    }
+
+    /// Returns whether the database's disk has lately refused a write of the leader. On a full disk, small items still fit
+    /// into the pages that exist, so their success says nothing against the others.
+    pub(crate) async fn lacks_storage(&self, leader: &Leader) -> bool {
+        let health = self.known_leader.ask(leader, self.client.health(&leader.url)).await;
+        health.is_ok_and(|health| health.error_of(STORAGE).is_some())
     }
 
     /// Returns whether the database commits a transaction that locks the fence. The readiness of a leader lags behind

@@ -20,6 +20,7 @@ use symphony_config::Config;
 use symphony_notify::encoded;
 use symphony_protocols::http::{Bearer, Listener, Problem};
 use symphony_store::{CredentialKind, DatabaseError, Store};
+use tokio::time::timeout;
 
 use self::session::{COOKIE_PREFIX, Session};
 use crate::problem::read_failed;
@@ -45,6 +46,12 @@ const OPEN_PATHS: [&str; 11] = [
     "/app/icon.png",
     "/app/manifest.json",
 ];
+
+/// The pages that tell of a failed database, with their events and their script.
+const OUTAGE_PATHS: [&str; 6] =
+    ["/app/problems", "/app/pipeline", "/app/pipeline/events", "/app/cluster", "/app/cluster/events", "/app/live.js"];
+/// Longest wait of these pages for the database to confirm a login.
+const OUTAGE_WAIT: Duration = Duration::from_secs(2);
 
 /// With these, the token of a program could outlast its own revocation.
 const OWNER_PATHS: [&str; 2] = ["/v1/tokens", "/v1/password"];
@@ -89,14 +96,19 @@ pub fn random_secret() -> io::Result<String> {
 async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Result<Response, Problem> {
     let path = request.uri().path().to_owned();
     gate.exchange_token(&path, request.headers_mut()).await?;
+    let tells_of_outage = request.method().is_safe() && OUTAGE_PATHS.contains(&path.as_str());
+    let check_login = async |headers: &mut HeaderMap| match tells_of_outage {
+        true => Ok(gate.check_login_or_signature(headers).await),
+        false => gate.check_login(headers).await,
+    };
     if gate.is_private {
-        let is_logged_in = gate.check_login(request.headers_mut()).await.map_err(|error| read_failed(&error))?;
+        let is_logged_in = check_login(request.headers_mut()).await.map_err(|error| read_failed(&error))?;
         if !is_logged_in && !gate.bearer.admits(request.headers()) && !OPEN_PATHS.contains(&path.as_str()) {
             return Ok(refuse(&request));
         }
     } else if Session::all(&gate.bearer, request.headers()).any(|session| session.is_revocable) {
         // Without the database, the request goes on without its cookie: everybody may read.
-        let _ = gate.check_login(request.headers_mut()).await;
+        let _ = check_login(request.headers_mut()).await;
     }
     Ok(next.run(request).await)
 }
@@ -131,6 +143,18 @@ impl Gate {
             }
         }
         Ok(false)
+    }
+
+    /// As [`Self::check_login`]. If the database cannot tell whether a login was ended, an authentic cookie counts.
+    async fn check_login_or_signature(&self, headers: &mut HeaderMap) -> bool {
+        let mut checked = headers.clone();
+        match timeout(OUTAGE_WAIT, self.check_login(&mut checked)).await {
+            Ok(Ok(is_logged_in)) => {
+                *headers = checked;
+                is_logged_in
+            }
+            Ok(Err(_)) | Err(_) => Session::from_headers(&self.bearer, headers).is_some(),
+        }
     }
 }
 

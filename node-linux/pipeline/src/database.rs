@@ -2,32 +2,34 @@
 
 use std::time::Duration;
 
+use axum::Router;
 use symphony_config as config;
 use symphony_protocols::{
     backoff::Backoff,
-    http::{Health, Listener},
+    http::{Health, Listener, operations},
     tls::Tls,
 };
 use symphony_service::listen;
 use symphony_store::{DatabaseError, Store};
 use tokio_util::sync::CancellationToken;
 
-use crate::PipelineError;
+use crate::{PipelineError, faults::DATABASE};
 
 /// Backoff between attempts to open the database.
 const RETRY_MIN: Duration = Duration::from_millis(200);
 const RETRY_MAX: Duration = Duration::from_secs(5);
 
 /// Opens the database, and retries while it is unavailable. In the meantime, `listener` answers that the role is not
-/// ready. Returns none if `shutdown` came first.
+/// ready, and serves `routes`. Returns none if `shutdown` came first.
 pub async fn open_database(
     settings: &config::Database,
     tls: &Tls,
     health: &Health,
+    routes: Router,
     listener: Listener,
     shutdown: &CancellationToken,
 ) -> Result<Option<(Store, Listener)>, PipelineError> {
-    let dependency = health.dependency("database");
+    let dependency = health.dependency(DATABASE);
     let open = async {
         let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         loop {
@@ -41,7 +43,8 @@ pub async fn open_database(
             tokio::time::sleep(backoff.next_wait()).await;
         }
     };
-    let Some((opened, listener)) = listen::serve_meanwhile(open, health, listener, shutdown).await? else {
+    let routes = operations(health).merge(routes);
+    let Some((opened, listener)) = listen::serve_routes_meanwhile(open, routes, listener, shutdown).await? else {
         return Ok(None);
     };
     Ok(Some((opened?, listener)))

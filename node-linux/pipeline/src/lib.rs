@@ -4,7 +4,7 @@
 //! - `leader_api`, `previews`: the requests that one role passes on to the other.
 //! - `access`: logins, tokens and the gate in front of all routes.
 //! - `preferences`: the values that the Settings page stores.
-//! - `stages`: the report on the pipeline.
+//! - `stages`: the report on the pipeline. `faults`: the lasting faults of members, servers, certificates and messages.
 //! - `database`: the wait for the database at the start.
 //! - `wording`: the texts of mails about leaders and files.
 //! - `ftp`: the role `ftp`.
@@ -18,6 +18,7 @@ pub mod changes;
 mod database;
 mod error;
 pub mod export;
+pub mod faults;
 pub mod ftp;
 pub mod gauge;
 pub mod items;

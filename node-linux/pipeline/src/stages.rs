@@ -2,7 +2,10 @@
 
 use std::{fmt::Display, time::Duration};
 
-use symphony_model::pipeline::{Stage, StageName};
+use symphony_model::{
+    pipeline::{Stage, StageName, StageState},
+    records::{Counts, Rates},
+};
 use symphony_protocols::http::ClientError;
 use symphony_store::Store;
 use tokio::time::timeout;
@@ -13,45 +16,61 @@ pub const SOURCE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The remedy if no node leads.
 pub const LEADER_ADVICE: &str = "A leader needs a majority of the members, and the database. See the cluster \
                                         page or `symphony status`. Items wait in the queue.";
-const DATABASE_ADVICE: &str =
+/// The remedy if the database cannot be used.
+pub const DATABASE_ADVICE: &str =
     "Check that the database runs and has disk space, and check `database.url`. Items wait in the queue.";
 const UNWRITABLE_ADVICE: &str = "The database answers, but stores nothing. Items wait in the queue.";
 
-/// The stages whose figures are in the database. They include the work of all managers and leaders.
-pub struct StoredStages {
-    /// The leader at the fence.
-    pub leader: Stage,
-    /// The stored items.
-    pub database: Stage,
-    /// The stored files.
-    pub files: Stage,
-    /// The outbox.
-    pub mails: Stage,
+/// Returns the stage `database` without figures, as this process finds it.
+pub async fn diagnose_database(source: &Store) -> Stage {
+    let stage = Stage::new(StageName::Database);
+    match (within(SOURCE_TIMEOUT, source.why_unwritable()).await, source.storage_failure()) {
+        // A full disk can stop the server, and is then the better explanation.
+        (_, Some(reason)) | (Err(reason), None) => stage.failed(reason, DATABASE_ADVICE),
+        (Ok(Some(reason)), None) => stage.failed(reason, UNWRITABLE_ADVICE),
+        (Ok(None), None) => stage,
+    }
 }
 
-impl StoredStages {
-    /// Reads the figures of these stages from the database.
-    pub async fn read(source: &Store) -> Self {
-        let [leader, database, files, mails] =
-            [StageName::Leader, StageName::Database, StageName::Files, StageName::Mails].map(Stage::new);
-        let figures =
-            async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1), source.why_unwritable()) };
-        match within(SOURCE_TIMEOUT, Box::pin(figures)).await {
-            Ok((rates, counts, (_, dead_files), why_unwritable)) => Self {
-                leader: Stage { per_minute: Some(rates.messages), ..leader },
-                database: match (Stage { per_minute: Some(rates.items), ..database }, why_unwritable) {
-                    (database, Some(reason)) => database.failed(reason, UNWRITABLE_ADVICE),
-                    (database, None) => database,
-                },
-                files: Stage { per_minute: Some(rates.files), dead: Some(dead_files), ..files },
-                mails: Stage {
-                    per_minute: Some(rates.mails),
-                    backlog: Some(counts.mails_waiting),
-                    dead: Some(counts.mails_dead),
-                    ..mails
-                },
+/// The figures that are in the database. They include the work of all managers and leaders.
+pub struct StoredFigures {
+    rates: Rates,
+    counts: Counts,
+    dead_files: u64,
+}
+
+impl StoredFigures {
+    /// Reads the figures. The error is the reason in words.
+    pub async fn read(source: &Store) -> Result<Self, String> {
+        let figures = async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1)) };
+        let (rates, counts, (_, dead_files)) = within(SOURCE_TIMEOUT, Box::pin(figures)).await?;
+        Ok(Self { rates, counts, dead_files })
+    }
+
+    /// Returns a stage with its figures. If they could not be read, the database has failed.
+    #[must_use]
+    pub fn add_to(figures: &Result<Self, String>, stage: Stage) -> Stage {
+        let Self { rates, counts, dead_files } = match figures {
+            Ok(figures) => figures,
+            Err(reason) if stage.name == StageName::Database && stage.state == StageState::Working => {
+                return stage.failed(reason, DATABASE_ADVICE);
+            }
+            Err(_) => return stage,
+        };
+        match stage.name {
+            StageName::Site | StageName::Scraper => stage,
+            // A message leaves the queue and the manager when the leader has stored it.
+            StageName::Queue | StageName::Manager | StageName::Leader => {
+                Stage { per_minute: Some(rates.messages), ..stage }
+            }
+            StageName::Database => Stage { per_minute: Some(rates.items), ..stage },
+            StageName::Files => Stage { per_minute: Some(rates.files), dead: Some(*dead_files), ..stage },
+            StageName::Mails => Stage {
+                per_minute: Some(rates.mails),
+                backlog: Some(counts.mails_waiting),
+                dead: Some(counts.mails_dead),
+                ..stage
             },
-            Err(reason) => Self { leader, database: database.failed(reason, DATABASE_ADVICE), files, mails },
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Role `scraper`: connects the scraper to the queue, the FTP server and its own HTTP server.
 
-use std::{path::Path, sync::Arc};
+use std::{path::Path, sync::Arc, time::SystemTime};
 
 use async_trait::async_trait;
 use symphony_config::{self as config, Config};
@@ -9,7 +9,7 @@ use symphony_protocols::{
     ftp::{FtpClient, FtpError, FtpSettings},
     http::{Health, operations, serve},
     task,
-    tls::Tls,
+    tls::{Expiry, Tls},
 };
 use symphony_service::{ServiceError, listen};
 use thiserror::Error;
@@ -47,7 +47,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let (listener, tls) = listen::open(config.scraper.operations, &config).await?;
     let health = Health::new();
     let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
-    let probe = task::spawn(probe(broker.clone(), health.clone()));
+    let probe = task::spawn(probe(broker.clone(), tls.expiries(), health.clone()));
     let stopped = CancellationToken::new();
     let (progress, seen) = watch::channel(Progress::default());
     let (preview_policy, policy) = watch::channel(None);
@@ -76,12 +76,16 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     Ok(result?)
 }
 
-async fn probe(broker: Arc<dyn Broker>, health: Health) {
+/// Checks the broker and the certificates, until dropped. Managers read the result in `/readyz`.
+async fn probe(broker: Arc<dyn Broker>, expiries: Vec<Expiry>, health: Health) {
     let dependency = health.dependency("broker");
     loop {
         match broker.health() {
             Ok(()) => dependency.up(),
             Err(error) => dependency.down(error.to_string()),
+        }
+        if let Some(alarm) = expiries.iter().find_map(|expiry| expiry.alarm(SystemTime::now())) {
+            health.side_task(listen::CERTIFICATE).down(alarm);
         }
         time::sleep(PROBE_INTERVAL).await;
     }

@@ -15,6 +15,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{ServiceError, systemd};
 
+/// The side task of a scraper that is down while one of its certificates is about to expire.
+pub const CERTIFICATE: &str = "certificate";
+
 /// Time after which a client may ask a waiting role again.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 

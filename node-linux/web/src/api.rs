@@ -8,6 +8,7 @@ pub(crate) mod channels;
 pub(crate) mod comparison;
 pub(crate) mod definitions;
 mod failure;
+pub(crate) mod fault_mails;
 pub(crate) mod files;
 pub(crate) mod held_lists;
 pub(crate) mod imports;
@@ -95,7 +96,7 @@ fn groups() -> Vec<Group> {
         Group::new("Cluster", Routes::new().also_document(operate::operations())),
         Group::new("Members", Routes::new().also_document(election::members::operations())),
         Group::new("This node", status::routes()).forwarded(),
-        Group::new("This node", this_node),
+        Group::new("This node", this_node.merge(fault_mails::routes())),
     ]
 }
 

@@ -15,7 +15,7 @@ use symphony_model::pipeline::{PipelineReport, Stage, StageName};
 use symphony_pipeline::{
     cached::Cached,
     previews::{self, SETTINGS_SIZE_MAX},
-    stages::{LEADER_ADVICE, StoredStages, request_within},
+    stages::{LEADER_ADVICE, StoredFigures, diagnose_database, request_within},
 };
 use symphony_protocols::http::{Problem, Proxy, ProxyError};
 use symphony_service::{Routes, openapi};
@@ -25,7 +25,7 @@ use super::WebState;
 /// Longest wait for a manager, which waits for its own sources first.
 const MANAGER_TIMEOUT: Duration = Duration::from_secs(3);
 
-const MANAGER_ADVICE: &str = "Start a manager, and check its URL in `web.managers`. Items wait in the queue, and \
+pub(crate) const MANAGER_ADVICE: &str = "Start a manager, and check its URL in `web.managers`. Items wait in the queue, and \
                               files on the FTP server.";
 
 /// Asks the managers. Cheap to clone.
@@ -75,23 +75,26 @@ impl Managers {
     }
 
     async fn own_report(&self, reason: String) -> PipelineReport {
-        let StoredStages { mut leader, database, files, mails } = StoredStages::read(&self.web.database).await;
-        if self.web.leadership.current().leader.is_none() {
-            leader = leader.failed("no leader is known", LEADER_ADVICE);
-        }
-        let [site, scraper, queue, manager] =
-            [StageName::Site, StageName::Scraper, StageName::Queue, StageName::Manager].map(Stage::new);
-        let manager = match self.urls.is_empty() {
-            true => manager.unknown(reason, MANAGER_ADVICE),
-            false => manager.failed(reason, MANAGER_ADVICE),
+        let source = &self.web.database;
+        let (database, figures) = tokio::join!(diagnose_database(source), StoredFigures::read(source));
+        let leader = match self.web.leadership.current().leader {
+            Some(_) => Stage::new(StageName::Leader),
+            None => Stage::new(StageName::Leader).failed("no leader is known", LEADER_ADVICE),
         };
-        let [site, scraper, queue, files, mails] = [site, scraper, queue, files, mails]
-            .map(|stage| stage.unknown("only a manager knows the state", "Start a manager."));
+        let manager = match self.urls.is_empty() {
+            true => Stage::new(StageName::Manager).unknown(reason, MANAGER_ADVICE),
+            false => Stage::new(StageName::Manager).failed(reason, MANAGER_ADVICE),
+        };
+        let [site, scraper, queue, files, mails] =
+            [StageName::Site, StageName::Scraper, StageName::Queue, StageName::Files, StageName::Mails]
+                .map(|name| Stage::new(name).unknown("only a manager knows the state", "Start a manager."));
+
+        let [leader, database, files, mails] =
+            [leader, database, files, mails].map(|stage| StoredFigures::add_to(&figures, stage));
         PipelineReport { stages: vec![site, scraper, queue, manager, leader, database, files, mails] }
     }
 }
 
-/// Returns the router of `GET /v1/pipeline`.
 /// Returns the routes that this node forwards to a manager. The caller must require the API token.
 pub(crate) fn preview_routes() -> Routes<Managers> {
     Routes::new()

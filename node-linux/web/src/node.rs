@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
 use symphony_config::{self as config, Config};
 use symphony_pipeline::{PipelineError, open_database};
@@ -19,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     api,
-    background::{database_health, shared_database, watchdog},
+    background::{database_health, faults, handover, shared_database, watchdog},
     error::WebError,
     leadership::{self, PromotionConfig},
     managers::{self, Managers},
@@ -88,7 +89,7 @@ impl WebNode {
         let proxy = Proxy::with_tls(tls, listener.scheme()).map_err(NodeError::from)?;
         let (opened, front) = match setup {
             Setup::Standalone(database, front) => (Some((*database, listener)), Some(front)),
-            _ => (open_database(&config.database, tls, &health, listener, shutdown).await?, None),
+            _ => (open_database(&config.database, tls, &health, Router::new(), listener, shutdown).await?, None),
         };
         let Some((database, listener)) = opened else { return Ok(None) };
         shared_database::warn_of_separate_files(&database, &config.node);
@@ -187,8 +188,10 @@ impl WebNode {
             node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
         own_cluster.send_replace(Some(cluster.clone()));
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
-        let comparison = stop.run_until_cancelled(Box::pin(comparison));
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
+        let faults = faults::watch(state.clone(), managers.clone(), cluster.clone());
+        let handover = handover::run(state.clone(), cluster.clone());
+        let checks = stop.run_until_cancelled(Box::pin(async { tokio::join!(comparison, faults, handover) }));
         let frames = Frames { web: state.clone() };
         let previews = managers::preview_routes().into_router().with_state(managers.clone());
         let previews = require_token(previews, state.bearer.clone());
@@ -216,7 +219,7 @@ impl WebNode {
             stop.cancel();
         };
         let watchdog = stop.run_until_cancelled(watch_own_server(status, &own_url, &commander));
-        let (served, ..) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog, comparison);
+        let (served, ..) = tokio::join!(server, election, raise_terms(raises, &commander), watchdog, checks);
 
         promoter.await.map_err(ServiceError::Part)?;
         node.stop().await?;

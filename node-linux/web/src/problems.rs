@@ -1,11 +1,12 @@
 //! The one list of everything that needs a person. The Problems page, the menu and `GET /v1/status` show it.
 //!
 //! - `entry`: a problem with its cause and its remedy.
-//! - `sites`, `sources`, `alerts`, `storage`: find and word the problems of each subject.
+//! - `faults`, `sites`, `sources`, `alerts`, `storage`: find and word the problems of each subject.
 //! - `summary`: the recent numbers, which every page needs.
 
 mod alerts;
 mod entry;
+mod faults;
 mod sites;
 mod sources;
 mod storage;
@@ -13,6 +14,7 @@ mod summary;
 
 use std::time::Duration;
 
+use symphony_pipeline::{faults::DATABASE, stages::within};
 use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::time::timeout;
@@ -20,23 +22,40 @@ use tokio::time::timeout;
 pub(crate) use self::{
     alerts::lacks_mail_server,
     entry::{ProblemDetail, ProblemEntry, ProblemKind},
+    faults::faults_beside_stages,
     summary::{ProblemSummary, RecentProblems},
 };
 use crate::WebState;
 
 /// Longest wait for the header of a page. The pages for operators must work without the database.
 pub(crate) const PAGE_WAIT_MAX: Duration = Duration::from_millis(300);
+/// Longest wait for a database whose latest check has failed.
+const OUTAGE_WAIT: Duration = Duration::from_secs(1);
 
-/// Returns all problems. Those that silence the most alerts come first.
-pub(crate) async fn read(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
-    let stored = Box::pin(read_stored(web)).await;
-    let entries = match storage::damage(web) {
-        // Damage may well make the rest unreadable.
-        Some(damage) => [vec![damage], stored.unwrap_or_default()].concat(),
-        None => stored?,
-    };
+/// Returns all problems. Those that silence the most alerts come first. Without the database, only the faults are known.
+pub(crate) async fn read(web: &WebState) -> Vec<ProblemEntry> {
+    let stored = unless_away(web, Box::pin(read_stored(web))).await;
+    let damage = storage::damage(web);
+    // Damage may well make the rest unreadable.
+    let database_error = stored.as_ref().err().filter(|_| damage.is_none()).cloned();
+    let mut stored = stored.unwrap_or_default();
+    let mut faults = faults::read(web, database_error);
+    faults::merge_mail_server(&mut faults, &mut stored);
+
+    let entries = [Vec::from_iter(damage), faults, stored].concat();
     web.recent_problems.remember(ProblemSummary::new(&entries));
-    Ok(entries)
+    entries
+}
+
+/// Reads from the database, but gives up soon if that is known to be away. The error is the reason in words.
+pub(crate) async fn unless_away<T>(
+    web: &WebState,
+    reading: impl Future<Output = Result<T, DatabaseError>>,
+) -> Result<T, String> {
+    if *web.reaches_database.borrow() {
+        return reading.await.map_err(|error| error.to_string());
+    }
+    within(OUTAGE_WAIT, reading).await.map_err(|late| web.health.error_of(DATABASE).unwrap_or(late))
 }
 
 /// Returns a summary of the last second, or else the last known one. A slow reading goes on for later pages.

@@ -7,7 +7,7 @@ use std::io;
 
 use axum::{Router, middleware};
 use futures_util::future::try_join_all;
-use symphony_pipeline::access;
+use symphony_pipeline::{access, faults::DATABASE};
 use symphony_protocols::{
     http::{self, Listener},
     task,
@@ -30,7 +30,7 @@ pub async fn serve(
     others: Router,
     shutdown: CancellationToken,
 ) -> io::Result<()> {
-    let dependency = web.health.dependency(database_health::DEPENDENCY);
+    let dependency = web.health.dependency(DATABASE);
     let tasks = [
         task::spawn(database_health::watch(web.clone(), dependency)),
         task::spawn(row_counts::run(web.clone())),

@@ -10,7 +10,7 @@ use std::{
 
 use axum::extract::FromRef;
 use symphony_config::Config;
-use symphony_pipeline::{access::password::Passwords, leader_api::LeaderApi, preferences::General};
+use symphony_pipeline::{access::password::Passwords, faults::Fault, leader_api::LeaderApi, preferences::General};
 use symphony_protocols::{
     broker::Broker,
     http::{Bearer, Health},
@@ -19,7 +19,10 @@ use symphony_store::Store;
 use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle};
-use crate::{alerting::Alerting, definitions::Defined, problems::RecentProblems, schedule::Scheduler};
+use crate::{
+    alerting::Alerting, api::fault_mails::MailClaims, definitions::Defined, problems::RecentProblems,
+    schedule::Scheduler,
+};
 
 /// Most disagreements in the log and in the status.
 const DISAGREEMENTS_MAX: usize = 20;
@@ -56,6 +59,11 @@ pub struct WebState {
     /// A queue of this process. Its dead letters are not in the database.
     pub(crate) own_queue: Option<Arc<dyn Broker>>,
     pub(crate) recent_problems: RecentProblems,
+    /// The lasting faults of the cluster, the gravest first.
+    pub(crate) faults: watch::Sender<Vec<Fault>>,
+    pub(crate) mail_claims: MailClaims,
+    /// Receives the result of each check whether this node could write as the leader, apart from the space on the disk.
+    pub(crate) reaches_database: watch::Sender<bool>,
     pub(crate) lists_read: ListsRead,
     /// Whether this is the only node of `symphony serve`.
     pub(crate) is_standalone: bool,
@@ -96,6 +104,9 @@ impl WebState {
             passwords: Passwords::default(),
             own_queue: None,
             recent_problems: RecentProblems::default(),
+            faults: watch::Sender::default(),
+            mail_claims: MailClaims::default(),
+            reaches_database: watch::Sender::new(true),
             lists_read: ListsRead::default(),
             is_standalone: false,
         }

@@ -9,8 +9,8 @@ use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
 use super::{
-    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, FloatingReport, HandoverReason, JobEvent,
-    JobEventKind, PROGRAM_FAILED, ProgramReport, ProgramState, StopTimes,
+    ADDRESS_FAILED, CHECK_FAILED, CHECK_PENDING, CheckReport, CheckState, DATABASE_LOST, FloatingReport,
+    HandoverReason, JobEvent, JobEventKind, PROGRAM_FAILED, ProgramReport, ProgramState, StopTimes,
 };
 use crate::duration::millis;
 
@@ -41,6 +41,7 @@ pub(super) struct State {
     check: Option<CheckRecord>,
     pub(super) floating: Option<FloatingReport>,
     pub(super) stray_addresses: Vec<IpAddr>,
+    pub(super) lacks_database: bool,
     /// The term and the beginning of the leadership, on a node without a program.
     leadership: Option<(u64, Instant)>,
     failure: Option<Failure>,
@@ -107,6 +108,7 @@ impl State {
             check,
             floating: None,
             stray_addresses: Vec::new(),
+            lacks_database: false,
             leadership: None,
             failure: None,
             called_until: None,
@@ -148,6 +150,7 @@ impl State {
         let failure = self.failure.as_ref().filter(|_| self.reluctant_until().is_some_and(|until| now < until));
         match (failure, self.check.as_ref().map(|check| check.state)) {
             _ if self.is_called(now) => None,
+            _ if self.lacks_database => Some(DATABASE_LOST),
             (Some(Failure { is_of_check: false, .. }), _) => Some(PROGRAM_FAILED),
             (Some(_), _) | (_, Some(CheckState::Failing)) => Some(CHECK_FAILED),
             (_, Some(CheckState::Pending)) if self.leadership.is_none() => Some(CHECK_PENDING),

@@ -1,10 +1,6 @@
 //! The report on a cluster: its leader, and the state of each member.
 
-use std::{
-    fmt,
-    net::IpAddr,
-    time::{Duration, SystemTime},
-};
+use std::{fmt, net::IpAddr, time::Duration};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -18,7 +14,7 @@ use symphony_protocols::{
 use symphony_raft::Role;
 use tokio::time::{Instant, sleep};
 
-use super::{Cluster, ReasonCode, VERSION, format_span, unavailable};
+use super::{Cluster, ReasonCode, VERSION, alarms::AlarmDetail, format_span, unavailable};
 use crate::{
     duration::{micros, millis},
     job::{CheckReport, FloatingReport, ProgramReport, ProgramState},
@@ -96,6 +92,9 @@ pub struct MemberReport {
     pub version: Option<String>,
     /// Its alarms and failed dependencies.
     pub alarms: Vec<String>,
+    /// The same with their kinds. Earlier releases give none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alarm_details: Vec<AlarmDetail>,
     /// Why it does not answer over HTTP. A board never does.
     pub error: Option<String>,
     /// Its program, if it runs `symphony exec`.
@@ -146,6 +145,8 @@ pub(super) struct NodeReport {
     pub(super) lease_ms: Option<u64>,
     pub(super) paused: bool,
     pub(super) alarms: Vec<String>,
+    #[serde(default)]
+    alarm_details: Vec<AlarmDetail>,
     contacts: Vec<Contact>,
     /// The present tenure and the one before.
     tenures: Vec<TenureReport>,
@@ -178,15 +179,7 @@ impl Cluster {
         self.learn_from_driver().await?;
         let lease = status.lease.and_then(Lease::remaining);
         let is_promoted = (self.is_promoted)();
-        let mut alarms: Vec<_> = status.alarms.iter().map(ToString::to_string).collect();
-        alarms.extend(status.store_error.iter().map(|error| format!("cannot save its state: {error}")));
-        alarms.extend(self.expiries.iter().filter_map(|expiry| expiry.alarm(SystemTime::now())));
-        for dependency in self.health.report().dependencies {
-            // The rest of the report covers these two.
-            if !["leader", "membership"].contains(&dependency.name.as_str()) {
-                alarms.extend(dependency.detail.map(|detail| format!("{}: {detail}", dependency.name)));
-            }
-        }
+        let alarm_details = self.own_alarms(&status);
 
         let contact = |peer: &PeerContact| Contact {
             id: peer.id.0,
@@ -213,7 +206,8 @@ impl Cluster {
             accepts_writes: lease.is_some() && is_promoted,
             lease_ms: lease.map(millis),
             paused: inspection.is_paused,
-            alarms,
+            alarms: alarm_details.iter().map(|alarm| alarm.text.clone()).collect(),
+            alarm_details,
             contacts: inspection.contacts.iter().map(contact).collect(),
             tenures: self.records.borrow().latest(2),
             program,
@@ -336,6 +330,7 @@ impl Cluster {
             lease_ms: node.and_then(|node| node.lease_ms),
             version: node.map(|node| node.version.clone()),
             alarms: node.map(|node| node.alarms.clone()).unwrap_or_default(),
+            alarm_details: node.map(|node| node.alarm_details.clone()).unwrap_or_default(),
             error: response.as_ref().err().and_then(|problem| problem.detail.clone()),
             program: node.and_then(|node| node.program.clone()),
             check: node.and_then(|node| node.check.clone()),

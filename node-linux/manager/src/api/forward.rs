@@ -6,7 +6,7 @@ use axum::{
     Router,
     body::{Body, HttpBody as _},
     extract::{Request, State},
-    http::{HeaderName, HeaderValue, StatusCode, header},
+    http::{HeaderName, HeaderValue, Method, StatusCode, header},
     response::{IntoResponse as _, Response},
     routing::{any, get},
 };
@@ -16,12 +16,21 @@ use symphony_protocols::http::{
     Problem, Proxy, ProxyError,
     target::{TargetError, target},
 };
+use tokio::time::timeout;
 
-use super::leader::no_leader;
-use crate::known_leader::{KnownLeader, SUPERSEDED};
+use super::{
+    leader::no_leader,
+    live::{self, LivePages, PROBLEMS_PAGE},
+};
+use crate::{
+    known_leader::{KnownLeader, SUPERSEDED},
+    write_check::WriteCheck,
+};
 
 /// `Retry-After` while no leader is known.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// Longest wait of the Problems page for the leader to be ready.
+const LEADER_WAIT: Duration = Duration::from_secs(2);
 
 /// Leads users to the leader.
 #[derive(Clone)]
@@ -29,6 +38,8 @@ pub(crate) struct Forwarder {
     pub(crate) known_leader: KnownLeader,
     pub(crate) mode: config::RouteMode,
     pub(crate) proxy: Proxy,
+    pub(crate) check: WriteCheck,
+    pub(crate) any_node: LivePages,
 }
 
 impl Forwarder {
@@ -41,10 +52,21 @@ impl Forwarder {
             .route("/", get(|| async { redirect("/app/") }))
             .route("/app", get(|| async { redirect("/app/") }))
             .route("/app/", any(send_to_leader))
+            .route(PROBLEMS_PAGE, any(problems_page))
             .route("/app/{*path}", any(send_to_leader))
             .with_state(self)
             .merge(api)
     }
+}
+
+/// The page is needed most when there is no leader, or the known one is gone.
+async fn problems_page(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
+    let is_read = request.method() == Method::GET;
+    if !is_read || timeout(LEADER_WAIT, forwarder.check.has_ready_leader()).await == Ok(true) {
+        return send_to_leader(State(forwarder), request).await;
+    }
+    let (head, _) = request.into_parts();
+    live::page(State(forwarder.any_node), head.uri, head.headers).await
 }
 
 async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {

@@ -14,6 +14,7 @@ use axum::{
     routing::get,
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use symphony_config::Config;
 use symphony_pipeline::origin::origin;
 use symphony_protocols::{
     backoff::Backoff,
@@ -28,6 +29,8 @@ use crate::known_leader::KnownLeader;
 /// The live pages, and the files that they load.
 const PAGES: [&str; 6] =
     ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg", "/app/manifest.json"];
+/// Any node serves this page while no leader is ready.
+pub(super) const PROBLEMS_PAGE: &str = "/app/problems";
 const EVENTS: [&str; 2] = ["/app/cluster/events", "/app/pipeline/events"];
 
 /// Wait for one node before the next one is asked as well.
@@ -41,15 +44,20 @@ const RECONNECT_MAX: Duration = Duration::from_secs(1);
 /// Forwards the live pages, whatever `manager.route` says. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct LivePages {
-    pub(crate) known_leader: KnownLeader,
+    known_leader: KnownLeader,
     /// Base URLs of the web nodes.
-    pub(crate) web: Arc<[String]>,
-    pub(crate) proxy: Proxy,
+    web: Arc<[String]>,
+    proxy: Proxy,
     /// The token for the events, if the web nodes are private.
-    pub(crate) relay_bearer: Option<Bearer>,
+    relay_bearer: Option<Bearer>,
 }
 
 impl LivePages {
+    pub(crate) fn new(config: &Config, known_leader: KnownLeader, proxy: Proxy, bearer: &Bearer) -> Self {
+        let relay_bearer = config.api.private.then(|| bearer.clone());
+        Self { known_leader, web: config.manager.web.clone().into(), proxy, relay_bearer }
+    }
+
     /// Returns the routes. Their event streams end with `stop`.
     pub(crate) fn router(self, stop: &CancellationToken) -> Router {
         let mut router = PAGES.into_iter().fold(Router::new(), |router, path| router.route(path, get(page)));
@@ -61,11 +69,14 @@ impl LivePages {
         router.with_state(self)
     }
 
-    /// Returns the base URLs of the web nodes, the leader first.
+    /// Returns the routes of a manager that waits for its database. The web nodes check the login.
+    pub(crate) fn router_while_starting(self) -> Router {
+        let paths = PAGES.into_iter().chain([PROBLEMS_PAGE]);
+        paths.fold(Router::new(), |router, path| router.route(path, get(page))).with_state(self)
+    }
+
     fn nodes(&self) -> Vec<String> {
-        let leader = self.known_leader.current().map(|leader| leader.url);
-        let others = self.web.iter().map(|url| url.trim_end_matches('/').to_owned());
-        leader.iter().cloned().chain(others.filter(|url| Some(url) != leader.as_ref())).collect()
+        self.known_leader.nodes(&self.web)
     }
 
     /// Returns the first successful response of any node.
@@ -112,7 +123,12 @@ impl LivePages {
     }
 }
 
-async fn page(State(pages): State<LivePages>, uri: Uri, mut headers: HeaderMap) -> Result<Response, Problem> {
+/// Returns a page of the first node that answers.
+pub(super) async fn page(
+    State(pages): State<LivePages>,
+    uri: Uri,
+    mut headers: HeaderMap,
+) -> Result<Response, Problem> {
     // The body is not forwarded.
     headers.remove(header::CONTENT_LENGTH);
     pages.get(&uri, &headers).await.ok_or_else(|| unavailable("no web node answers: start one, or check manager.web"))

@@ -8,7 +8,10 @@ use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use symphony_pipeline::{
     cached::Cached,
-    stages::{LEADER_ADVICE, SOURCE_TIMEOUT, StoredStages, request_within, within},
+    faults::ClusterHealth,
+    stages::{
+        DATABASE_ADVICE, LEADER_ADVICE, SOURCE_TIMEOUT, StoredFigures, diagnose_database, request_within, within,
+    },
 };
 use symphony_protocols::http::Health;
 use symphony_service::{Routes, openapi};
@@ -39,44 +42,77 @@ pub(crate) struct PipelineSources {
     pub(crate) health: Health,
     pub(crate) items: Backlog,
     pub(crate) files: Option<Backlog>,
+    /// The latest report on the cluster.
+    pub(crate) cluster: watch::Sender<Option<ClusterHealth>>,
+    /// Why a mail about a fault has not left.
+    pub(crate) fault_mail_error: watch::Receiver<Option<String>>,
 }
 
 impl PipelineSources {
-    pub(crate) fn router(self) -> Router {
-        let sources = Arc::new(self);
+    pub(crate) fn router(self: Arc<Self>) -> Router {
         let latest = Cached::default();
-        let report = move || async move { Json(latest.get(Box::pin(sources.report())).await) };
+        let report = move || async move { Json(latest.get(Box::pin(self.report())).await) };
         Routes::new().route(openapi::pipeline_report(), report).into_router()
     }
 
-    async fn report(&self) -> PipelineReport {
-        let ([site, scraper], depth, leads, StoredStages { leader, database, files, mails }) = tokio::join!(
-            self.scraping(),
-            within(SOURCE_TIMEOUT, self.letters.depth()),
-            self.check_leader(),
-            StoredStages::read(&self.database),
-        );
-        // A message leaves the queue and the manager when the leader has stored it.
-        let passed = |name| Stage { per_minute: leader.per_minute, ..Stage::new(name) };
-        let queue = match depth {
-            Ok((ready, dead)) => Stage { backlog: Some(ready), dead, ..passed(StageName::Queue) },
-            Err(reason) => passed(StageName::Queue).failed(reason, QUEUE_ADVICE),
-        };
-        let queue = match *self.lost.borrow() {
-            lost if lost > 0 && queue.state == StageState::Working => {
-                queue.failed(format!("the database lacks {lost} items that the queue had confirmed"), LOST_ADVICE)
-            }
-            _ => queue,
-        };
-        let manager = Stage { backlog: Some(self.items.get()), ..passed(StageName::Manager) };
-        let leader = match leads {
-            Ok(()) => self.with_health(leader, "leader", LEADER_ADVICE),
-            Err(reason) => leader.failed(reason, LEADER_ADVICE),
-        };
-        let files = Stage { backlog: self.files.as_ref().map(Backlog::get), ..files };
+    /// Returns the state of each stage, without the figures of the database. The lasting faults come from here, too.
+    pub(crate) async fn diagnose(&self) -> Vec<Stage> {
+        let ([site, scraper], queue, leads, database) =
+            tokio::join!(self.scraping(), self.queue(), self.check_leader(), self.database());
+        let manager = Stage { backlog: Some(self.items.get()), ..Stage::new(StageName::Manager) };
+        let leader = self.leader(leads, &database);
+
+        let files = Stage { backlog: self.files.as_ref().map(Backlog::get), ..Stage::new(StageName::Files) };
         let files = self.with_health(files, "ftp", FILES_ADVICE);
-        let mails = self.with_health(mails, "mail", MAILS_ADVICE);
-        PipelineReport { stages: vec![site, scraper, queue, manager, leader, database, files, mails] }
+        let mails = match self.fault_mail_error.borrow().clone() {
+            Some(reason) => Stage::new(StageName::Mails).failed(reason, MAILS_ADVICE),
+            None => self.with_health(Stage::new(StageName::Mails), "mail", MAILS_ADVICE),
+        };
+        vec![site, scraper, queue, manager, leader, database, files, mails]
+    }
+
+    async fn report(&self) -> PipelineReport {
+        let (stages, figures) = tokio::join!(self.diagnose(), StoredFigures::read(&self.database));
+        PipelineReport { stages: stages.into_iter().map(|stage| StoredFigures::add_to(&figures, stage)).collect() }
+    }
+
+    async fn queue(&self) -> Stage {
+        let stage = Stage::new(StageName::Queue);
+        let stage = match within(SOURCE_TIMEOUT, self.letters.depth()).await {
+            Ok((ready, dead)) => Stage { backlog: Some(ready), dead, ..stage },
+            Err(reason) => return stage.failed(reason, QUEUE_ADVICE),
+        };
+        match (self.health.error_of("broker"), *self.lost.borrow()) {
+            // A broker that is short of disk or memory still tells the length of its queue.
+            (Some(reason), _) => stage.failed(reason, QUEUE_ADVICE),
+            (None, 0) => stage,
+            (None, lost) => {
+                stage.failed(format!("the database lacks {lost} items that the queue had confirmed"), LOST_ADVICE)
+            }
+        }
+    }
+
+    async fn database(&self) -> Stage {
+        let stage = diagnose_database(&self.database).await;
+        match self.cluster.borrow().as_ref().and_then(ClusterHealth::database_error) {
+            Some(reason) if stage.state == StageState::Working => stage.failed(reason, DATABASE_ADVICE),
+            _ => stage,
+        }
+    }
+
+    fn leader(&self, leads: Result<(), String>, database: &Stage) -> Stage {
+        let stage = Stage::new(StageName::Leader);
+        let accepts_writes = self.cluster.borrow().as_ref().and_then(ClusterHealth::accepts_writes);
+        let stage = match leads {
+            Err(reason) => stage.failed(reason, LEADER_ADVICE),
+            // The manager's dependency keeps the error of the last request until the next one.
+            Ok(()) if accepts_writes == Some(true) && self.items.get() == 0 => stage,
+            Ok(()) => self.with_health(stage, "leader", LEADER_ADVICE),
+        };
+        if stage.state == StageState::Failed && database.state == StageState::Failed {
+            return stage.unknown("a leader needs the database", DATABASE_ADVICE);
+        }
+        stage
     }
 
     /// Asks the leader whether it still leads. An idle manager would not notice otherwise.

@@ -37,21 +37,17 @@ pub(super) async fn requeue_all(deliveries: Vec<Delivery>) {
     stream::iter(deliveries).for_each_concurrent(REQUEUES_MAX, requeue).await;
 }
 
-/// Makes a message that can never be stored a dead letter, and sends a mail about it.
+/// Makes a message that can never be stored a dead letter.
 pub(super) async fn reject(delivery: Delivery, reason: &str, dead_letters: &DeadLetters) {
     let id = delivery.message.id.clone();
     tracing::warn!(message_id = id, reason, "dead letter");
-    if finish("rejected", &id, dead_letters.reject(delivery, reason)).await {
-        dead_letters.announce(&id, reason);
-    }
+    finish("rejected", &id, dead_letters.reject(delivery, reason)).await;
 }
 
-async fn finish(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) -> bool {
-    let is_acknowledged = wait_for_broker(outcome, id, acknowledged).await;
-    if is_acknowledged {
+async fn finish(outcome: &'static str, id: &str, acknowledged: impl Future<Output = Result<(), BrokerError>>) {
+    if wait_for_broker(outcome, id, acknowledged).await {
         counter!("symphony_manager_messages_total", "outcome" => outcome).increment(1);
     }
-    is_acknowledged
 }
 
 async fn wait_for_broker(

@@ -280,7 +280,7 @@ impl Uploader {
     }
 
     async fn is_healthy(&self, leader: &Leader) -> bool {
-        self.check.is_ready(leader).await && self.check.commits().await
+        self.check.is_ready(leader).await && !self.check.lacks_storage(leader).await && self.check.commits().await
     }
 
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.

@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use symphony_model::api::{DeadLetterInfo, DeadList};
 use symphony_protocols::broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer};
-use symphony_store::{DatabaseError, LetterFilter, NewLetter, Store, StoredLetter};
+use symphony_store::{DatabaseError, LetterFilter, LetterReason, NewLetter, Store, StoredLetter};
 use thiserror::Error;
 use tokio::{
     sync::{mpsc, oneshot},
@@ -86,6 +86,29 @@ impl LetterStore {
         let (depth, kept) = tokio::join!(self.broker.depth(), timeout(COUNT_TIMEOUT, self.database.count_letters()));
         let Depth { ready, dead } = depth?;
         Ok((ready, kept.ok().and_then(Result::ok).map(|(kept, _)| kept + dead)))
+    }
+
+    /// Returns the number of letters that [`Self::reasons`] covers.
+    pub(crate) async fn count(&self) -> Result<u64, LetterError> {
+        if self.broker.server().is_none() {
+            return Ok(self.broker.depth().await?.dead);
+        }
+        Ok(self.database.count_letters().await?.0)
+    }
+
+    /// Returns the reasons, in the order of their first letters. In a queue of this process, the oldest letters count.
+    pub(crate) async fn reasons(&self) -> Result<Vec<LetterReason>, LetterError> {
+        if self.broker.server().is_some() {
+            return Ok(self.database.letter_reasons().await?);
+        }
+        let letters = self.broker.dead_letters(None, PAGE_LEN.into()).await?;
+        let reason = |DeadLetter { message, reason, rejected_at_ms }| LetterReason {
+            reason,
+            total: 1,
+            message_id: message.id,
+            rejected_at_ms,
+        };
+        Ok(letters.into_iter().map(reason).collect())
     }
 
     /// Returns the oldest letters.

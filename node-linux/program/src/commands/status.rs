@@ -47,7 +47,7 @@ struct StatusReport {
     pipeline_error: Option<String>,
     /// Where the files of nodes or scrapers disagree about a site, a feed or a rule.
     disagreements: Vec<String>,
-    /// None unless a web node has read them from the database.
+    /// None unless a web node has listed them.
     problems: Option<ProblemList>,
 }
 
@@ -76,6 +76,8 @@ struct ProblemEntry {
     remedy: String,
     page: String,
     count: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    since_ms: Option<i64>,
 }
 
 pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> ExitCode {
@@ -201,8 +203,11 @@ fn text(report: &StatusReport) -> String {
 fn problems_text(ProblemList { total, entries }: &ProblemList) -> String {
     let number = if *total == 0 { Cell::plain("none") } else { Cell::styled(total, BAD) };
     let mut text = format!("Problems {number}\n");
-    for ProblemEntry { title, cause, remedy, .. } in entries {
+    for ProblemEntry { title, cause, remedy, since_ms, .. } in entries {
         let _ = writeln!(text, "  {}: {}\n    {}", Cell::styled(title, BAD), Cell::plain(cause), Cell::plain(remedy));
+        if let Some(since_ms) = since_ms {
+            let _ = writeln!(text, "    Since {}", format_time(*since_ms));
+        }
     }
 
     let unlisted = total.saturating_sub(entries.iter().map(|entry| entry.count).sum());

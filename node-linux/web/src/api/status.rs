@@ -13,7 +13,7 @@ use symphony_service::{Routes, openapi::Operation};
 
 use crate::{
     WebState,
-    problems::{self, ProblemEntry, ProblemSummary},
+    problems::{self, ProblemEntry, ProblemSummary, unless_away},
 };
 
 /// Most problems that the status lists.
@@ -49,8 +49,8 @@ struct Status {
     pulse: Option<String>,
     /// Where the files of nodes or scrapers disagree about a site, a feed or a rule: the first 20, in words.
     disagreements: Vec<String>,
-    /// None while the database is unavailable.
-    problems: Option<ProblemList>,
+    /// While the database is unavailable, only the faults of the cluster are listed.
+    problems: ProblemList,
 }
 
 /// Everything that needs a person, as on the Problems page.
@@ -73,8 +73,12 @@ impl ProblemList {
 /// `GET /v1/status`: the cluster as this node sees it.
 async fn status(State(web): State<WebState>) -> Response {
     let leadership = web.leadership.current();
-    let (counts, pulse, defined, problems) =
-        tokio::join!(web.database.counts(), web.database.pulse(), web.definitions.current(), problems::read(&web));
+    let (counts, pulse, defined, problems) = tokio::join!(
+        unless_away(&web, web.database.counts()),
+        unless_away(&web, web.database.pulse()),
+        unless_away(&web, web.definitions.current()),
+        problems::read(&web),
+    );
     let status = Status {
         node: leadership.me,
         term: leadership.term,
@@ -85,7 +89,7 @@ async fn status(State(web): State<WebState>) -> Response {
         counts: counts.ok(),
         pulse: pulse.ok(),
         disagreements: defined.map(|defined| web.disagreements(&defined)).unwrap_or_default(),
-        problems: problems.ok().map(ProblemList::new),
+        problems: ProblemList::new(problems),
     };
     (NO_STORE, Json(status)).into_response()
 }

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use symphony_protocols::http::{Dependency, Health, health::DependencyStatus};
+use symphony_pipeline::faults::{DATABASE, STORAGE};
+use symphony_protocols::{
+    http::{Dependency, Health, health::DependencyStatus},
+    unix_time::now_ms,
+};
 use symphony_store::Store;
 use tokio::time::{Instant, timeout};
 
 use crate::{WebState, ticks::every};
-
-/// The name of the dependency.
-pub(crate) const DEPENDENCY: &str = "database";
 
 /// Time between checks of the database.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
@@ -20,7 +21,20 @@ const PULSE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Checks the database, until dropped.
 pub(crate) async fn watch(web: WebState, dependency: Dependency) {
-    tokio::join!(check_regularly(&web, &dependency), search_for_damage(&web, &dependency));
+    tokio::join!(check_regularly(&web, &dependency), search_for_damage(&web, &dependency), watch_storage(&web));
+}
+
+/// Reports a disk that refuses writes. The node stays ready, because only the next write can show that there is room again.
+async fn watch_storage(web: &WebState) {
+    let mut failure = None;
+    loop {
+        failure = web.database.storage_change(failure.as_deref()).await;
+        let side_task = web.health.side_task(STORAGE);
+        match &failure {
+            Some(reason) => side_task.down(reason),
+            None => side_task.up(),
+        }
+    }
 }
 
 /// Reads the whole database of `serve` once, so that damage shows while there is still a good backup.
@@ -42,12 +56,19 @@ async fn check_regularly(web: &WebState, dependency: &Dependency) {
     let mut pulse = Pulse::default();
     loop {
         ticks.tick().await;
+        let obstacle = web.database.why_unwritable().await;
+        // Another node would meet the same damage.
+        web.reaches_database.send_replace(matches!(obstacle, Ok(None)) || web.database.damage().is_some());
+
         let leadership = web.leadership.current();
-        let checked = if leadership.leader == Some(leadership.me) {
-            pulse.check(&web.database).await
-        } else {
-            pulse = Pulse::default();
-            web.database.ping().await.map_err(|error| error.to_string())
+        let checked = match (obstacle, leadership.leader == Some(leadership.me)) {
+            (Err(error), _) => Err(error.to_string()),
+            (Ok(Some(reason)), true) => Err(reason),
+            (Ok(None), true) => pulse.check(&web.database).await,
+            (Ok(_), false) => {
+                pulse = Pulse::default();
+                Ok(())
+            }
         };
         match checked {
             Ok(()) => {
@@ -62,7 +83,14 @@ async fn check_regularly(web: &WebState, dependency: &Dependency) {
 /// Returns whether the latest check has succeeded.
 pub(crate) fn is_up(health: &Health) -> bool {
     let dependencies = health.report().dependencies;
-    dependencies.iter().any(|dependency| dependency.name == DEPENDENCY && dependency.status == DependencyStatus::Up)
+    dependencies.iter().any(|dependency| dependency.name == DATABASE && dependency.status == DependencyStatus::Up)
+}
+
+/// Returns since when the checks fail, in milliseconds since the Unix epoch; now if the latest has succeeded.
+pub(crate) fn down_since_ms(health: &Health) -> i64 {
+    let dependencies = health.report().dependencies;
+    let down = dependencies.iter().find(|dependency| dependency.name == DATABASE && dependency.detail.is_some());
+    down.map_or_else(now_ms, |dependency| dependency.since_ms)
 }
 
 /// The leader's regular write, which shows a database that stores nothing before an item does.
@@ -75,7 +103,6 @@ struct Pulse {
 
 impl Pulse {
     async fn check(&mut self, database: &Store) -> Result<(), String> {
-        require_writable(database).await?;
         let is_recent = |at: Instant| database.is_sqlite() && at.elapsed() < SQLITE_PULSE_EVERY;
         // While nobody tries to write, nothing can fail to be stored.
         if self.committed_at.is_some_and(|at| is_recent(at) || database.is_at_rest()) {

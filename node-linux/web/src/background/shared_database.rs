@@ -11,6 +11,7 @@ use symphony_client::WebClient;
 use symphony_cluster::operate::Cluster;
 use symphony_config::{self as config, MemberKind};
 use symphony_model::records::Token;
+use symphony_pipeline::faults::SHARED_DATABASE;
 use symphony_store::Store;
 use tokio::time::sleep;
 
@@ -46,7 +47,7 @@ enum Comparison {
 
 /// Compares the databases, until dropped. The node stays ready, because nothing tells which database is the right one.
 pub(crate) async fn watch(web: WebState, cluster: Cluster, client: WebClient) {
-    let alarm = web.health.side_task("shared_database");
+    let alarm = web.health.side_task(SHARED_DATABASE);
     alarm.up();
     let mut differences = 0;
     loop {

@@ -10,6 +10,8 @@ use symphony_store::{DatabaseError, Store, StuckNotices};
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
 use crate::{WebState, definitions::Defined};
 
+pub(super) const MAIL_SERVER_FAILS: &str = "The mail server cannot be reached, or answers with an error.";
+
 /// Time after which an alert that nobody has tried to send is stuck. An idle manager looks every ten seconds.
 const UNTRIED_MAX: Duration = Duration::from_secs(60);
 
@@ -42,6 +44,7 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
         remedy: "Open the rule, and correct, pause or remove it.".to_owned(),
         page,
         count: 1,
+        since_ms: None,
         detail: None,
     };
     let for_no_site = rules().filter_map(|rule| {
@@ -73,10 +76,9 @@ fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_ser
         (true, _) if lacks_server => {
             ("No mail server is set.", "Name a mail server under Settings. The mails wait for it.")
         }
-        (true, Some(_)) => (
-            "The mail server cannot be reached, or answers with an error.",
-            "Check the mail server under Settings. Symphony keeps trying for two days.",
-        ),
+        (true, Some(_)) => {
+            (MAIL_SERVER_FAILS, "Check the mail server under Settings. Symphony keeps trying for two days.")
+        }
         (true, None) => (
             "No mail server is set, or no manager runs.",
             "Name a mail server under Settings, and check the manager under Pipeline.",
@@ -94,6 +96,7 @@ fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_ser
         remedy: remedy.to_owned(),
         page: if is_mail { "/app/settings#mail" } else { "/app/settings#channels" }.to_owned(),
         count: 1,
+        since_ms: None,
         detail: error.map(ProblemDetail::Error),
     }
 }

@@ -9,6 +9,8 @@ use symphony_model::feed::ListState;
 pub(crate) enum ProblemKind {
     /// The database is damaged.
     Damage,
+    /// A member, a server or a certificate has a lasting fault.
+    Fault,
     /// Mails, or messages to channels, do not leave.
     Notices,
     /// A tracked product cannot be read, or its target cannot be met.
@@ -40,6 +42,9 @@ pub(crate) struct ProblemEntry {
     pub(crate) page: String,
     /// The number of problems that it stands for. Each dead letter, mail or file is one.
     pub(crate) count: u64,
+    /// When it began, in milliseconds since the Unix epoch. Only faults and dead letters have it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) since_ms: Option<i64>,
     #[serde(skip)]
     pub(crate) detail: Option<ProblemDetail>,
 }

@@ -79,6 +79,7 @@ fn entry(site: &DefinedSite, cause: String, remedy: &str) -> ProblemEntry {
         remedy: remedy.to_owned(),
         page: format!("/app/sites/{}", encoded(&site.name)),
         count: 1,
+        since_ms: None,
         detail: None,
     }
 }

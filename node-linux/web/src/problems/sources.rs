@@ -17,6 +17,7 @@ pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, Databa
             remedy: problem.remedy,
             page: product_page(&product.name),
             count: 1,
+            since_ms: None,
             detail: None,
         })
     });
@@ -31,6 +32,7 @@ pub(super) async fn links(database: &Store) -> Result<Vec<ProblemEntry>, Databas
         cause: format!("The list cannot be fetched: {}.", link.error),
         remedy: "Open the list, and check its link and its password. Symphony keeps trying.".to_owned(),
         count: 1,
+        since_ms: None,
         detail: None,
     });
     Ok(entries.collect())
@@ -49,6 +51,7 @@ pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, Databas
             remedy: remedy.to_owned(),
             page: list_page(&list.sha256),
             count: 1,
+            since_ms: None,
             detail: Some(ProblemDetail::List { id: list.id, state: list.state, evidence: list.evidence() }),
         }
     });
@@ -69,6 +72,7 @@ pub(super) async fn shared_ids(database: &Store) -> Result<Vec<ProblemEntry>, Da
         ),
         page: format!("/app/items/{}", encoded(&item_id)),
         count: 1,
+        since_ms: None,
         detail: Some(ProblemDetail::Moves { from, to }),
     };
     Ok(database.open_item_moves().await?.into_iter().map(entry).collect())

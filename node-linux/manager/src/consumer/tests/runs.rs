@@ -48,10 +48,10 @@ async fn a_run_of_another_site_overtakes_an_item_that_keeps_failing_and_does_not
 #[tokio::test]
 async fn runs_are_dropped_if_the_leader_has_no_route_for_them() {
     let poison = [("run1", Mood::Status(404)), ("run2", Mood::Status(405))];
-    let (mut running, web) = consumer(&["run1", "a", "run2", "b"], &poison, long()).await;
+    let (running, web) = consumer(&["run1", "a", "run2", "b"], &poison, long()).await;
     running.finished(4).await;
     assert_eq!((web.stored(), web.posts().len()), (vec!["a".to_owned(), "b".to_owned()], 4));
-    assert!(running.broker.rejected().is_empty() && running.mails.try_next().is_none());
+    assert!(running.broker.rejected().is_empty());
     assert!(running.health.is_ready());
     running.stop().await;
 }

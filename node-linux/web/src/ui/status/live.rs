@@ -13,6 +13,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{cluster, pipeline};
+use crate::problems;
 use crate::ui::{
     forms::console::{Console, DevControl},
     frame::{
@@ -85,7 +86,9 @@ impl LivePage {
     async fn content(self, console: &Console) -> Markup {
         let content = match self {
             Self::Cluster => cluster::content(console).await,
-            Self::Pipeline => pipeline::content(&console.managers.pipeline().await),
+            Self::Pipeline => {
+                pipeline::content(&console.managers.pipeline().await, &problems::faults_beside_stages(&console.web))
+            }
         };
         html! { div #live { (content) } }
     }

@@ -3,14 +3,16 @@
 use maud::{Markup, html};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 
-use crate::ui::widgets::value;
+use super::problem_list;
+use crate::{problems::ProblemEntry, ui::widgets::value};
 
 /// Returns the part of the page that changes.
-pub(crate) fn content(report: &PipelineReport) -> Markup {
+pub(crate) fn content(report: &PipelineReport, other_faults: &[ProblemEntry]) -> Markup {
     let (beside, flow): (Vec<_>, Vec<_>) =
         report.stages.iter().partition(|stage| matches!(stage.name, StageName::Files | StageName::Mails));
     html! {
         (summary(report))
+        (problem_list::sections(other_faults, None))
         section.part {
             h2 { "Items" }
             ol.flow { @for stage in flow { (card(stage)) } }

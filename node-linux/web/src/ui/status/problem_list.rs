@@ -6,7 +6,10 @@ use symphony_pipeline::access::session::Session;
 
 use crate::{
     problems::{ProblemDetail, ProblemEntry, ProblemKind},
-    ui::{stored_files::price_list, widgets::value},
+    ui::{
+        stored_files::price_list,
+        widgets::{time, value},
+    },
 };
 
 /// Most entries of a section.
@@ -24,6 +27,7 @@ pub(super) fn sections(entries: &[ProblemEntry], session: Option<&Session<'_>>) 
 fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Markup> {
     let (id, heading) = match entries.first()?.kind {
         ProblemKind::Damage => ("damage", "Damage"),
+        ProblemKind::Fault => ("faults", "Members and servers"),
         ProblemKind::Notices => ("notices", "Alerts that do not arrive"),
         ProblemKind::Product => ("products", "Products"),
         ProblemKind::Site => ("sites", "Shops"),
@@ -31,13 +35,19 @@ fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Ma
         ProblemKind::List => ("lists", "Price lists"),
         ProblemKind::SharedIds => ("ids", "Items that replace each other"),
         ProblemKind::Rule => ("rules", "Rules"),
-        // A manager lists these one by one.
-        ProblemKind::Dead => return None,
+        ProblemKind::Dead => ("causes", "Dead letters by cause"),
     };
-    let mut shown: Vec<_> = entries.iter().take(SHOWN_MAX).collect();
-    shown.sort_by_key(|entry| entry.detail.is_none().then_some(&entry.cause));
+    // A manager lists the other dead entries one by one.
+    let is_listed = |entry: &&ProblemEntry| entry.kind != ProblemKind::Dead || entry.since_ms.is_some();
+    let mut shown: Vec<_> = entries.iter().filter(is_listed).take(SHOWN_MAX).collect();
+    if shown.is_empty() {
+        return None;
+    }
+
+    let can_share_row = |entry: &ProblemEntry| entry.detail.is_none() && entry.since_ms.is_none();
+    shown.sort_by_key(|entry| can_share_row(entry).then_some(&entry.cause));
     let groups =
-        shown.chunk_by(|one, other| one.detail.is_none() && one.cause == other.cause && one.remedy == other.remedy);
+        shown.chunk_by(|one, other| can_share_row(one) && one.cause == other.cause && one.remedy == other.remedy);
 
     Some(html! {
         section.part.problems id=(id) {
@@ -61,7 +71,8 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
                 p.alarm { (value::prose(&value::capitalized(&first.cause))) }
                 @if let Some((ProblemDetail::Error(error), _)) = detail { p.muted { (value::capitalized(error)) } }
                 @if let Some((ProblemDetail::List { evidence, .. }, _)) = detail { (price_list::evidence(evidence)) }
-                p { (first.remedy) }
+                p { (value::prose(&first.remedy)) }
+                @if let Some(since_ms) = first.since_ms { p.muted { "Since " (time::full(since_ms)) } }
             }
             @if let Some((ProblemDetail::Moves { from, to }, session)) = detail {
                 form method="post" action="/app/problems/moves" {

@@ -150,12 +150,15 @@ async fn retry_at_manager(console: &Console, form: &RetryForm) -> Result<u64, (S
 
 async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page {
     let session = Session::from_headers(&console.web.bearer, headers);
+    let reaches_database = *console.web.reaches_database.borrow();
     let content = match &session {
+        // Each list would wait for its timeout.
+        _ if !reaches_database => html! { p.muted { "Other problems are shown when the database is back." } },
         Some(session) => lists(console, session).await,
         None => numbers_and_login(console).await,
     };
     let entries = problems::read(&console.web).await;
-    let is_all_well = entries.as_ref().is_ok_and(Vec::is_empty) && is_queue_clear(console).await;
+    let is_all_well = entries.is_empty() && is_queue_clear(console).await;
     let main = html! {
         div.heading {
             h1 { "Problems" }
@@ -165,10 +168,7 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         }
         (banner)
         @if is_all_well { p.banner.good #no-problems { "Nothing needs your attention." } }
-        @match entries {
-            Ok(entries) => (problem_list::sections(&entries, session.as_ref())),
-            Err(error) => p.banner.bad { "The problems cannot be read: " (error) },
-        }
+        (problem_list::sections(&entries, session.as_ref()))
         (content)
     };
     Page::ok(layout::page(&console.frames.read(Section::Problems).await, "Problems", &main))

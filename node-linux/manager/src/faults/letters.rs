@@ -1,0 +1,104 @@
+//! Sorts the dead letters by cause, so that one mistake of a publisher is one fault.
+
+use sha2::{Digest as _, Sha256};
+use symphony_notify::many;
+use symphony_pipeline::{
+    faults::{Fault, FirstLetter, Subject},
+    stages::{SOURCE_TIMEOUT, within},
+};
+use symphony_protocols::unix_time::now_ms;
+use symphony_store::LetterReason;
+
+use crate::dead_letters::LetterStore;
+
+/// Most faults. Letters of further causes join the last, because a reason can quote arbitrary names.
+const CAUSES_MAX: usize = 10;
+/// Words of a reason that tell its cause.
+const WORDS_MAX: usize = 30;
+
+const REMEDY: &str = "Read the reason under Problems, or with `symphony dlq ls`. Correct the publisher or the cause. \
+                      Then retry or discard the messages.";
+
+/// The faults of the latest reading.
+#[derive(Default)]
+pub(super) struct LetterCauses {
+    /// The number of letters at that time.
+    total: u64,
+    faults: Vec<Fault>,
+}
+
+impl LetterCauses {
+    /// Returns a fault for each cause; none if the letters cannot be read.
+    pub(super) async fn faults(&mut self, letters: &LetterStore) -> Option<Vec<Fault>> {
+        let total = within(SOURCE_TIMEOUT, letters.count()).await.ok()?;
+        if total != self.total {
+            let reasons = within(SOURCE_TIMEOUT, letters.reasons()).await.ok()?;
+            *self = Self { total, faults: by_cause(reasons, now_ms()) };
+        }
+        Some(self.faults.clone())
+    }
+}
+
+/// Takes the reasons in the order of their first letters.
+fn by_cause(reasons: Vec<LetterReason>, now_ms: i64) -> Vec<Fault> {
+    let mut faults: Vec<Fault> = Vec::new();
+    for LetterReason { reason, total, message_id, rejected_at_ms } in reasons {
+        let id = fault_id(&reason);
+        let place = faults.iter().position(|fault| fault.id == id).unwrap_or(faults.len().min(CAUSES_MAX - 1));
+        match faults.get_mut(place) {
+            Some(fault) => fault.count += total,
+            None => faults.push(Fault {
+                count: total,
+                first_letter: Some(FirstLetter { message_id, reason }),
+                ..Fault::new(&id, Subject::Letters, "Dead letters", "", REMEDY, rejected_at_ms.unwrap_or(now_ms))
+            }),
+        }
+    }
+
+    for fault in &mut faults {
+        fault.cause = format!("{} could not be stored.", many(fault.count, "message"));
+    }
+    faults
+}
+
+/// Returns the same id for reasons that differ only in values: in words with a digit, and in texts in double quotes.
+fn fault_id(reason: &str) -> String {
+    let unescaped = reason.replace("\\\\", "").replace("\\\"", "");
+    let unquoted = unescaped.split('"').step_by(2);
+    let words = unquoted.flat_map(str::split_whitespace).filter(|word| !word.contains(char::is_numeric));
+    let cause = words.take(WORDS_MAX).collect::<Vec<_>>().join(" ");
+
+    let hash = hex::encode(Sha256::digest(cause));
+    format!("letters-{hash:.12}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the number of letters of each cause.
+    fn counts(reasons: impl IntoIterator<Item = impl ToString>) -> Vec<u64> {
+        let letter = |reason: String| LetterReason { reason, total: 1, message_id: "m".into(), rejected_at_ms: None };
+        let reasons = reasons.into_iter().map(|reason| letter(reason.to_string())).collect();
+        by_cause(reasons, 0).iter().map(|fault| fault.count).collect()
+    }
+
+    #[test]
+    fn reasons_that_differ_only_in_values_have_one_cause() {
+        let reasons = [
+            "invalid type: floating point `1798761600000.25`, expected i64 at line 1 column 130",
+            "invalid type: string \"warm and \\\"dry\\\"\", expected i64 at line 1 column 77",
+            "invalid type: floating point `1798761602000.5`, expected i64 at line 1 column 129",
+            "invalid type: string \"cold\", expected i64 at line 1 column 70",
+            "missing field `id` at line 1 column 9",
+            "missing field `site` at line 1 column 9",
+        ];
+        assert_eq!(counts(reasons), [2, 2, 1, 1]);
+    }
+
+    #[test]
+    fn arbitrary_names_in_reasons_make_few_faults_and_every_letter_counts() {
+        let counts = counts(('a'..='z').map(|name| format!("unknown field `{name}`")));
+        assert_eq!((counts.len(), counts.iter().sum()), (CAUSES_MAX, 26));
+    }
+}

@@ -1,0 +1,199 @@
+//! Lasting faults of the cluster: of a member, a server, a certificate, or a publisher's messages.
+//!
+//! A manager observes the health checks and alarms every few seconds, keeps a [`FaultLog`], and sends the mails. Web nodes
+//! fetch its faults for their pages and their status. None of this needs the database.
+//!
+//! - `log`: decides when a fault has lasted, when it has ended, and which mail is due.
+//! - `members`: finds the faults in the report on the cluster.
+
+mod log;
+mod members;
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use symphony_model::pipeline::{Stage, StageName, StageState};
+
+pub use self::{
+    log::{Event, FaultLog, MailedFault, News},
+    members::ClusterHealth,
+};
+
+/// The route of a manager's [`FaultList`].
+pub const FAULTS_PATH: &str = "/v1/faults";
+/// The route at which a web node takes a [`MailClaim`].
+pub const CLAIMS_PATH: &str = "/v1/fault-mails";
+
+/// The dependency of a web node or manager that is down while the database cannot be used.
+pub const DATABASE: &str = "database";
+/// The side task of a web node that is down while the database's disk refuses writes.
+pub const STORAGE: &str = "database_storage";
+/// The side task of a web node that is down while it and its leader use different databases.
+pub const SHARED_DATABASE: &str = "shared_database";
+
+/// Longest time between two observations.
+const OBSERVE_EVERY_MAX: Duration = Duration::from_secs(5);
+/// Shortest time between two observations.
+const OBSERVE_EVERY_MIN: Duration = Duration::from_millis(100);
+/// Observations within `mail.fault_after`, if that is short.
+const OBSERVATIONS_MIN: u32 = 12;
+
+/// What has failed. The gravest comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Subject {
+    /// The database.
+    Database,
+    /// No node leads, or the leader accepts no writes.
+    Leader,
+    /// The message queue.
+    Queue,
+    /// A manager. Only web nodes see this fault.
+    Manager,
+    /// A scraper.
+    Scraper,
+    /// The FTP server.
+    Files,
+    /// The mail server.
+    Mails,
+    /// A member of the election.
+    Member,
+    /// The certificates of Symphony's processes.
+    Certificate,
+    /// The dead letters of one cause.
+    Letters,
+    /// A subject of a later release.
+    #[serde(other)]
+    Other,
+}
+
+/// A fault with its cause and its remedy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Fault {
+    /// Stays the same while the fault lasts, such as `queue` or `member-2`.
+    pub id: String,
+    /// What kind of thing has failed.
+    pub subject: Subject,
+    /// What has failed, such as "Node 2".
+    pub title: String,
+    /// The latest error.
+    pub cause: String,
+    /// What an operator can do.
+    pub remedy: String,
+    /// When it began, in milliseconds since the Unix epoch.
+    pub since_ms: i64,
+    /// The number of dead letters; 1 for other faults.
+    pub count: u64,
+    /// The first of the dead letters. Only mails show it, because its reason can quote the message.
+    #[serde(skip)]
+    pub first_letter: Option<FirstLetter>,
+}
+
+/// The dead letter that stands for all of its cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FirstLetter {
+    /// Its id; empty if it has none.
+    pub message_id: String,
+    /// Why it cannot be stored.
+    pub reason: String,
+}
+
+/// Response to `GET /v1/faults`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct FaultList {
+    /// The faults that have lasted, the gravest first.
+    pub faults: Vec<Fault>,
+}
+
+/// Body of `POST /v1/fault-mails`: the news that a manager is about to mail.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct MailClaim {
+    /// A random name of this run of the manager.
+    pub manager: String,
+    /// The ids of the faults that last.
+    pub lasting: Vec<String>,
+    /// The ids of the faults that have ended.
+    pub ended: Vec<String>,
+}
+
+/// Response to `POST /v1/fault-mails`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct MailGrant {
+    /// The ids of the faults whose news another manager has claimed.
+    pub taken: Vec<String>,
+}
+
+/// The result of one round of checks.
+#[derive(Debug, Default)]
+pub struct Observation {
+    /// The faults that are there now.
+    pub faults: Vec<Fault>,
+    /// The subjects that cannot be judged now. Their faults neither age nor end.
+    pub unknown: Vec<Subject>,
+}
+
+impl Fault {
+    /// Returns a fault that is seen at `now_ms`.
+    #[must_use]
+    pub fn new(id: &str, subject: Subject, title: &str, cause: &str, remedy: &str, now_ms: i64) -> Self {
+        Self {
+            id: id.to_owned(),
+            subject,
+            title: title.to_owned(),
+            cause: cause.to_owned(),
+            remedy: remedy.to_owned(),
+            since_ms: now_ms,
+            count: 1,
+            first_letter: None,
+        }
+    }
+
+    /// Returns the fault of a stage that has failed. The problems of sites are found elsewhere.
+    #[must_use]
+    pub fn from_stage(stage: &Stage, now_ms: i64) -> Option<Self> {
+        let diagnosis = stage.diagnosis.as_ref().filter(|_| stage.state == StageState::Failed)?;
+        let (subject, title) = match stage.name {
+            StageName::Site => return None,
+            StageName::Scraper => (Subject::Scraper, "Scraper"),
+            StageName::Queue => (Subject::Queue, "Queue"),
+            StageName::Manager => (Subject::Manager, "Manager"),
+            StageName::Leader => (Subject::Leader, "Leader"),
+            StageName::Database => (Subject::Database, "Database"),
+            StageName::Files => (Subject::Files, "FTP server"),
+            StageName::Mails => (Subject::Mails, "Mail server"),
+        };
+        Some(Self::new(stage.name.as_str(), subject, title, &diagnosis.reason, &diagnosis.advice, now_ms))
+    }
+
+    /// Returns one fault for all alarms about certificates. Processes often share a certificate or its date.
+    #[must_use]
+    pub fn from_certificates(mut alarms: Vec<String>, now_ms: i64) -> Option<Self> {
+        const REMEDY: &str = "Renew the certificates, and restart the processes that use them. Once a certificate has \
+                              expired, other processes refuse to connect.";
+        alarms.sort();
+        alarms.dedup();
+        let cause = alarms.into_iter().reduce(|all, next| format!("{all}; {next}"))?;
+        Some(Self::new("certificates", Subject::Certificate, "Certificates", &cause, REMEDY, now_ms))
+    }
+}
+
+impl Observation {
+    /// Returns whether a fault of this subject is there.
+    #[must_use]
+    pub fn has(&self, subject: Subject) -> bool {
+        self.faults.iter().any(|fault| fault.subject == subject)
+    }
+
+    /// Leaves a subject out, because another fault explains its failure.
+    pub fn set_aside(&mut self, subject: Subject) {
+        self.faults.retain(|fault| fault.subject != subject);
+        self.unknown.push(subject);
+    }
+}
+
+/// Returns the time between two observations, for the setting `mail.fault_after`.
+#[must_use]
+pub fn observe_every(fault_after: Duration) -> Duration {
+    (fault_after / OBSERVATIONS_MIN).clamp(OBSERVE_EVERY_MIN, OBSERVE_EVERY_MAX)
+}

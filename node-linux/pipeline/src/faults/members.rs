@@ -1,0 +1,174 @@
+//! Finds the faults in the report on the cluster.
+
+use serde::Deserialize;
+
+use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, Subject};
+
+/// The kinds of alarms that the crate `symphony-cluster` gives, beside the names of dependencies.
+const CERTIFICATE: &str = "certificate";
+const MEMBER_SILENT: &str = "member_silent";
+
+const UNREACHABLE_REMEDY: &str = "Start the node, or repair its network. Until then, the next failure may stop the \
+                                  cluster. If the node will not return, remove it with `symphony member remove`.";
+const ALARM_REMEDY: &str = "Repair the node. Its log and `symphony status` have the details.";
+
+/// The part of the response to `GET /v1/cluster` that tells of faults.
+#[derive(Clone, Debug, Deserialize)]
+pub struct ClusterHealth {
+    leader: Option<LeaderHealth>,
+    members: Vec<MemberHealth>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+struct LeaderHealth {
+    id: u16,
+    /// Unknown if it does not answer over HTTP.
+    accepts_writes: Option<bool>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+struct MemberHealth {
+    id: u16,
+    state: MemberState,
+    /// Why it does not answer over HTTP.
+    error: Option<String>,
+    /// Earlier releases have none.
+    #[serde(default)]
+    alarm_details: Vec<MemberAlarm>,
+}
+
+/// An alarm or a failed dependency of a member.
+#[derive(Clone, Debug, Deserialize)]
+struct MemberAlarm {
+    kind: String,
+    /// The member that the alarm is about.
+    node: u16,
+    text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum MemberState {
+    Unreachable,
+    #[serde(other)]
+    Other,
+}
+
+impl ClusterHealth {
+    /// Returns whether the leader accepts writes, if that is known.
+    #[must_use]
+    pub fn accepts_writes(&self) -> Option<bool> {
+        self.leader.as_ref()?.accepts_writes
+    }
+
+    /// Returns why the leader's writes fail. Others may notice nothing, because a full database can still be read.
+    #[must_use]
+    pub fn database_error(&self) -> Option<String> {
+        let leader = self.leader_row()?;
+        let alarm = leader.alarm_details.iter().find(|alarm| [DATABASE, STORAGE].contains(&alarm.kind.as_str()))?;
+        Some(format!("the leader, node {}, reports {}", leader.id, alarm.text))
+    }
+
+    /// Returns the alarms about certificates.
+    pub fn certificate_alarms(&self) -> impl Iterator<Item = String> {
+        let alarms = self.members.iter().flat_map(|member| &member.alarm_details);
+        alarms.filter(|alarm| alarm.kind == CERTIFICATE).map(|alarm| alarm.text.clone())
+    }
+
+    /// Returns a fault for each member that is unreachable or has an alarm.
+    #[must_use]
+    pub fn member_faults(&self, has_database_failed: bool, now_ms: i64) -> Vec<Fault> {
+        let fault = |member: &MemberHealth| {
+            let (cause, remedy) = match member.state {
+                MemberState::Unreachable => (member.why_unreachable(), UNREACHABLE_REMEDY),
+                MemberState::Other => (self.alarms_about(member, has_database_failed)?, ALARM_REMEDY),
+            };
+            let id = format!("member-{}", member.id);
+            Some(Fault::new(&id, Subject::Member, &format!("Node {}", member.id), &cause, remedy, now_ms))
+        };
+        self.members.iter().filter_map(fault).collect()
+    }
+
+    fn alarms_about(&self, member: &MemberHealth, has_database_failed: bool) -> Option<String> {
+        let own = member.alarm_details.iter().filter(|alarm| match alarm.kind.as_str() {
+            // These are faults of the certificates, of other members, and of the database.
+            CERTIFICATE | MEMBER_SILENT | STORAGE => false,
+            DATABASE | SHARED_DATABASE => !has_database_failed,
+            _ => true,
+        });
+        // Only the leader's word counts. A node that is cut off finds all others silent.
+        let of_leader = self.leader_row().into_iter().flat_map(|leader| &leader.alarm_details);
+        let silence = of_leader.filter(|alarm| alarm.kind == MEMBER_SILENT && alarm.node == member.id);
+
+        own.chain(silence).map(|alarm| alarm.text.clone()).reduce(|all, next| format!("{all}; {next}"))
+    }
+
+    fn leader_row(&self) -> Option<&MemberHealth> {
+        let leader = self.leader.as_ref()?;
+        self.members.iter().find(|member| member.id == leader.id)
+    }
+}
+
+impl MemberHealth {
+    fn why_unreachable(&self) -> String {
+        const SILENT: &str = "it takes no part in the election";
+        self.error.as_ref().map_or_else(|| SILENT.to_owned(), |error| format!("{SILENT}; {error}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Returns a cluster that node 1 leads. Each alarm is its member, its kind, and the member that it is about.
+    fn cluster(unreachable: Option<u16>, alarms: &[(u16, &str, u16)]) -> ClusterHealth {
+        let member = |id: u16| {
+            let own = alarms.iter().filter(|(member, ..)| *member == id);
+            let own: Vec<Value> =
+                own.map(|(_, kind, node)| json!({"kind": kind, "node": node, "text": kind})).collect();
+            let state = if unreachable == Some(id) { "unreachable" } else { "follower" };
+            json!({"id": id, "state": state, "alarm_details": own})
+        };
+        serde_json::from_value(json!({"leader": {"id": 1}, "members": ([1, 2, 3].map(member))})).unwrap()
+    }
+
+    fn faults(cluster: &ClusterHealth, has_database_failed: bool) -> Vec<String> {
+        cluster.member_faults(has_database_failed, 0).into_iter().map(|fault| fault.id).collect()
+    }
+
+    #[test]
+    fn a_dead_member_is_one_fault_although_the_leader_has_an_alarm_about_it() {
+        assert_eq!(faults(&cluster(Some(3), &[(1, MEMBER_SILENT, 3)]), false), ["member-3"]);
+    }
+
+    #[test]
+    fn a_member_that_is_cut_off_from_the_election_is_blamed_and_not_those_that_it_misses() {
+        let alarms = [(1, MEMBER_SILENT, 3), (3, MEMBER_SILENT, 1), (3, MEMBER_SILENT, 2)];
+        assert_eq!(faults(&cluster(None, &alarms), false), ["member-3"]);
+    }
+
+    #[test]
+    fn a_member_is_blamed_for_the_database_only_while_that_works_for_others() {
+        let cluster = cluster(None, &[(2, DATABASE, 2)]);
+        assert_eq!(faults(&cluster, false), ["member-2"]);
+        assert_eq!(faults(&cluster, true), [""; 0]);
+        assert_eq!(cluster.database_error(), None);
+    }
+
+    #[test]
+    fn a_full_disk_and_a_certificate_are_no_faults_of_the_member_that_reports_them() {
+        let cluster = cluster(None, &[(1, STORAGE, 1), (2, CERTIFICATE, 2), (3, CERTIFICATE, 3)]);
+        assert_eq!(faults(&cluster, false), [""; 0]);
+        assert!(cluster.database_error().is_some_and(|error| error.contains(STORAGE)));
+
+        let certificates = Fault::from_certificates(cluster.certificate_alarms().collect(), 0);
+        assert_eq!(certificates.unwrap().cause, CERTIFICATE);
+    }
+
+    #[test]
+    fn an_alarm_of_any_other_kind_is_a_fault_of_its_member() {
+        assert_eq!(faults(&cluster(None, &[(2, "state_file", 2)]), true), ["member-2"]);
+    }
+}

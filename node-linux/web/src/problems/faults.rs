@@ -1,0 +1,67 @@
+//! The lasting faults of the cluster, as entries of the list of problems.
+
+use symphony_pipeline::{
+    faults::{Fault, Subject},
+    stages::DATABASE_ADVICE,
+};
+
+use super::{
+    alerts::MAIL_SERVER_FAILS,
+    entry::{ProblemDetail, ProblemEntry, ProblemKind},
+};
+use crate::{WebState, background::database_health};
+
+/// Returns the faults of members, servers and certificates. `database_error` is why this node cannot read the others.
+pub(super) fn read(web: &WebState, database_error: Option<String>) -> Vec<ProblemEntry> {
+    let mut faults = web.faults.borrow().clone();
+    // They are among the dead.
+    faults.retain(|fault| fault.subject != Subject::Letters);
+
+    // The list must not be empty until a manager has noticed.
+    if let Some(error) = database_error
+        && faults.iter().all(|fault| fault.subject != Subject::Database)
+    {
+        let since_ms = database_health::down_since_ms(&web.health);
+        faults.insert(0, Fault::new("database", Subject::Database, "Database", &error, DATABASE_ADVICE, since_ms));
+    }
+    faults.into_iter().map(entry).collect()
+}
+
+/// Returns the faults of members and certificates, which are no stage of the pipeline.
+pub(crate) fn faults_beside_stages(web: &WebState) -> Vec<ProblemEntry> {
+    let faults = web.faults.borrow();
+    let beside = faults.iter().filter(|fault| matches!(fault.subject, Subject::Member | Subject::Certificate));
+    beside.cloned().map(entry).collect()
+}
+
+/// Leaves one entry for a failing mail server. That of its unsent mails takes the place of the fault, and gets its start.
+pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [ProblemEntry]) {
+    let is_of_server = |entry: &ProblemEntry| entry.cause == MAIL_SERVER_FAILS;
+    let Some(unsent) = stored.iter_mut().find(|entry| is_of_server(entry)) else { return };
+    unsent.since_ms = faults.iter().find(|fault| is_of_server(fault)).and_then(|fault| fault.since_ms);
+    faults.retain(|fault| !is_of_server(fault));
+}
+
+fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> ProblemEntry {
+    let page = match subject {
+        Subject::Member | Subject::Leader | Subject::Certificate => "/app/cluster",
+        _ => "/app/pipeline",
+    };
+    let entry = ProblemEntry {
+        kind: ProblemKind::Fault,
+        title,
+        cause,
+        remedy,
+        page: page.to_owned(),
+        count: 1,
+        since_ms: Some(since_ms),
+        detail: None,
+    };
+    if subject != Subject::Mails {
+        return entry;
+    }
+
+    // The error of a mail server may quote an address.
+    let detail = Some(ProblemDetail::Error(entry.cause.clone()));
+    ProblemEntry { cause: MAIL_SERVER_FAILS.to_owned(), detail, ..entry }
+}
