@@ -136,6 +136,17 @@ impl Cluster {
         self.nodes.iter().map(|(id, node)| (*id, format!("{}://127.0.0.1:{}", self.scheme, node.web))).collect()
     }
 
+    /// Returns the variable with which web nodes know each other's URLs. Without it, they expect their own port everywhere.
+    #[must_use]
+    pub fn members_with_urls(&self) -> (&'static str, String) {
+        let urls = self.urls();
+        let member = |(id, node): (&u16, &Node)| {
+            format!("{{ id = {id}, address = \"127.0.0.1:{}\", url = \"{}\" }}", node.election, urls[id])
+        };
+        let members: Vec<_> = self.nodes.iter().map(member).collect();
+        ("SYMPHONY_NODE__MEMBERS", format!("[{}]", members.join(", ")))
+    }
+
     /// Starts a role.
     #[must_use]
     pub fn start(&self, role: &str, arguments: &[&str]) -> Symphony {
@@ -179,7 +190,7 @@ impl Cluster {
     ) -> Symphony {
         // The URL contains a password, so it is read from a file.
         let secret = ("SYMPHONY_DATABASE__URL_FILE", "database.url".to_owned());
-        let variables: Vec<_> = variables.iter().cloned().chain([secret]).collect();
+        let variables: Vec<_> = [secret].into_iter().chain(variables.iter().cloned()).collect();
         let arguments = ["--config", "symphony.toml", role].into_iter().chain(arguments.iter().copied());
         Symphony::start(program, self.folder(), name, arguments, &variables)
     }

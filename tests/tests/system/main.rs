@@ -9,6 +9,7 @@ mod definitions;
 mod embedded_queue;
 #[cfg(target_os = "linux")]
 mod exec;
+mod faults;
 mod feeds;
 mod files;
 mod fleet;
@@ -74,6 +75,7 @@ fn main() -> ExitCode {
         embedded_queue::trials(),
         #[cfg(target_os = "linux")]
         exec::trials(),
+        faults::trials(),
         feeds::trials(),
         files::trials(),
         fleet::trials(),
