@@ -5,6 +5,7 @@
 //! that one has polled or timed out.
 
 mod cadence;
+pub mod round;
 #[cfg(test)]
 mod tests;
 
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use serde::Deserialize;
 
 pub use self::cadence::{Cadence, CheckEnd};
+use self::round::{ResultTimes, RoundMember};
 use super::work::{Ended, Grant, Orders, Poll, Running, SiteRef};
 use crate::lease::{RunProgress, SILENT_AFTER_MS};
 
@@ -61,6 +63,8 @@ pub struct SiteSchedule {
     pub is_large: bool,
     /// Until when its hosts get no request.
     pub rest_until_ms: i64,
+    /// Start of the latest run that has ended, by its scraper's clock.
+    pub ended_run_ms: Option<i64>,
 }
 
 /// The sites, the scrapers and their runs, as one leader knows them.
@@ -169,12 +173,27 @@ impl Schedule {
         running.iter().find(|run| run.site == site).map(|run| run.progress)
     }
 
-    /// Returns whether a run is due or in progress on a host of one of these sites.
-    pub fn has_work_beside<'a>(&self, sites: impl Iterator<Item = &'a String>, now_ms: i64) -> bool {
+    /// Returns whether the [round] goes on in which the checks of the `ended` sites have ended, the first at `since_ms`.
+    pub fn round_goes_on(&self, ended: &BTreeSet<&String>, since_ms: i64, now_ms: i64) -> bool {
         let hosts_of = |site: &String| self.sites.get(site).into_iter().flat_map(|wanted| &wanted.hosts);
-        let hosts: HashSet<_> = sites.flat_map(hosts_of).collect();
-        let due = self.queue.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms);
-        !hosts.is_empty() && due.flat_map(|(_, site)| hosts_of(site)).any(|host| hosts.contains(host))
+        let hosts: HashSet<_> = ended.iter().copied().flat_map(hosts_of).collect();
+        // The sites that are due later cannot belong to the round.
+        let due = self.queue.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + round::GAP_MS);
+        let beside = due.map(|(_, site)| site).filter(|site| hosts_of(site).any(|host| hosts.contains(host)));
+
+        let member = |site: &String| {
+            let schedule = self.schedules.get(site)?;
+            let arrived_at_ms = if ended.contains(site) { now_ms } else { i64::MIN };
+            let result = schedule.ended_run_ms.map(|started_at_ms| ResultTimes { started_at_ms, arrived_at_ms });
+            Some(RoundMember {
+                schedule,
+                wanted_at_ms: self.sites.get(site)?.wanted_at_ms,
+                started_at_ms: None,
+                result,
+            })
+        };
+        let members: Vec<_> = ended.iter().copied().chain(beside).filter_map(member).collect();
+        round::goes_on(&members, since_ms, now_ms)
     }
 
     /// Returns the orders for a scraper; none if it has not declared its sites. The grants lack their settings.
@@ -243,6 +262,7 @@ impl Schedule {
             schedule.due_at_ms = next_run_at_ms(ended, now_ms);
             schedule.served_at_ms = wanted_at_ms.or(schedule.served_at_ms).or(Some(first_request_ms));
             schedule.is_large = *is_large;
+            schedule.ended_run_ms = *started_at_ms;
         });
     }
 

@@ -80,6 +80,7 @@ mod sites {
 /// Alerts on their way into the outbox, and the watches of items.
 mod alerts {
     pub(crate) mod bundle;
+    pub(crate) mod held;
     pub(crate) mod raised;
     mod told;
     pub(crate) mod watches;
@@ -125,11 +126,11 @@ mod preferences;
 mod watchlist {
     pub(crate) mod check;
     pub(crate) mod edit;
-    mod health;
+    pub(crate) mod health;
     pub(crate) mod list;
     mod pictures;
     mod row;
-    mod same_product;
+    pub(crate) mod same_product;
 }
 
 /// Files from the FTP server.
@@ -178,7 +179,7 @@ mod transfer {
 pub use symphony_protocols::sql::{DatabaseError, Lock};
 
 pub use self::{
-    alerts::bundle::Bundle,
+    alerts::{bundle::Bundle, held::Held},
     credentials::{CredentialKind, ProgramToken},
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     definitions::latest::{DefinitionHead, Revised},
@@ -203,7 +204,7 @@ pub use self::{
         copy::copy,
     },
     watchlist::{
-        check::ProductRun,
+        check::{ProductRun, Products},
         edit::ProductEdit,
         list::{ProductLabel, ProductSet},
     },

@@ -255,12 +255,15 @@ fn a_round_keeps_its_order_however_long_its_polls_take_but_not_its_time_after_a_
 }
 
 #[test]
-fn a_host_has_work_until_its_last_due_run_has_ended() {
+fn a_round_goes_on_until_the_last_due_run_of_its_host_has_ended() {
     let mut world = World::new(vec![wanted("a", "h"), wanted("b", "h"), wanted("c", "other")], &["1"]);
-    let has_work = [(); 3].map(|()| {
+    for site in ["a", "b", "c"] {
+        world.schedule.change(site, |schedule| schedule.ended_run_ms = Some(i64::MIN));
+    }
+    let goes_on = [(); 3].map(|()| {
         world.poll("1");
         world.finish("1", 0);
-        ["a", "c"].map(|site| world.schedule.has_work_beside([site.to_owned()].iter(), world.now_ms))
+        ["a", "c"].map(|site| world.schedule.round_goes_on(&[&site.to_owned()].into(), world.now_ms, world.now_ms))
     });
-    assert_eq!(has_work, [[true, true], [true, false], [false, false]]);
+    assert_eq!(goes_on, [[true, false], [true, false], [false, false]]);
 }

@@ -92,8 +92,9 @@ pub(super) struct Question {
     pub(super) price: Money,
     #[serde(default)]
     pub(super) titles: BTreeSet<String>,
-    /// When its notice leaves. The products of one notice share it.
-    pub(super) due_at_ms: i64,
+    /// The database has it under its released name.
+    #[serde(rename = "due_at_ms")]
+    pub(super) asked_at_ms: i64,
 }
 
 /// What the next check of a product is compared with.

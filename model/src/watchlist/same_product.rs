@@ -15,11 +15,6 @@ use crate::{
     run::{RunResult, product::ProblemCause},
 };
 
-/// A question waits for the checks of its shop's other products, so that a campaign is one notice. This is the shortest
-/// and the longest wait.
-const QUESTION_WAIT_MIN_MS: i64 = 15_000;
-const QUESTION_WAIT_MAX_MS: i64 = 30 * 60_000;
-
 /// A title that comes and goes within this time is asked about once.
 const QUESTION_MEMORY_MS: i64 = 7 * 24 * 3_600_000;
 
@@ -60,26 +55,18 @@ impl Product {
         let Some(told) = &summary.question else { return true };
 
         let was_asked = before.failing.as_ref().is_some_and(|failing| failing.is_asked);
-        let is_recent = now_ms.saturating_sub(told.due_at_ms) < QUESTION_MEMORY_MS;
+        let is_recent = now_ms.saturating_sub(told.asked_at_ms) < QUESTION_MEMORY_MS;
         // A title may count the hours of a sale down, so at the same price another one is no news.
         let is_same_sale = !told.titles.is_disjoint(titles) || price.is_same(&told.price);
         let is_lower = price.change_from(&told.price).is_none_or(i64::is_negative);
         is_lower || !is_same_sale || !(was_asked || is_recent)
     }
 
-    /// Notes the question about a [possible sale](Self::note_possible_sale), and returns when its notice leaves. It joins a
-    /// notice that waits for this product, or for the `others` of its shop. `round_ms` is the time that the checks of the
-    /// shop's other products take.
-    pub fn ask_about_sale(&mut self, others: &[&ProductSummary], round_ms: i64, now_ms: i64) -> i64 {
-        let wait_ms = QUESTION_WAIT_MIN_MS.saturating_add(round_ms.max(0)).min(QUESTION_WAIT_MAX_MS);
-        let is_waiting = |at_ms: &i64| (now_ms + 1..=now_ms + QUESTION_WAIT_MAX_MS).contains(at_ms);
-        let notices = others.iter().copied().chain([&self.summary]).filter_map(ProductSummary::question_due_at_ms);
-        let due_at_ms = notices.filter(is_waiting).min().unwrap_or(now_ms + wait_ms);
-
+    /// Notes the question about a [possible sale](Self::note_possible_sale). Its notice waits for the shop's round.
+    pub fn ask_about_sale(&mut self, now_ms: i64) {
         let sale = self.baseline.possible_sale();
         self.summary.question =
-            sale.map(|(price, titles)| Question { price: price.clone(), titles: titles.clone(), due_at_ms });
-        due_at_ms
+            sale.map(|(price, titles)| Question { price: price.clone(), titles: titles.clone(), asked_at_ms: now_ms });
     }
 
     /// Returns the id of the item whose price counts.
@@ -109,9 +96,8 @@ impl ProductBaseline {
 }
 
 impl ProductSummary {
-    /// Returns when the notice with the product's open question leaves.
-    pub fn question_due_at_ms(&self) -> Option<i64> {
-        self.failing.as_ref().filter(|failing| failing.is_asked)?;
-        self.question.as_ref().map(|question| question.due_at_ms)
+    /// Returns whether the product's latest check has found what its question is about.
+    pub fn has_open_question(&self) -> bool {
+        self.question.is_some() && self.failing.as_ref().is_some_and(|failing| failing.is_asked)
     }
 }

@@ -1,7 +1,5 @@
 //! A tracked product as the API and the pages show it.
 
-use std::ops::RangeInclusive;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -15,12 +13,8 @@ use crate::{
     health::{Health, SourceHealth},
     item::{Doubt, Money},
     run::product::{Failure, ProblemCause},
-    schedule::SiteSchedule,
     stock::Stock,
 };
-
-/// A check that is due within this time belongs to the shop's present round.
-const ROUND_GAP_MS: i64 = 5_000;
 
 /// A stored product with the time of its last check.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -156,14 +150,6 @@ impl ProductRow {
     pub fn derive_recent_prices(&mut self, history: &History) {
         let checked_at_ms = self.summary.last_good_at_ms(self.last_check_at_ms);
         self.summary.recent = checked_at_ms.and_then(|at_ms| history.recent(at_ms));
-    }
-
-    /// Returns whether its check belongs to the present round of its shop, and has not ended. `round` lasts until now.
-    pub fn is_awaited(&self, site: &TrackedSite, schedule: &SiteSchedule, round: RangeInclusive<i64>) -> bool {
-        let is_asked_for = schedule.served_at_ms != Some(site.wanted_at_ms);
-        let is_due = schedule.due_at_ms.is_some_and(|at_ms| at_ms <= round.end() + ROUND_GAP_MS);
-        self.last_check_at_ms.is_some_and(|at_ms| !round.contains(&at_ms))
-            && (is_asked_for || is_due || self.is_running)
     }
 
     fn is_check_pending(&self, site: &TrackedSite, now_ms: i64) -> bool {

@@ -9,7 +9,7 @@ use symphony_model::{
     schedule::SiteSchedule,
     watchlist::{HealthNotice, ProductView},
 };
-use symphony_store::{DatabaseError, ProductRun, RunReport, Store};
+use symphony_store::{DatabaseError, ProductRun, Products, RunReport, Store};
 
 use crate::{alerting::Alerting, definitions::Defined};
 
@@ -68,9 +68,7 @@ impl RunWriter<'_> {
                     message,
                     result,
                     site,
-                    sites: &defined.products,
-                    rules: &defined.rules,
-                    word,
+                    products: Products { sites: &defined.products, rules: &defined.rules, word },
                 }),
                 None => RunReport::Site(message, Some(Box::new(alerting.notices().site_condition(name, result)))),
             }

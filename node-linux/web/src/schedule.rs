@@ -116,7 +116,7 @@ impl Scheduler {
             }
         }
         let unsaved = schedule.unsaved();
-        let round_goes_on = schedule.has_work_beside(held.sites(), now_ms);
+        let round_goes_on = held.round_goes_on(schedule, now_ms);
         if poll.is_leaving || !held.may_wait(&unsaved, &orders.start, round_goes_on, now_ms) {
             let writer = RunWriter { database: &self.database, alerting, defined, fence: token };
             match held.take().as_slice() {

@@ -83,6 +83,10 @@ async fn close_summaries(database: &Database, token: &Token) {
         database.close_digest(token, &summary, mail.clone()).await.unwrap();
         database.close_digest(token, &summary, mail).await.unwrap();
     }
+    let store: symphony_store::Store = database.clone().into();
+    let word = &|_, _: &_, _: &_| unreachable!("no product is tracked");
+    let products = symphony_store::Products { sites: &[].into(), rules: &Rules::default(), word };
+    store.release(token, &store.held().await.unwrap(), &products).await.unwrap();
 }
 
 async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {

@@ -5,17 +5,16 @@ use std::sync::Arc;
 use serde_json::json;
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
-    alert::{Envelope, Event, Limit, Rule, Rules, Scope, Watch},
-    clock::ClockStep,
+    alert::{Envelope, Event, Limit, Notice, Rule, Rules, Scope, Watch},
     definition::Definition,
     health::Condition,
     run::{
         RunResult,
         product::{ProblemCause, ProductResult},
     },
-    watchlist::{Health, Identity, ProductAlert, ProductView, TrackedSite},
+    watchlist::{Health, HealthNotice, Identity, ProductAlert, ProductView, TrackedSite},
 };
-use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, RunReport, Store};
+use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, Products, RunReport, Store};
 
 use super::{
     alerts::{mails, rule, text},
@@ -32,6 +31,10 @@ promises![
     a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
     a_watch_and_the_alert_of_its_product_are_one_alert,
 ];
+
+fn word(_: HealthNotice, product: &ProductView, _: &[ProductView]) -> Notice {
+    text(format!("{:?}", product.health)).into()
+}
 
 struct Tracked {
     database: Database,
@@ -68,20 +71,28 @@ impl Tracked {
     }
 
     async fn end_run_with(&self, at_ms: i64, product: ProductResult) {
+        self.store_result(at_ms, product).await;
+        self.release().await;
+    }
+
+    async fn store_result(&self, at_ms: i64, product: ProductResult) {
         let Self { store, token, site, rules, .. } = self;
         let product = ProductResult { settings: site.hashes, ..product };
         let result =
             &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
         let message = &run(at_ms, &[], Some(result.clone()));
         let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
-        let word = &|_, product: &ProductView, _: &_| text(format!("{:?}", product.health)).into();
+        let products = Products { sites, rules, word: &word };
         for _ in 0..2 {
-            let report = RunReport::Product(ProductRun { message, result, site, sites, rules, word });
+            let report = RunReport::Product(ProductRun { message, result, site, products });
             store.store_runs(token, &[report], rules).await.unwrap();
         }
-        for summary in store.due_summaries().await.unwrap() {
-            store.close_summary(token, &summary, None).await.unwrap();
-        }
+    }
+
+    async fn release(&self) {
+        let Self { store, token, site, rules, .. } = self;
+        let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
+        store.release(token, &store.held().await.unwrap(), &Products { sites, rules, word: &word }).await.unwrap();
     }
 
     async fn view(&self, set: ProductSet<'_>) -> Option<ProductView> {
@@ -138,14 +149,13 @@ async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
         sale.title = format!("Mellandagsrea: {}", sale.title);
         let other = Some(Identity::from_items([&sale]).into());
         let failure = Some(ProblemCause::OtherProduct.into());
-        tracked.end_run_with(at_ms, ProductResult { failure, other, ..ProductResult::default() }).await;
+        tracked.store_result(at_ms, ProductResult { failure, other, ..ProductResult::default() }).await;
     }
     assert_eq!(mails(database, token).await, [""; 0]);
 
-    let now_ms = database.now_ms().await.unwrap();
-    let step = ClockStep { from_ms: now_ms + 60_000, to_ms: now_ms };
-    database.save_clock_reading(token, now_ms, Some(step)).await.unwrap();
+    tracked.release().await;
     assert_eq!(mails(database, token).await, ["Unreadable"]);
+    assert!(tracked.store.held().await.unwrap().is_empty());
 }
 
 async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
@@ -160,7 +170,8 @@ async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
 
     database.store_run(token, &run(10, &[], None)).await.unwrap();
     store.store_items(token, &[priced(11, "€70")], rules).await.unwrap();
-    assert!(mails(database, token).await.is_empty() && store.sites_with_held_alerts().await.unwrap().contains("shop"));
+    tracked.release().await;
+    assert!(mails(database, token).await.is_empty(), "the check has not ended");
     assert_eq!(tracked.check(10, None).await, ["1"]);
 
     store.edit_products(token, &[(site, ProductEdit::DropWatches)]).await.unwrap();

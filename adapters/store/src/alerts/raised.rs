@@ -22,11 +22,6 @@ use crate::write::Write;
 /// Earlier changes of an item that are read to tell a new low.
 const HISTORY_MAX: u32 = 200;
 
-/// The summary of a product's run releases its alerts. If the run's result is lost, the summary is due after this time.
-const RESULT_WAIT_MS: i64 = 30_000;
-
-const AWAIT_RESULT: &str = "UPDATE sites SET digest_due_at_ms = COALESCE(digest_due_at_ms, $2) WHERE name = $1";
-
 const INSERT: &str = "
     INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank, offer_change)
     SELECT value ->> 0 AS channel, value ->> 1 AS channel_hash, CAST(value ->> 2 AS BIGINT) AS change_id,
@@ -91,8 +86,8 @@ pub(crate) async fn drop_repeats(
     Ok(())
 }
 
-/// Stores alerts, once for each of their receivers. Some are held until the summary of their site's run: those of tracked
-/// products, and those about new items in a first run.
+/// Stores alerts, once for each of their receivers. Some are [held](super::held): those of tracked products, and those about new
+/// items in a first run.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
     if alerts.is_empty() {
         return Ok(());
@@ -145,13 +140,6 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
             in_first_run.insert(site);
         }
     }
-    let products: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.product.as_deref()).collect();
-    let mut in_check = BTreeSet::new();
-    for product in products {
-        if write.session.run(AWAIT_RESULT, &[&product, &(write.now_ms + RESULT_WAIT_MS)]).await?.changed() > 0 {
-            in_check.insert(product);
-        }
-    }
 
     let usual = channels::read(&mut write.session).await?;
     let mut rows = Vec::new();
@@ -169,14 +157,13 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
             }
         };
         let first_run = alert.new_on.as_deref().filter(|site| in_first_run.contains(site));
-        let check = alert.product.as_deref().filter(|product| in_check.contains(product));
         for (channel, hash) in receivers {
             rows.push(NewAlert {
                 channel_hash: hash.clone(),
                 channel: channel.clone(),
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,
-                held_for: first_run.or(check).unwrap_or_default(),
+                held_for: first_run.or(alert.product.as_deref()).unwrap_or_default(),
                 due_at_ms: value::after(write.now_ms, alert.digest),
                 rank: alert.rank,
                 offer_change: alert.offer_change.as_ref().map(value::json).transpose()?,

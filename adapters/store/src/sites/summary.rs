@@ -46,7 +46,7 @@ const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
     WHERE name = $1 AND digested = $2 AND COALESCE(result_started_at_ms, 0) = $5";
 
-/// The list of all kinds lets the search use the index.
+/// The list of all kinds lets the search use the index. A leader of an earlier release needs a summary to release alerts.
 const SKIP_EMPTY: &str = "
     UPDATE sites SET digest_due_at_ms = NULL
     WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))
@@ -80,13 +80,6 @@ struct DueRow {
     may_wait: bool,
 }
 
-impl RunSummary {
-    /// Returns whether [`Store::due_summaries`] returns no others until some of these are closed.
-    pub fn fill_a_batch(summaries: &[Self]) -> bool {
-        summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize
-    }
-}
-
 impl Store {
     /// Returns the summaries of the runs that have ended, and whose changes are stored.
     pub async fn due_summaries(&self) -> Result<Vec<RunSummary>, DatabaseError> {
@@ -118,15 +111,15 @@ impl Store {
             changes.counts.retain(|_, count| *count > 0);
             summaries.push(RunSummary { site, result, changes, after, last, run });
             // The changes of many sites would take much memory.
-            if RunSummary::fill_a_batch(&summaries) {
+            if summaries.iter().map(|summary| summary.changes.first.len()).sum::<usize>() > EXAMPLES_MAX as usize {
                 break;
             }
         }
         Ok(summaries)
     }
 
-    /// Marks a summary as done, adds its `mail` to the outbox, and releases the alerts that have waited for the run. Does
-    /// nothing if it is done already, or if another run has ended since.
+    /// Marks a summary as done, and adds its `mail` to the outbox. Does nothing if it is done already, or if another run
+    /// has ended since.
     pub async fn close_summary(
         &self,
         token: &Token,
@@ -134,15 +127,13 @@ impl Store {
         mail: Option<(MailText, Envelope)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
-        // No alert is being held by another transaction after this.
+        // The rows of the sites are written under this lock.
         history::lock(&mut write).await?;
         let has_changes = changes.total() > 0;
-        if write.session.run(CLOSE, &[site, after, last, &has_changes, &run.unwrap_or_default()]).await?.changed() > 0 {
-            write.session.run("UPDATE alerts SET held_for = '' WHERE held_for = $1", &[site]).await?;
-            if let Some((text, envelope)) = mail {
-                let first = changes.first.iter().map(|change| change.id).min().unwrap_or(*last);
-                outbox::insert(&mut write, &text.with_key(format!("run-{first}")), &envelope).await?;
-            }
+        let closed = write.session.run(CLOSE, &[site, after, last, &has_changes, &run.unwrap_or_default()]).await?;
+        if let Some((text, envelope)) = mail.filter(|_| closed.changed() > 0) {
+            let first = changes.first.iter().map(|change| change.id).min().unwrap_or(*last);
+            outbox::insert(&mut write, &text.with_key(format!("run-{first}")), &envelope).await?;
         }
         write.commit().await
     }

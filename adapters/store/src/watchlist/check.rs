@@ -24,11 +24,18 @@ pub struct ProductRun<'a> {
     pub result: &'a RunResult,
     /// The product.
     pub site: &'a TrackedSite,
-    /// All tracked products, by their names.
+    /// All products.
+    pub products: Products<'a>,
+}
+
+/// The tracked products, and what their notices depend on.
+#[derive(Clone, Copy)]
+pub struct Products<'a> {
+    /// Their sites, by their names.
     pub sites: &'a BTreeMap<String, Arc<TrackedSite>>,
     /// All rules.
     pub rules: &'a Rules,
-    /// Words a notice about the product, and the other products that it may name.
+    /// Words a notice about a product, and the other products that it may name.
     pub word: &'a (dyn Fn(HealthNotice, &ProductView, &[ProductView]) -> Notice + Sync),
 }
 
@@ -43,7 +50,7 @@ impl ProductRun<'_> {
 
         if product.leaves_with(self.site, self.message.started_at_ms, self.result) {
             let ids = value::keys(items.drain(..).map(|item| item.id))?;
-            let mut update = update::read(write, ids, self.rules).await?;
+            let mut update = update::read(write, ids, self.products.rules).await?;
             update.leave(name, self.message.started_at_ms);
             update::save(write, update).await?;
         }
@@ -53,7 +60,7 @@ impl ProductRun<'_> {
         }
 
         let changes = row::changes(&mut write.session, name, product.last_change_id()).await?;
-        let rule = self.rules.product_alert(name);
+        let rule = self.products.rules.product_alert(name);
         let alerts = product.check(&Check {
             site: self.site,
             started_at_ms: self.message.started_at_ms,
@@ -68,7 +75,8 @@ impl ProductRun<'_> {
             same_product::move_watches(write, &before, &product, &items).await?;
         }
         if product.note_possible_sale(&before.summary, write.now_ms) {
-            self.ask_about_sale(write, &mut product).await?;
+            product.ask_about_sale(write.now_ms);
+            same_product::hold_question(write, self.site).await?;
         }
         let has_notices = self.report_health(write, &mut product, &before.summary).await?;
 

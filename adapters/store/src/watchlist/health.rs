@@ -9,8 +9,7 @@ use symphony_model::{
     alert::{Channel, UsualChannel, Watch},
     text::fnv,
     watchlist::{
-        HealthNotice, OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary,
-        ProductView, TrackedSite,
+        OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
     },
 };
 use symphony_protocols::sql::DatabaseError;
@@ -18,9 +17,8 @@ use symphony_protocols::sql::DatabaseError;
 use crate::mails::{channels, outbox};
 use crate::preferences;
 use crate::query::value;
-use crate::watchlist::check::ProductRun;
+use crate::watchlist::check::{ProductRun, Products};
 use crate::watchlist::list::{self, ProductSet};
-use crate::watchlist::same_product::WaitingNotice;
 use crate::write::Write;
 
 /// The outages of a shop are a preference, whose name is this and the shop.
@@ -32,11 +30,6 @@ const CONNECTION: &str = "connection_outage";
 const WATCHES: &str = "
     SELECT item_id, recipient, price_below, back_in_stock FROM watches
     WHERE item_id IN (SELECT id FROM items WHERE site = $1) ORDER BY item_id DESC";
-
-const REST: &str = "SELECT rest_until_ms FROM turns WHERE site = $1";
-
-/// Least time from one check at a public host to the next.
-const CHECK_MIN_MS: i64 = 1500;
 
 /// The notices of a check.
 struct Reports {
@@ -55,15 +48,15 @@ impl ProductRun<'_> {
     ) -> Result<bool, DatabaseError> {
         let TrackedSite { name, shop, .. } = self.site;
         let now_ms = write.now_ms;
-        let watches: Vec<Watch> = write.session.run(WATCHES, &[name]).await?.all()?;
+        let watches = watches(write, name).await?;
         let usual_watch = watches.iter().find(|watch| watch.recipient.is_empty());
-        let alert = ProductAlert::new(self.rules.product_alert(name), usual_watch);
+        let alert = ProductAlert::new(self.products.rules.product_alert(name), usual_watch);
         let currency_notice = product.currency_notice(alert.target.as_ref());
         if currency_notice.is_none() && !product.may_affect_outages(before) {
             return Ok(false);
         }
 
-        let receivers = self.receivers(write, &watches, |usual| usual.problems).await?;
+        let receivers = self.products.receivers(write, name, &watches, |usual| usual.problems).await?;
         let hashes = receivers.keys().copied().collect();
         let Reports { mut reports, others } = self.update_outages(write, product, before, &hashes).await?;
         let key = format!("currency-{name:.100}-{now_ms}");
@@ -73,9 +66,9 @@ impl ProductRun<'_> {
         }
 
         let own = self.own_view(product, alert, now_ms);
-        let others = self.other_views(others, now_ms);
+        let others = self.products.views(others, now_ms);
         for report in reports {
-            let notice = (self.word)(report.notice, &own, &others);
+            let notice = (self.products.word)(report.notice, &own, &others);
             for (hash, receiver) in receivers.iter().filter(|(hash, _)| report.receivers.contains(hash)) {
                 let (text, envelope) = notice.to(receiver);
                 let key = format!("{}-{shop:.100}-{hash:08x}", report.key);
@@ -83,28 +76,6 @@ impl ProductRun<'_> {
             }
         }
         Ok(true)
-    }
-
-    /// Tells those who wait for the product's alerts of the lower price under another title. That is both an alert and a problem.
-    pub(super) async fn ask_about_sale(&self, write: &mut Write, product: &mut Product) -> Result<(), DatabaseError> {
-        let round_ms = self.round_ms(write).await?;
-        let waiting = WaitingNotice::join(write, self.site, product, round_ms).await?;
-        let own = self.own_view(product, ProductAlert::default(), write.now_ms);
-        let others = self.other_views(waiting.others.clone(), write.now_ms);
-        let notice = (self.word)(HealthNotice::PossibleSale, &own, &others);
-
-        let watches: Vec<Watch> = write.session.run(WATCHES, &[&self.site.name]).await?.all()?;
-        let receivers = self.receivers(write, &watches, |usual| usual.alerts || usual.problems).await?;
-        waiting.write(write, &notice, &receivers).await
-    }
-
-    /// Estimates how long the checks of the shop's other products take, if each is as slow as this one with its rest.
-    async fn round_ms(&self, write: &mut Write) -> Result<i64, DatabaseError> {
-        let rest_until_ms: Option<i64> = write.session.run(REST, &[&self.site.id]).await?.value()?;
-        let free_at_ms = rest_until_ms.unwrap_or_default().max(self.result.finished_at_ms);
-        let check_ms = free_at_ms.saturating_sub(self.message.started_at_ms).max(CHECK_MIN_MS);
-        let others = self.sites.values().filter(|site| site.shop == self.site.shop && site.name != self.site.name);
-        Ok(check_ms.saturating_mul(others.count().try_into().unwrap_or(i64::MAX)))
     }
 
     fn own_view(&self, product: &Product, alert: ProductAlert, now_ms: i64) -> ProductView {
@@ -116,12 +87,6 @@ impl ProductRun<'_> {
             is_running: false,
         };
         ProductView::new(self.site, row, alert, now_ms)
-    }
-
-    fn other_views(&self, rows: Vec<ProductRow>, now_ms: i64) -> Vec<ProductView> {
-        let view =
-            |row: ProductRow| Some(ProductView::new(self.sites.get(&row.name)?, row, ProductAlert::default(), now_ms));
-        rows.into_iter().filter_map(view).collect()
     }
 
     /// Applies the check to the stored outages.
@@ -148,7 +113,8 @@ impl ProductRun<'_> {
         let mut disconnected = None;
         if stored.suspects_connection(product, &check) {
             let all = self.other_products(write, ProductSet::All).await?;
-            let with_shops = all.iter().filter_map(|row| Some((self.sites.get(&row.name)?.shop.as_str(), row)));
+            let with_shops =
+                all.iter().filter_map(|row| Some((self.products.sites.get(&row.name)?.shop.as_str(), row)));
             disconnected = stored.is_disconnected(product, shop, with_shops).then_some(all);
         }
 
@@ -166,19 +132,31 @@ impl ProductRun<'_> {
     /// Returns the products of a set that are being checked, without this one.
     async fn other_products(&self, write: &mut Write, set: ProductSet<'_>) -> Result<Vec<ProductRow>, DatabaseError> {
         let mut rows = list::rows(&mut write.session, set).await?;
-        rows.retain(|row| row.name != self.site.name && self.sites.get(&row.name).is_some_and(|site| !site.is_paused));
+        rows.retain(|row| {
+            row.name != self.site.name && self.products.sites.get(&row.name).is_some_and(|site| !site.is_paused)
+        });
         Ok(rows)
     }
+}
 
-    /// Returns who hears of the product's problems, by their hashes. Those who wait for its alerts hear that none can come.
+impl Products<'_> {
+    /// Returns the views of some products, without their alerts.
+    pub(super) fn views(&self, rows: Vec<ProductRow>, now_ms: i64) -> Vec<ProductView> {
+        let view =
+            |row: ProductRow| Some(ProductView::new(self.sites.get(&row.name)?, row, ProductAlert::default(), now_ms));
+        rows.into_iter().filter_map(view).collect()
+    }
+
+    /// Returns who hears of a product's problems, by their hashes. Those who wait for its alerts hear that none can come.
     /// `is_wanted` chooses among the channels of the Settings page.
-    async fn receivers(
+    pub(super) async fn receivers(
         &self,
         write: &mut Write,
+        name: &str,
         watches: &[Watch],
         is_wanted: fn(&UsualChannel) -> bool,
     ) -> Result<BTreeMap<u32, Channel>, DatabaseError> {
-        let rule = self.rules.product_alert(&self.site.name);
+        let rule = self.rules.product_alert(name);
         let mut recipients = vec![Channel::default()];
         recipients.extend(rule.map(|rule| Channel { rule: String::new(), webhook: None, ..rule.channel.clone() }));
         recipients.extend(watches.iter().map(Watch::channel));
@@ -188,4 +166,9 @@ impl ProductRun<'_> {
         let with_hash = |receiver: Channel| Ok((fnv(value::json(&receiver)?.as_bytes()) as u32, receiver));
         recipients.iter().flat_map(split).map(with_hash).collect()
     }
+}
+
+/// Returns the watches of a product's items.
+pub(super) async fn watches(write: &mut Write, name: &str) -> Result<Vec<Watch>, DatabaseError> {
+    write.session.run(WATCHES, &[&name]).await?.all()
 }

@@ -1,6 +1,6 @@
 //! Reads the watchlist.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use serde::Deserialize;
 use symphony_model::{
@@ -128,16 +128,6 @@ impl Store {
     /// Returns the keys by which users have joined or parted items, by the ids of those.
     pub async fn joined_items(&self) -> Result<HashMap<String, String>, DatabaseError> {
         matching::keys_by_item(self.read("SELECT item_id, product FROM matches", &[]).await?)
-    }
-
-    /// Returns the sites whose alerts wait for the summary of their run.
-    pub async fn sites_with_held_alerts(&self) -> Result<HashSet<String>, DatabaseError> {
-        Ok(self
-            .read("SELECT DISTINCT held_for FROM alerts WHERE held_for > ''", &[])
-            .await?
-            .column()?
-            .into_iter()
-            .collect())
     }
 }
 

@@ -1,67 +1,90 @@
 //! Asks whether a page with another title is the same product, and lets watches follow a product that has moved.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use symphony_model::{
-    alert::{Channel, Notice},
+    alert::Channel,
     item::Item,
-    watchlist::{Product, ProductRow, TrackedSite},
+    watchlist::{HealthNotice, Product, ProductView, TrackedSite},
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox;
+use crate::preferences;
+use crate::query::session::Session;
+use crate::watchlist::check::Products;
+use crate::watchlist::health;
 use crate::watchlist::list::{self, ProductSet};
 use crate::write::Write;
 
-const WITHDRAW: &str = "DELETE FROM mails WHERE key = $1";
-const DELAY: &str = "UPDATE mails SET due_at_ms = $2 WHERE key = $1";
+/// The preference with the [`Questions`].
+const QUESTIONS: &str = "held_questions";
 
 const MOVE_WATCHES: &str = "
     UPDATE watches SET item_id = $2
     WHERE item_id = $1 AND recipient NOT IN (SELECT recipient FROM watches WHERE item_id = $2)";
 
-/// A notice that waits for further questions about its shop.
-pub(super) struct WaitingNotice<'a> {
-    shop: &'a str,
-    due_at_ms: i64,
-    /// The other products that it asks about.
-    pub(super) others: Vec<ProductRow>,
+/// Since when each question has waited for the round of its shop, by the id of its product's site.
+pub(crate) type Questions = BTreeMap<String, i64>;
+
+pub(crate) async fn questions(session: &mut Session) -> Result<Questions, DatabaseError> {
+    Ok(preferences::read(session, QUESTIONS).await?.unwrap_or_default())
 }
 
-impl<'a> WaitingNotice<'a> {
-    /// Adds the question of a product to the notice that waits, or to a new one.
-    pub(super) async fn join(
-        write: &mut Write,
-        site: &'a TrackedSite,
-        product: &mut Product,
-        round_ms: i64,
-    ) -> Result<Self, DatabaseError> {
-        let mut others = list::rows(&mut write.session, ProductSet::FailingAtShop(&site.shop)).await?;
-        others.retain(|row| row.name != site.name);
-        let summaries: Vec<_> = others.iter().map(|row| &row.summary).collect();
-        let due_at_ms = product.ask_about_sale(&summaries, round_ms, write.now_ms);
+/// Lets the question of a product wait.
+pub(super) async fn hold_question(write: &mut Write, site: &TrackedSite) -> Result<(), DatabaseError> {
+    let mut questions = questions(&mut write.session).await?;
+    questions.entry(site.id.clone()).or_insert(write.now_ms);
+    preferences::set(write, QUESTIONS, &questions).await
+}
 
-        others.retain(|row| row.summary.question_due_at_ms() == Some(due_at_ms));
-        Ok(Self { shop: &site.shop, due_at_ms, others })
+/// Puts the waiting questions of some shops into the outbox. Those that are answered, or whose product is removed, are dropped.
+pub(crate) async fn send_questions(
+    write: &mut Write,
+    products: &Products<'_>,
+    shops: &HashSet<&str>,
+) -> Result<(), DatabaseError> {
+    let questions = questions(&mut write.session).await?;
+    let asked = products.sites.values().filter_map(|site| Some((site, *questions.get(&site.id)?)));
+    let (due, waiting): (Vec<_>, Vec<_>) = asked.partition(|(site, _)| shops.contains(site.shop.as_str()));
+    if waiting.len() == questions.len() {
+        return Ok(());
     }
 
-    /// Puts the notice into the outbox, in place of its earlier text. `receivers` are by their hashes.
-    pub(super) async fn write(
-        &self,
-        write: &mut Write,
-        notice: &Notice,
-        receivers: &BTreeMap<u32, Channel>,
-    ) -> Result<(), DatabaseError> {
-        let Self { shop, due_at_ms, .. } = self;
+    for shop in shops {
+        let mut rows = list::rows(&mut write.session, ProductSet::FailingAtShop(shop)).await?;
+        rows.retain(|row| row.summary.has_open_question() && due.iter().any(|(site, _)| site.name == row.name));
+        let views = products.views(rows, write.now_ms);
+        send_notices(write, products, shop, &views).await?;
+    }
+    let waiting: Questions = waiting.into_iter().map(|(site, since_ms)| (site.id.clone(), since_ms)).collect();
+    preferences::set(write, QUESTIONS, &waiting).await
+}
+
+/// Sends each receiver one notice with the questions about its products. A question is both an alert and a problem.
+async fn send_notices(
+    write: &mut Write,
+    products: &Products<'_>,
+    shop: &str,
+    asked: &[ProductView],
+) -> Result<(), DatabaseError> {
+    let mut by_receiver: BTreeMap<u32, (Channel, Vec<ProductView>)> = BTreeMap::new();
+    for product in asked {
+        let watches = health::watches(write, &product.name).await?;
+        let receivers =
+            products.receivers(write, &product.name, &watches, |usual| usual.alerts || usual.problems).await?;
         for (hash, receiver) in receivers {
-            let key = format!("question-{shop:.100}-{due_at_ms}-{hash:08x}");
-            let (text, envelope) = notice.to(receiver);
-            write.session.run(WITHDRAW, &[&key]).await?;
-            outbox::insert(write, &text.with_key(key.clone()), &envelope).await?;
-            write.session.run(DELAY, &[&key, due_at_ms]).await?;
+            by_receiver.entry(hash).or_insert((receiver, Vec::new())).1.push(product.clone());
         }
-        Ok(())
     }
+
+    for (hash, (receiver, asked)) in by_receiver {
+        let Some((first, others)) = asked.split_first() else { continue };
+        let (text, envelope) = (products.word)(HealthNotice::PossibleSale, first, others).to(&receiver);
+        let key = format!("question-{shop:.100}-{}-{hash:08x}", write.now_ms);
+        outbox::insert(write, &text.with_key(key), &envelope).await?;
+    }
+    Ok(())
 }
 
 /// Gives the watches of the item that has counted `before` to the one that counts now, unless it is among the `items`.

@@ -12,19 +12,21 @@ use crate::write::Write;
 /// The time of a shop's first round is a preference, whose name is this and the shop.
 const FIRST_ROUND_PREFIX: &str = "first_round:";
 
-const SELECT: &str = "SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms FROM turns";
+const SELECT: &str = "SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms, ended_run_ms FROM turns";
 
 const SELECT_SOME: &str = "
-    SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms FROM turns
+    SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms, ended_run_ms FROM turns
     WHERE site = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 const SAVE: &str = "
-    INSERT INTO turns (site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms)
+    INSERT INTO turns (site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms, ended_run_ms)
     SELECT value ->> 0 AS site, CAST(value ->> 1 AS BIGINT) AS due_at_ms, CAST(value ->> 2 AS BIGINT) AS served_at_ms,
-        value ->> 3 AS holder, CAST(value ->> 4 AS BIGINT) AS is_large, CAST(value ->> 5 AS BIGINT) AS rest_until_ms
+        value ->> 3 AS holder, CAST(value ->> 4 AS BIGINT) AS is_large, CAST(value ->> 5 AS BIGINT) AS rest_until_ms,
+        CAST(value ->> 6 AS BIGINT) AS ended_run_ms
     FROM jsonb_array_elements($1::jsonb) WHERE true
-    ON CONFLICT (site) DO UPDATE SET (due_at_ms, served_at_ms, holder, is_large, rest_until_ms)
-    = (excluded.due_at_ms, excluded.served_at_ms, excluded.holder, excluded.is_large, excluded.rest_until_ms)";
+    ON CONFLICT (site) DO UPDATE SET (due_at_ms, served_at_ms, holder, is_large, rest_until_ms, ended_run_ms)
+    = (excluded.due_at_ms, excluded.served_at_ms, excluded.holder, excluded.is_large, excluded.rest_until_ms,
+        excluded.ended_run_ms)";
 
 batch_row! {
     struct NewSchedule<'a> for SAVE {
@@ -34,6 +36,7 @@ batch_row! {
         holder: Option<&'a str>,
         is_large: u8,
         rest_until_ms: i64,
+        ended_run_ms: Option<i64>,
     }
 }
 
@@ -74,6 +77,15 @@ pub(crate) async fn save(write: &mut Write, schedules: &[&SiteSchedule]) -> Resu
 }
 
 fn new_schedule(schedule: &SiteSchedule) -> NewSchedule<'_> {
-    let &SiteSchedule { ref site, due_at_ms, served_at_ms, ref holder, is_large, rest_until_ms } = schedule;
-    NewSchedule { site, due_at_ms, served_at_ms, holder: holder.as_deref(), is_large: is_large.into(), rest_until_ms }
+    let &SiteSchedule { ref site, due_at_ms, served_at_ms, ref holder, is_large, rest_until_ms, ended_run_ms } =
+        schedule;
+    NewSchedule {
+        site,
+        due_at_ms,
+        served_at_ms,
+        holder: holder.as_deref(),
+        is_large: is_large.into(),
+        rest_until_ms,
+        ended_run_ms,
+    }
 }

@@ -31,7 +31,7 @@ impl Tracked {
         let events = self.check(&result);
         let is_asked = self.product.note_possible_sale(&before, self.now_ms);
         if is_asked {
-            self.product.ask_about_sale(&[], 0, self.now_ms);
+            self.product.ask_about_sale(self.now_ms);
         }
         (events, is_asked)
     }
@@ -138,16 +138,4 @@ fn a_product_that_has_moved_keeps_its_history_and_its_variant() {
     assert_eq!(coat.visits("/b", moved).0, [Event::Target]);
     assert_eq!((coat.view().variant.as_deref(), coat.prices()), (Some("/b#0"), vec!["100", "50"]));
     coat.assert_rebuilds();
-}
-
-#[test]
-fn a_question_waits_for_the_round_of_its_shop() {
-    let [mut first, mut last] = [blanket(), blanket()];
-    for blanket in [&mut first, &mut last] {
-        blanket.visits("/a", "Rea: Wool blanket|€60");
-        blanket.product.summary.question = None;
-    }
-    assert_eq!(first.product.ask_about_sale(&[], 40_000, 0), 55_000);
-    assert_eq!(last.product.ask_about_sale(&[&first.product.summary], 40_000, 40_000), 55_000);
-    assert_eq!(last.product.ask_about_sale(&[&first.product.summary], i64::MAX, 60_000), 31 * 60_000);
 }

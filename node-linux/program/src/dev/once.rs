@@ -99,7 +99,9 @@ async fn poll(
     let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());
     let latest = pipeline.database.files(None, None, Some(FILES_CHECKED_MAX)).await?.rows;
     let delivered = latest.iter().filter(|(file, _)| file.stored_at_ms >= started_at_ms).count() as u64;
-    let unwritten = pipeline.database.due_summaries().await?.len() + pipeline.database.due_channels().await?.len();
+    let summaries = pipeline.database.due_summaries().await?.len();
+    let held = usize::from(!pipeline.database.held().await?.is_empty());
+    let unwritten = summaries + held + pipeline.database.due_channels().await?.len();
     let counts = pipeline.database.counts().await?;
     let scraped = totals.items_seen.saturating_sub(totals.items_refused);
     let missing = [

@@ -1,16 +1,15 @@
 //! Turns ended runs and waiting alerts into rows of the outbox, on the leader. Managers send them.
 
 mod pace;
-mod rounds;
 
 use std::time::Duration;
 
 use symphony_model::{alert::Channel, records::Token};
 use symphony_pipeline::preferences::MailServer;
-use symphony_store::{Bundle, DatabaseError};
+use symphony_store::{Bundle, DatabaseError, Products};
 use tokio::time::Instant;
 
-use self::{pace::Pace, rounds::Rounds};
+use self::pace::Pace;
 use super::task::LeaderTask;
 use crate::{
     WebState,
@@ -24,7 +23,6 @@ const EVERY: Duration = Duration::from_secs(1);
 pub(crate) async fn run(web: WebState) {
     let mut task = LeaderTask::new(&web, EVERY, "cannot turn alerts into mails; trying again");
     let mut pace = Pace::default();
-    let mut rounds = Rounds::default();
     loop {
         let token = tokio::select! {
             token = task.next() => token,
@@ -33,25 +31,25 @@ pub(crate) async fn run(web: WebState) {
                 continue;
             }
         };
-        // One of the two may keep failing, which must not hold up the other.
-        let summaries = Box::pin(close_summaries(&web, &token, &mut rounds)).await;
+        // One of these steps may keep failing, which must not hold up the others.
+        let summaries = Box::pin(close_summaries(&web, &token)).await;
+        let released = Box::pin(release_held(&web, &token)).await;
         let has_more = Box::pin(bundle_alerts(&web, &token, &mut pace)).await;
         if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
             task.run_again_now();
         }
-        task.finish(&token, summaries.and(has_more).map(drop));
+        task.finish(&token, summaries.and(released).and(has_more).map(drop));
     }
 }
 
 /// Returns whether more summaries may be due.
-async fn close_summaries(web: &WebState, token: &Token, rounds: &mut Rounds) -> Result<bool, DatabaseError> {
+async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, DatabaseError> {
     let WebState { database, config, alerting, .. } = web;
-    let summaries = database.due_summaries().await?;
+    let mut summaries = database.due_summaries().await?;
     if summaries.is_empty() {
         return Ok(false);
     }
     let defined = web.definitions.current().await?;
-    let mut summaries = rounds.ready(database, &defined, summaries).await?;
     for summary in &mut summaries {
         let mut mail = None;
         if summary.changes.total() > 0 && config.mails_runs(defined.has_rules()) {
@@ -65,6 +63,18 @@ async fn close_summaries(web: &WebState, token: &Token, rounds: &mut Rounds) -> 
         database.close_summary(token, summary, mail).await?;
     }
     Ok(!summaries.is_empty())
+}
+
+/// Releases the alerts and questions whose round or first run has ended.
+async fn release_held(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
+    let held = web.database.held().await?;
+    if held.is_empty() {
+        return Ok(());
+    }
+    let defined = web.definitions.current().await?;
+    let word = |notice, product: &_, others: &_| web.alerting.notices().product_health(notice, product, others);
+    let products = Products { sites: &defined.products, rules: &defined.rules, word: &word };
+    web.database.release(token, &held, &products).await
 }
 
 /// Bundles the alerts of each channel that need not wait. Returns whether a webhook may have more.

@@ -6,15 +6,12 @@ use std::collections::BTreeMap;
 
 use symphony_model::{
     run::RunMessage,
-    schedule::SiteSchedule,
+    schedule::{Schedule, SiteSchedule, round::UNSTORED_MAX_MS},
     work::{Ended, Grant},
 };
 
 /// Wait of a result. Pages show the check this much later.
 const WAIT_MS: i64 = 5_000;
-
-/// Longest wait while the round of its shop goes on. With `Crawl-delay: 10`, ten checks take 90 s.
-const ROUND_WAIT_MAX_MS: i64 = 120_000;
 
 /// Number of results that are stored without further waiting. Their transaction delays a poll.
 const RESULTS_MAX: usize = 50;
@@ -41,9 +38,9 @@ impl HeldResults {
         }
     }
 
-    /// Returns the ids of the sites whose results wait.
-    pub(super) fn sites(&self) -> impl Iterator<Item = &String> {
-        self.results.keys()
+    /// Returns whether more results of the same shops are about to follow.
+    pub(super) fn round_goes_on(&self, schedule: &Schedule, now_ms: i64) -> bool {
+        self.since_ms.is_some_and(|since_ms| schedule.round_goes_on(&self.results.keys().collect(), since_ms, now_ms))
     }
 
     /// Returns whether the results and the `unsaved` schedules may wait for a later poll. A result is stored before the next
@@ -55,7 +52,7 @@ impl HeldResults {
         round_goes_on: bool,
         now_ms: i64,
     ) -> bool {
-        let wait_ms = if round_goes_on { ROUND_WAIT_MAX_MS } else { WAIT_MS };
+        let wait_ms = if round_goes_on { UNSTORED_MAX_MS } else { WAIT_MS };
         self.since_ms.is_some_and(|since_ms| now_ms - since_ms < wait_ms)
             && self.results.len() < RESULTS_MAX
             && unsaved.iter().all(|schedule| self.results.contains_key(&schedule.site))

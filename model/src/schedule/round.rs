@@ -1,0 +1,176 @@
+//! Decides whether the round of a shop goes on: whether more checks of its products are about to end.
+//!
+//! Alerts and questions wait for that, so that a sale is one message. So do unchanged results, to share a commit.
+
+use super::SiteSchedule;
+
+/// A check that is due within this time belongs to the present round.
+pub(super) const GAP_MS: i64 = 5_000;
+
+/// Longest wait for a round. At a public host's pace, that is enough for 1,800 products.
+const WAIT_MAX_MS: i64 = 30 * 60_000;
+
+/// Longest wait for the next check. Example: the scraper has died, or the shop has sent `Retry-After: 3600`.
+const PAUSE_MAX_MS: i64 = 180_000;
+
+/// Longest time for which the leader keeps unchanged results in memory. Their checks must not look like a pause to those
+/// who read the database.
+pub const UNSTORED_MAX_MS: i64 = PAUSE_MAX_MS * 2 / 3;
+
+/// What is known of the checks of one product.
+#[derive(Clone, Copy, Debug)]
+pub struct RoundMember<'a> {
+    /// Its schedule.
+    pub schedule: &'a SiteSchedule,
+    /// When a check was last asked for.
+    pub wanted_at_ms: i64,
+    /// Start of its latest check, if that is known before the check ends.
+    pub started_at_ms: Option<i64>,
+    /// Its latest result; none before the first.
+    pub result: Option<ResultTimes>,
+}
+
+/// The times of a check whose result has arrived.
+#[derive(Clone, Copy, Debug)]
+pub struct ResultTimes {
+    /// Start of the check.
+    pub started_at_ms: i64,
+    /// When the result arrived.
+    pub arrived_at_ms: i64,
+}
+
+/// Returns whether something that has waited since `since_ms` goes on waiting. `members` are the shop's active products.
+pub fn goes_on(members: &[RoundMember<'_>], since_ms: i64, now_ms: i64) -> bool {
+    // An alert for a digest has a time in the future.
+    let since_ms = since_ms.min(now_ms);
+    if now_ms - since_ms >= WAIT_MAX_MS {
+        return false;
+    }
+
+    // Each check ends with a rest of the host, which may be empty.
+    let next_check_at_ms = members.iter().map(|member| member.schedule.rest_until_ms).fold(since_ms, i64::max);
+    if next_check_at_ms.saturating_sub(now_ms).saturating_abs() > PAUSE_MAX_MS {
+        return false;
+    }
+    members.iter().any(|member| member.is_awaited(since_ms, now_ms))
+}
+
+impl RoundMember<'_> {
+    fn is_awaited(&self, since_ms: i64, now_ms: i64) -> bool {
+        // The schedule learns of the end of a check while its result is still in the queue.
+        let latest_start_ms = self.started_at_ms.max(self.schedule.ended_run_ms);
+        let lacks_result = latest_start_ms > self.result.map(|result| result.started_at_ms);
+        // A first check raises no alert about a price, so a long import holds nothing back between its checks.
+        let Some(result) = self.result else { return lacks_result };
+
+        // Each product is awaited once. Otherwise, short intervals would never let a round end.
+        if result.started_at_ms >= since_ms {
+            return false;
+        }
+        if lacks_result {
+            return true;
+        }
+        if result.arrived_at_ms >= since_ms {
+            return false;
+        }
+
+        let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
+        let is_due = self.schedule.due_at_ms.is_some_and(|at_ms| at_ms <= now_ms + GAP_MS);
+        is_asked_for || is_due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: i64 = 1000;
+    const HOUR: i64 = 3600 * SECOND;
+
+    /// A round in virtual time that is due at 0. Its products are checked hourly, and the first raises an alert.
+    #[derive(Clone, Copy)]
+    struct Shop {
+        products: i64,
+        /// Time from the start of one check to the next. A check takes one second.
+        pace_ms: i64,
+        /// Time that a result spends in the queue.
+        lag_ms: i64,
+        /// Number of the checks after which the scraper dies.
+        checks: i64,
+    }
+
+    const SHOP: Shop = Shop { products: 10, pace_ms: 2 * SECOND, lag_ms: 0, checks: i64::MAX };
+
+    impl Shop {
+        /// Returns the second in which the alert is released.
+        fn release_s(self) -> i64 {
+            let since_ms = SECOND + self.lag_ms;
+            (since_ms / SECOND..).find(|second| !self.goes_on(since_ms, second * SECOND)).unwrap()
+        }
+
+        fn goes_on(self, since_ms: i64, now_ms: i64) -> bool {
+            let states: Vec<_> = (0..self.products).map(|place| self.state(place, now_ms)).collect();
+            let members: Vec<_> = states
+                .iter()
+                .map(|(schedule, result)| RoundMember {
+                    schedule,
+                    wanted_at_ms: 0,
+                    started_at_ms: None,
+                    result: Some(*result),
+                })
+                .collect();
+            goes_on(&members, since_ms, now_ms)
+        }
+
+        fn state(self, place: i64, now_ms: i64) -> (SiteSchedule, ResultTimes) {
+            let start_ms = place * self.pace_ms;
+            let has_passed = |after_ms: i64| place < self.checks && now_ms >= start_ms + after_ms;
+            let shift_ms = |has_happened: bool| if has_happened { 0 } else { -HOUR };
+
+            let ended_ms = shift_ms(has_passed(SECOND));
+            let schedule = SiteSchedule {
+                due_at_ms: Some(HOUR + ended_ms),
+                served_at_ms: Some(0),
+                rest_until_ms: start_ms + self.pace_ms + ended_ms,
+                ended_run_ms: Some(start_ms + ended_ms),
+                ..SiteSchedule::default()
+            };
+            let started_at_ms = start_ms + shift_ms(has_passed(SECOND + self.lag_ms));
+            (schedule, ResultTimes { started_at_ms, arrived_at_ms: started_at_ms + SECOND + self.lag_ms })
+        }
+    }
+
+    #[test]
+    fn an_alert_leaves_with_the_last_result_of_its_round() {
+        assert_eq!(Shop { products: 1, ..SHOP }.release_s(), 1);
+        assert_eq!(SHOP.release_s(), 19);
+        assert_eq!(Shop { pace_ms: 60 * SECOND, ..SHOP }.release_s(), 541, "Crawl-delay");
+    }
+
+    #[test]
+    fn an_alert_waits_for_results_that_are_still_in_the_queue() {
+        assert_eq!(Shop { lag_ms: 40 * SECOND, ..SHOP }.release_s(), 59);
+    }
+
+    #[test]
+    fn an_alert_does_not_wait_for_a_round_that_stands_still() {
+        assert_eq!(Shop { checks: 3, ..SHOP }.release_s(), 187, "no scraper");
+        assert_eq!(Shop { products: 2, pace_ms: 600 * SECOND, ..SHOP }.release_s(), 1, "Retry-After");
+    }
+
+    #[test]
+    fn an_alert_waits_for_at_most_half_an_hour() {
+        assert_eq!(Shop { products: 50, pace_ms: 60 * SECOND, ..SHOP }.release_s(), 1801);
+    }
+
+    #[test]
+    fn a_product_that_is_checked_without_a_pause_is_awaited_once() {
+        let schedule = SiteSchedule { due_at_ms: Some(0), served_at_ms: Some(0), ..SiteSchedule::default() };
+        let waits = |result_started_at_ms| {
+            let result = Some(ResultTimes { started_at_ms: result_started_at_ms, arrived_at_ms: 1200 });
+            let member = RoundMember { schedule: &schedule, wanted_at_ms: 0, started_at_ms: Some(1300), result };
+            goes_on(&[member], 1000, 1400)
+        };
+        assert_eq!([900, 1100].map(waits), [true, false]);
+    }
+}
