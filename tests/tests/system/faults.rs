@@ -1,7 +1,6 @@
 //! The cluster keeps working through a fault of its database, and tells of it. All roles run as real processes.
 
 use libtest_mimic::Trial;
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 use symphony::{config, shop};
@@ -68,9 +67,11 @@ async fn lose_database(database: &str) {
     let handovers = setup.handovers().await;
     links.iter().chain([&of_manager]).for_each(Proxy::cut);
     setup.mail_with("Problem: Database\n").await;
-    let page = setup.visitor.get(&format!("{}/app/problems", setup.cluster.manager)).await;
-    assert_eq!(page.status(), StatusCode::OK);
-    assert!(page.text().await.unwrap().contains(">Database</a>"));
+    until("the database on the Problems page", async || {
+        let page = setup.visitor.try_get(&format!("{}/app/problems", setup.cluster.manager)).await?;
+        page.text().await.ok().filter(|page| page.contains(">Database</a>"))
+    })
+    .await;
     until("the reluctance of all nodes", async || {
         let report = setup.node_json("/v1/cluster").await?;
         report["members"].as_array()?.iter().all(|member| member["reluctant"] == true).then_some(())
