@@ -34,3 +34,16 @@ impl Serialize for Secret {
         serializer.serialize_str(if self.0.is_empty() { "" } else { PLACEHOLDER })
     }
 }
+
+/// Adds advice to the `problem` of a URL whose password seems to have a character that ends the host. The result has
+/// no part of the URL.
+#[must_use]
+pub fn with_password_advice(problem: &str, url: &str) -> String {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    match rest.split_once(['/', '?', '#']) {
+        Some((authority, rest)) if authority.contains(':') && rest.contains('@') => {
+            format!("{problem}; in a password, write / as %2F, ? as %3F and # as %23")
+        }
+        _ => problem.to_owned(),
+    }
+}

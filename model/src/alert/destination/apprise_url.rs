@@ -116,7 +116,10 @@ fn read_parts(url: &str) -> Result<Vec<Destination>, String> {
     let destinations = reader(&mut parts).filter(is_valid);
     let options = if parts.known.is_empty() { "none".to_owned() } else { parts.known.join(", ") };
     match destinations {
-        None => Err(format!("for {}, write {form}; its options are {options}", service.name())),
+        None => {
+            let problem = format!("for {}, write {form}; its options are {options}", service.name());
+            Err(crate::secret::with_password_advice(&problem, url))
+        }
         Some(_) if !parts.options.is_empty() => {
             Err(format!("remove the unknown option; {} has {options}", service.name()))
         }

@@ -1,5 +1,6 @@
 //! Checks URLs and addresses.
 
+use symphony_model::secret::with_password_advice;
 use symphony_protocols::sql::PostgresUrl;
 use url::Url;
 
@@ -15,7 +16,7 @@ pub(super) fn url(text: &str, schemes: &[&str], path_schemes: &[&str]) -> Result
         let known = known.into_iter().chain(path_schemes.iter().map(|scheme| format!("{scheme}:PATH")));
         return Err(format!("not one of {}", known.collect::<Vec<_>>().join(", ")));
     }
-    let url = Url::parse(text).map_err(|error| format!("not a URL: {error}"))?;
+    let url = Url::parse(text).map_err(|error| with_password_advice(&format!("not a URL: {error}"), text))?;
     if url.host_str().is_none_or(str::is_empty) { Err("the URL names no host".into()) } else { Ok(()) }
 }
 
@@ -41,7 +42,10 @@ pub(super) fn broker_url(text: &str) -> Result<(), String> {
     let Some((scheme @ ("amqp" | "amqps"), rest)) = text.split_once("://") else { return check(text) };
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let hosts = authority.rsplit('@').next().unwrap_or_default();
-    hosts.split(',').try_for_each(|host| check(&format!("{scheme}://{host}")))
+    hosts
+        .split(',')
+        .try_for_each(|host| check(&format!("{scheme}://{host}")))
+        .map_err(|problem| with_password_advice(&problem, text))
 }
 
 /// Checks a base URL: `http` or `https`, without query and fragment.
@@ -56,12 +60,13 @@ pub fn http_url(text: &str) -> Result<(), String> {
 /// Checks the URL of a page.
 pub fn page_url(text: &str) -> Result<Url, String> {
     let url = Url::parse(text);
-    let text = crate::without_accounts(text);
+    let written = text;
+    let text = crate::without_accounts(written);
     let url = url.map_err(|error| match error {
         url::ParseError::RelativeUrlWithoutBase => {
             format!("{text:?} is not a URL: it must start with http:// or https://")
         }
-        error => format!("{text:?} is not a URL: {error}"),
+        error => with_password_advice(&format!("{text:?} is not a URL: {error}"), written),
     })?;
     if matches!(url.scheme(), "http" | "https") {
         Ok(url)
@@ -109,5 +114,25 @@ pub(super) fn mail_address(text: &str) -> Result<(), String> {
         Ok(())
     } else {
         Err(format!("expected a mail address, found {text:?}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slash_in_a_password_is_explained_in_every_kind_of_url() {
+        let with = |scheme: &str| format!("{scheme}://me:Bk/hush@host.example");
+        for checked in [
+            url(&with("smtp"), &["smtp"], &[]),
+            broker_url(&with("amqp")),
+            database_url(&with("postgres")),
+            page_url(&with("https")).map(drop),
+        ] {
+            let problem = checked.unwrap_err();
+            assert!(problem.contains("%2F") && !problem.contains("hush"), "{problem}");
+        }
+        assert!(!broker_url("amqp://me:hush@host.example:port/a").unwrap_err().contains("%2F"));
     }
 }

@@ -7,6 +7,7 @@ use std::env;
 use hyper_util::client::proxy::matcher::Matcher;
 use reqwest::Proxy;
 use symphony_config::Site;
+use symphony_model::secret::with_password_advice;
 use thiserror::Error;
 use url::Url;
 
@@ -23,7 +24,7 @@ type Choice = Option<Result<Url, UnusableProxy>>;
 
 /// A proxy that cannot be used. The message names the setting and not its value, which may have a password.
 #[derive(Clone, Debug, Error)]
-#[error("{0} is not the URL of an HTTP proxy, such as http://proxy.internal:3128, so no request is sent")]
+#[error("{0}")]
 pub(super) struct UnusableProxy(String);
 
 impl Proxies {
@@ -78,5 +79,7 @@ fn parse(setting: &str, text: &str) -> Result<Url, UnusableProxy> {
         matcher.intercept(&axum::http::Uri::from_static("http://site.invalid")).is_some()
     };
     let url = url.ok().filter(|url| matches!(url.scheme(), "http" | "https") && is_understood(url));
-    url.ok_or_else(|| UnusableProxy(setting.to_owned()))
+    let problem =
+        format!("{setting} is not the URL of an HTTP proxy, such as http://proxy.internal:3128, so no request is sent");
+    url.ok_or_else(|| UnusableProxy(with_password_advice(&problem, text)))
 }
