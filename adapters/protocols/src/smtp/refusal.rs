@@ -8,27 +8,26 @@ use lettre::transport::smtp::Error as SmtpError;
 
 use super::{MailError, explain};
 
+/// Words that name the sender, the login or the client. They count whatever the status code says.
+const SENDER_WORDS: &str = "sender|sendas|send as|send from|to send|from address|from header|from: |from field|\
+    from domain|header from|mail from|return path|return-path|reverse path|reverse-path|not owned|not your|\
+    your account|your address|your domain|your ip|client host|helo|spf|dkim|dmarc";
+
 /// Words with which servers refuse an account or a client, where the status code does not tell.
-const ACCOUNT_WORDS: [&str; 13] = [
-    "authenticat",
-    "credits",
-    "helo",
-    "limit",
-    "not verified",
-    "paused",
-    "quota",
-    "relay",
-    "sender",
-    "sendas",
-    "suspended",
-    "throttl",
-    "too many",
-];
+const ACCOUNT_WORDS: &str = "authenticat|authoris|authoriz|blacklist|blocklist|credits|exceeded|limit|log in|login|\
+    not verified|paused|quota|relay|sending|spamhaus|suspended|throttl|too many|unverified";
+
+/// The same, once the recipients are accepted. Before that, these words may be about a recipient.
+const LATE_ACCOUNT_WORDS: &str = "access denied|account|activat|alias|billing|domain|identity|mailbox unavailable|\
+    payment|permission|sandbox|subscription|trial|verif";
+
+/// Words with which servers refuse the content.
+const CONTENT_WORDS: &str = "attachment|content|malware|phish|spam|virus";
 
 /// What the client had sent when the server refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Greeting, login or sender. The server knows nothing of the mail yet.
+    /// Greeting, login, sender or the command DATA. The refusal is about no recipient, and not about the content.
     Session,
     Recipient,
     Content,
@@ -52,6 +51,12 @@ fn is_final(step: Step, code: u16, message: &str) -> bool {
     // Addresses may contain any word.
     let words: Vec<_> = message.split_whitespace().filter(|word| !word.contains('@')).collect();
     let text = words.join(" ").to_lowercase();
+    let has = |list: &str| list.split('|').any(|part| text.contains(part));
+    if has(SENDER_WORDS) {
+        return false;
+    }
+
+    let names_account = has(ACCOUNT_WORDS) || (step == Step::Content && has(LATE_ACCOUNT_WORDS));
     // Subject and detail of the enhanced status code (RFC 3463, section 3).
     match words.iter().find_map(|word| word.strip_prefix("5.")?.split_once('.')) {
         // A bad address, a closed mailbox, too large a mail, or bad content.
@@ -60,7 +65,11 @@ fn is_final(step: Step, code: u16, message: &str) -> bool {
         Some(("1", "7" | "8") | ("4", "5")) => false,
         // A policy, before the server has seen the content.
         Some(("7", _)) if step == Step::Recipient => false,
-        _ => text.contains("size") || !ACCOUNT_WORDS.iter().any(|word| text.contains(word)),
+        // "Message size exceeds the limit".
+        _ if text.contains("size") => true,
+        // A policy is about who may send, unless the server names the content.
+        Some(("7", _)) => has(CONTENT_WORDS) && !names_account,
+        _ => !names_account,
     }
 }
 
@@ -81,6 +90,16 @@ mod tests {
             (Step::Content, 550, "5.4.5 enough for today", false),
             (Step::Content, 554, "5.2.0 SubmissionQuotaExceeded", false),
             (Step::Content, 550, "Daily LIMIT reached", false),
+            (Step::Recipient, 550, "5.1.1 <me@example.org>: Sender address rejected: User unknown", false),
+            (Step::Recipient, 553, "<me@example.org> is not owned by this user", false),
+            (Step::Recipient, 550, "no such account or domain", true),
+            (Step::Content, 551, "5.7.1 Not authorised to send from this header address", false),
+            (Step::Content, 550, "5.7.0 no", false),
+            (Step::Content, 554, "5.6.0 Invalid From header", false),
+            (Step::Content, 554, "5.0.0 transaction failed: invalid return path", false),
+            (Step::Content, 554, "this account is disabled", false),
+            (Step::Content, 550, "5.7.1 account locked because of spam", false),
+            (Step::Content, 550, "5.7.1 message content rejected", true),
             (Step::Content, 552, "message size is over the limit", true),
             (Step::Content, 554, "5.7.1 this looks like spam", true),
         ] {
