@@ -4,6 +4,7 @@ mod expiry;
 mod identity;
 mod refusal;
 mod system;
+mod verifier;
 
 use std::{
     path::{Path, PathBuf},
@@ -11,12 +12,14 @@ use std::{
 };
 
 use rustls::{
-    ClientConfig, RootCertStore,
+    ClientConfig, ConfigBuilder,
+    client::{Resumption, WantsClientCert},
     crypto::{CryptoProvider, ring},
     pki_types::{CertificateDer, pem, pem::PemObject as _},
 };
 use thiserror::Error;
 
+pub(crate) use self::verifier::Verifier;
 pub use self::{
     expiry::Expiry,
     identity::Identity,
@@ -97,9 +100,6 @@ pub enum TlsError {
 pub struct Tls {
     client: Arc<ClientConfig>,
     authorities: Option<Authorities>,
-    /// Whether Mozilla's list and the system's authorities are trusted beside the configured ones.
-    #[cfg_attr(not(feature = "smtp"), expect(dead_code, reason = "only STARTTLS cannot use `client`"))]
-    pub(crate) adds_public_authorities: bool,
     identity: Option<Identity>,
 }
 
@@ -114,22 +114,38 @@ impl Tls {
     /// Trusts the certificate authorities in the PEM file `ca`, or Mozilla's list without a file. The process gets no
     /// certificate of its own.
     ///
-    /// The file replaces Mozilla's list, because a private authority is meant to be the only one.
+    /// The file replaces Mozilla's list, because a private authority is meant to be the only one. A server may also
+    /// present a certificate of the file as its own, such as a self-signed one.
     pub fn new(ca: Option<&Path>) -> Result<Self, TlsError> {
         let authorities = ca.map(Authorities::read).transpose()?;
-        let roots = match &authorities {
-            Some(authorities) => authorities.store()?,
-            None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
-        };
-        Ok(Self { client: client_config(roots)?, authorities, adds_public_authorities: false, identity: None })
+        let mut verifier = Verifier::new();
+        match &authorities {
+            Some(authorities) => authorities.add_to(&mut verifier)?,
+            None => verifier.trust_mozilla(),
+        }
+        let client = client_builder(verifier)?.with_no_client_auth();
+        Ok(Self { client: Arc::new(client), authorities, identity: None })
     }
 
     /// Returns settings that also trust Mozilla's list and the system's authorities. They are for a server outside the
     /// cluster, such as that of a mail provider.
     pub fn with_public_authorities(&self) -> Result<Self, TlsError> {
-        let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
-        roots.add_parsable_certificates(self.authorities().iter().chain(system_authorities()).cloned());
-        Ok(Self { client: client_config(roots)?, adds_public_authorities: true, ..self.clone() })
+        let mut verifier = self.verifier_with_system_authorities();
+        verifier.trust_mozilla();
+        let client = client_builder(verifier)?.with_no_client_auth();
+        Ok(Self { client: Arc::new(client), ..self.clone() })
+    }
+
+    /// Returns the configuration for HTTP/1.1 with a web server outside the cluster, such as a shop or a webhook. It
+    /// trusts the system's authorities beside the configured ones.
+    #[must_use]
+    pub fn outside_web_client(&self) -> ClientConfig {
+        let mut client = ClientConfig::clone(&self.client);
+        client.dangerous().set_certificate_verifier(Arc::new(self.verifier_with_system_authorities()));
+        // A resumed session is not verified again, so clients that trust other certificates must share none.
+        client.resumption = Resumption::default();
+        client.alpn_protocols = vec![b"http/1.1".to_vec()];
+        client
     }
 
     /// Sets the certificate of this process, for clients that connect to it.
@@ -161,13 +177,24 @@ impl Tls {
     pub fn authorities(&self) -> &[CertificateDer<'static>] {
         self.authorities.as_ref().map_or(&[], |authorities| &authorities.certificates)
     }
+
+    fn verifier_with_system_authorities(&self) -> Verifier {
+        let of_system = system_authorities().iter().map(|authority| CertificateDer::from(authority.as_ref()));
+        let mut verifier = Verifier::new();
+        for certificate in self.authorities().iter().cloned().chain(of_system) {
+            // Both lists were checked when they were read.
+            let _ = verifier.trust(certificate);
+        }
+        verifier
+    }
 }
 
-fn client_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
+/// Begins the configuration of a client that accepts the servers which `verifier` accepts.
+pub(crate) fn client_builder(verifier: Verifier) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, TlsError> {
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .map_err(TlsError::Versions)?;
-    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()))
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)))
 }
 
 impl Authorities {
@@ -176,14 +203,9 @@ impl Authorities {
         Ok(Self { file: path.into(), certificates: certificates.into() })
     }
 
-    fn store(&self) -> Result<RootCertStore, TlsError> {
-        let mut roots = RootCertStore::empty();
-        for certificate in &*self.certificates {
-            roots
-                .add(certificate.clone())
-                .map_err(|reason| TlsError::Certificate { path: self.file.to_path_buf(), reason })?;
-        }
-        Ok(roots)
+    fn add_to(&self, verifier: &mut Verifier) -> Result<(), TlsError> {
+        let unusable = |reason| TlsError::Certificate { path: self.file.to_path_buf(), reason };
+        self.certificates.iter().try_for_each(|certificate| verifier.trust(certificate.clone()).map_err(unusable))
     }
 }
 

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use reqwest::{Certificate, Client, redirect};
+use reqwest::{Client, redirect};
 use symphony_model::{
     alert::{
         Destination, HttpTarget, Message,
@@ -33,9 +33,8 @@ impl WebhookClient {
     /// Returns a client, or why there is none.
     pub fn new(settings: &Tls) -> Result<Self, WebhookError> {
         tls::install_provider();
-        let authorities = settings.authorities().iter().map(|authority| Certificate::from_der(authority));
-        let authorities = authorities.collect::<Result<Vec<_>, _>>().map_err(|error| WEBHOOK.failure(error))?;
-        let builder = Client::builder().tls_certs_merge(authorities).redirect(redirect::Policy::none());
+        let builder = Client::builder().tls_backend_preconfigured(settings.outside_web_client());
+        let builder = builder.redirect(redirect::Policy::none());
         let builder = builder.pool_max_idle_per_host(0).user_agent(concat!("symphony/", env!("CARGO_PKG_VERSION")));
         Ok(Self { client: builder.build().map_err(|error| WEBHOOK.failure(error))?, rooms: matrix::Rooms::default() })
     }

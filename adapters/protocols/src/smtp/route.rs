@@ -1,22 +1,18 @@
 //! Parsing the URL of [`super::MailSettings`].
 
-use lettre::transport::smtp::{
-    Error as SmtpError,
-    authentication::Credentials,
-    client::{Certificate, CertificateStore, TlsParameters},
-    extension::ClientId,
-};
+use lettre::transport::smtp::{authentication::Credentials, extension::ClientId};
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::ServerName;
+use symphony_model::secret::with_password_advice;
 use tokio_rustls::TlsConnector;
 use tracing::warn;
 use url::Url;
 
 use super::{
     MailSettingsError,
-    server::{SmtpServer, TlsMode, is_full_domain},
+    server::{SmtpServer, TlsClient, TlsMode, is_full_domain},
 };
-use crate::tls::{Tls, system_authorities};
+use crate::tls::Tls;
 
 /// Where mails are sent or written to.
 pub(super) enum Route {
@@ -47,28 +43,29 @@ fn files(path: &str) -> Result<Route, MailSettingsError> {
 }
 
 fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
-    let url = Url::parse(text).map_err(|error| invalid(error.to_string()))?;
+    let misread = |reason: &str| invalid(with_password_advice(reason, text));
+    let url = Url::parse(text).map_err(|error| misread(&error.to_string()))?;
     let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| invalid("the host is missing"))?;
-    let credentials = credentials(&url)?;
-    if !matches!(url.path(), "" | "/") {
-        return Err(invalid("only ?tls= and ?ehlo= may follow the host and port"));
+    // What follows an unencoded `/`, `?` or `#` in a password is read as path, query or fragment.
+    let has_late_account = [url.query(), url.fragment()].into_iter().flatten().any(|part| part.contains('@'));
+    if has_late_account || !matches!(url.path(), "" | "/") {
+        return Err(misread("only ?tls= and ?ehlo= may follow the host and port"));
     }
+    let credentials = credentials(&url)?;
 
     let encryption = encryption(&url, host)?;
     if encryption == Encryption::None && !is_loopback(host) {
         warn!(host, "mails are sent without encryption, as configured");
     }
     let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
+    let client = || {
+        let name = ServerName::try_from(host.clone()).map_err(|error| invalid(error.to_string()));
+        name.map(|name| TlsClient { connector: TlsConnector::from(tls.client()), name })
+    };
     let (tls, default_port) = match encryption {
         Encryption::None => (TlsMode::None, 25),
-        Encryption::StartTls => {
-            let parameters = parameters(&host, tls).map_err(|error| invalid(error.to_string()))?;
-            (TlsMode::StartTls(parameters), 587)
-        }
-        Encryption::Implicit => {
-            let name = ServerName::try_from(host.clone()).map_err(|error| invalid(error.to_string()))?;
-            (TlsMode::Implicit(TlsConnector::from(tls.client()), name), 465)
-        }
+        Encryption::StartTls => (TlsMode::StartTls(client()?), 587),
+        Encryption::Implicit => (TlsMode::Implicit(client()?), 465),
     };
     let port = url.port().unwrap_or(default_port);
     Ok(Route::Smtp(Box::new(SmtpServer { host, port, tls, credentials, own_name: own_name(&url)? })))
@@ -133,22 +130,6 @@ fn is_loopback(host: &str) -> bool {
     matches!(host, "localhost" | "127.0.0.1" | "[::1]")
 }
 
-/// Returns lettre's own settings for STARTTLS. They trust the same certificate authorities as [`Tls::client`].
-fn parameters(host: &str, tls: &Tls) -> Result<TlsParameters, SmtpError> {
-    let mut builder = TlsParameters::builder(host.to_owned());
-    let mut authorities = tls.authorities().to_vec();
-    // By default, lettre trusts Mozilla's list.
-    if tls.adds_public_authorities {
-        authorities.extend_from_slice(system_authorities());
-    } else if !authorities.is_empty() {
-        builder = builder.certificate_store(CertificateStore::None);
-    }
-    for authority in authorities {
-        builder = builder.add_root_certificate(Certificate::from_der(authority.to_vec())?);
-    }
-    builder.build()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -201,6 +182,14 @@ mod tests {
             assert_eq!(of(url), expected, "{url}");
         }
         assert!(reason("smtp://user:hunter2@mail.example.org?tls=opportunistic").contains("tls=required"));
+    }
+
+    #[test]
+    fn a_password_that_ends_the_host_is_explained() {
+        for password in ["Bk/hunter2", "/hunter2", "12/hunter2", "a@b/hunter2", "12?hunter2", "12#hunter2"] {
+            let reason = reason(&format!("smtp://user:{password}@mail.example.org:587"));
+            assert!(reason.contains("%2F") && !reason.contains("hunter2"), "{reason}");
+        }
     }
 
     #[test]

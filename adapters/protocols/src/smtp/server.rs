@@ -1,14 +1,20 @@
 //! Sending a mail to an SMTP server.
 
-use std::{io, net::IpAddr, time::Duration};
+use std::{
+    io,
+    net::{IpAddr, SocketAddr},
+    os::fd::AsFd as _,
+    time::Duration,
+};
 
+use futures_util::FutureExt as _;
 use lettre::{
     address::Envelope,
     transport::smtp::{
         Error as SmtpError,
         authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism},
-        client::{AsyncSmtpConnection, AsyncTokioStream, TlsParameters},
-        commands::{Data, Mail, Rcpt},
+        client::{AsyncSmtpConnection, AsyncTokioStream},
+        commands::{Data, Mail, Rcpt, Starttls},
         extension::{ClientId, Extension, MailBodyParameter, MailParameter},
     },
 };
@@ -17,7 +23,7 @@ use tokio::{
     net::{TcpStream, lookup_host},
     time,
 };
-use tokio_rustls::TlsConnector;
+use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use super::{
     MailError, explain, mismatch,
@@ -47,9 +53,15 @@ pub(super) struct SmtpServer {
 pub(super) enum TlsMode {
     None,
     /// STARTTLS is required.
-    StartTls(TlsParameters),
+    StartTls(TlsClient),
     /// TLS from the first byte (RFC 8314).
-    Implicit(TlsConnector, ServerName<'static>),
+    Implicit(TlsClient),
+}
+
+/// Whom a TLS handshake trusts, and the name that the server's certificate must have.
+pub(super) struct TlsClient {
+    pub(super) connector: TlsConnector,
+    pub(super) name: ServerName<'static>,
 }
 
 impl SmtpServer {
@@ -69,7 +81,7 @@ impl SmtpServer {
         let receipt = receipt.map_err(|error| mismatch::explained(error, self.is_encrypted()))?;
         if !receipt.accepted.is_empty() {
             // Some servers check the client only now. The reply to DATA still says nothing of the content.
-            connection.command(Data).await.map_err(|error| classify(Step::Recipient, &error))?;
+            connection.command(Data).await.map_err(session_error)?;
             connection.message(mail).await.map_err(|error| classify(Step::Content, &error))?;
         }
         quit(connection);
@@ -81,38 +93,35 @@ impl SmtpServer {
     /// A missing greeting is reported shortly before the caller's `timeout`, which would not tell the cause.
     pub(super) async fn greet(&self, timeout: Duration) -> Result<(AsyncSmtpConnection, ClientId), MailError> {
         let greeting_due = time::sleep(timeout.saturating_sub(timeout / 10));
-        let unavailable = |error: io::Error| match Refusal::find(&error) {
-            Some(Refusal::Plain) => self.failure(mismatch::NO_TLS),
-            _ => self.failure(&explain(&error)),
-        };
+        let unavailable = |error| self.unavailable(&error);
         let stream = self.connect().await.map_err(unavailable)?;
         let peer = stream.peer_addr().map_err(unavailable)?;
         let local = stream.local_addr().map_err(unavailable)?;
         let name = self.own_name.clone().unwrap_or_else(|| own_name(ClientId::default(), local.ip()));
-        let stream: Box<dyn AsyncTokioStream> = match &self.tls {
-            TlsMode::Implicit(connector, server) => {
-                let encrypted = connector.connect(server.clone(), stream).await.map_err(unavailable)?;
-                Box::new(BoundedReplies::new(encrypted, peer))
+
+        if !matches!(self.tls, TlsMode::Implicit(_)) {
+            let mut first = [0];
+            let has_greeted = tokio::select! {
+                len = stream.peek(&mut first) => len.map_err(unavailable)? > 0,
+                () = greeting_due => false,
+            };
+            if !has_greeted {
+                return Err(self.failure(mismatch::NO_GREETING));
             }
-            TlsMode::None | TlsMode::StartTls(_) => {
-                let mut first = [0];
-                let has_greeted = tokio::select! {
-                    len = stream.peek(&mut first) => len.map_err(unavailable)? > 0,
-                    () = greeting_due => false,
-                };
-                if !has_greeted {
-                    return Err(self.failure(mismatch::NO_GREETING));
-                }
-                Box::new(BoundedReplies::new(stream, peer))
+        }
+
+        let connection = match &self.tls {
+            TlsMode::None => say_hello(BoundedReplies::new(stream, peer), &name).await?,
+            TlsMode::Implicit(client) => {
+                let encrypted = self.encrypt(stream, client).await?;
+                say_hello(BoundedReplies::new(encrypted, peer), &name).await?
+            }
+            TlsMode::StartTls(client) => {
+                let stream = self.request_tls(stream, peer, &name).await?;
+                let encrypted = self.encrypt(stream, client).await?;
+                say_hello(BoundedReplies::after_starttls(encrypted, peer), &name).await?
             }
         };
-        let mut connection = AsyncSmtpConnection::connect_with_transport(stream, &name).await.map_err(session_error)?;
-        if let TlsMode::StartTls(parameters) = &self.tls {
-            if !connection.can_starttls() {
-                return Err(self.failure(mismatch::NO_STARTTLS));
-            }
-            connection.starttls(parameters.clone(), &name).await.map_err(session_error)?;
-        }
         Ok((connection, name))
     }
 
@@ -165,6 +174,37 @@ impl SmtpServer {
         Ok(receipt)
     }
 
+    /// Sends EHLO and STARTTLS, and returns the socket for the handshake.
+    ///
+    /// lettre's own `starttls` takes no verifier of certificates, and lettre returns no socket. So it gets a duplicate,
+    /// and is dropped with all that it has read. Replies that an attacker has sent ahead never count (RFC 3207, 4.2).
+    async fn request_tls(&self, stream: TcpStream, peer: SocketAddr, name: &ClientId) -> Result<TcpStream, MailError> {
+        let socket = stream.as_fd().try_clone_to_owned().map_err(|error| self.unavailable(&error))?;
+        let mut plain = say_hello(BoundedReplies::new(stream, peer), name).await?;
+        if !plain.can_starttls() {
+            return Err(self.failure(mismatch::NO_STARTTLS));
+        }
+        plain.command(Starttls).await.map_err(session_error)?;
+        if plain.read_response().now_or_never().is_some() {
+            return Err(self.failure("the server has not waited for the TLS handshake after STARTTLS"));
+        }
+
+        drop(plain);
+        TcpStream::from_std(socket.into()).map_err(|error| self.unavailable(&error))
+    }
+
+    async fn encrypt(&self, stream: TcpStream, client: &TlsClient) -> Result<TlsStream<TcpStream>, MailError> {
+        let handshake = Box::pin(client.connector.connect(client.name.clone(), stream));
+        handshake.await.map_err(|error| self.unavailable(&error))
+    }
+
+    fn unavailable(&self, error: &io::Error) -> MailError {
+        match (Refusal::find(error), &self.tls) {
+            (Some(Refusal::Plain), TlsMode::Implicit(_)) => self.failure(mismatch::NO_TLS),
+            _ => self.failure(&explain(error)),
+        }
+    }
+
     fn is_encrypted(&self) -> bool {
         !matches!(self.tls, TlsMode::None)
     }
@@ -198,6 +238,11 @@ pub(super) fn quit(mut connection: AsyncSmtpConnection) {
 pub(super) fn is_full_domain(name: &str) -> bool {
     let is_plain = name.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '.'));
     is_plain && name.contains('.') && !name.ends_with('.') && DnsName::try_from(name).is_ok()
+}
+
+/// Reads the greeting, and sends EHLO.
+async fn say_hello(stream: impl AsyncTokioStream + 'static, name: &ClientId) -> Result<AsyncSmtpConnection, MailError> {
+    AsyncSmtpConnection::connect_with_transport(Box::new(stream), name).await.map_err(session_error)
 }
 
 /// Returns the host name if it is a full domain, or else the address of the connection (RFC 5321, section 4.1.4).

@@ -2,9 +2,9 @@
 
 mod pooler;
 pub(super) mod state;
+mod tls_files;
 mod tunnel;
 mod url;
-mod verifier;
 
 use std::{
     env,
@@ -19,7 +19,7 @@ use sqlx::{
 use tokio::time::timeout;
 
 pub use self::url::PostgresUrl;
-use self::{url::Host, verifier::TlsFiles};
+use self::{tls_files::TlsFiles, url::Host};
 use super::{connection::Connection, obstacle::Obstacle};
 
 /// The settings of each connection.

@@ -11,6 +11,12 @@ use rustls::{CertificateError, Error as RustlsError};
 /// The last second that RFC 3339 can express.
 const END_OF_YEAR_9999: u64 = 253_402_300_799;
 
+const IS_AUTHORITY: &str = "it is marked as that of an authority; give the server one with CA:FALSE, or add this one to \
+                            the file of tls.ca";
+
+const IS_OUTDATED: &str = "it has X.509 version 1; give the server one of version 3, which `openssl x509 -req` makes \
+                           if the file of `-extfile` has a line such as subjectAltName=DNS:HOST";
+
 /// Why a connection to a server was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -79,6 +85,11 @@ impl Refusal {
                 Self::NotYetValid { at: moment(not_before.as_secs()) }
             }
             CertificateError::NotValidYet => Self::NotYetValid { at: String::new() },
+            CertificateError::Other(fault) => Self::Certificate(match fault.0.downcast_ref() {
+                Some(webpki::Error::CaUsedAsEndEntity) => IS_AUTHORITY.to_owned(),
+                Some(webpki::Error::UnsupportedCertVersion) => IS_OUTDATED.to_owned(),
+                _ => format!("{error}; give the server another one"),
+            }),
             error => Self::Certificate(error.to_string()),
         })
     }
@@ -91,11 +102,16 @@ impl fmt::Display for Refusal {
         match self {
             Self::Authority => f.write_str(
                 "wrong authority: no trusted certificate authority has signed the server's certificate; add the one that \
-                 has to the file of tls.ca or, for a server entered in the pages, to the system's authorities (with \
-                 Docker Compose: SYMPHONY_OUTSIDE_CA)",
+                 has, or a self-signed certificate itself, to the file of tls.ca or, for a server entered in the pages, to \
+                 the system's authorities (with Docker Compose: SYMPHONY_OUTSIDE_CA)",
+            ),
+            Self::Name { expected, presented } if presented.is_empty() => write!(
+                f,
+                "wrong name: the server's certificate is not for {expected}; give the server one that has {expected} \
+                 among its alternative names (subjectAltName)"
             ),
             Self::Name { expected, presented } => {
-                let names = if presented.is_empty() { "other names".into() } else { presented.join(", ") };
+                let names = presented.join(", ");
                 write!(
                     f,
                     "wrong name: the server's certificate is for {names}, not for {expected}; use one of its names, or give \
@@ -177,6 +193,12 @@ mod tests {
             error.starts_with("expired: the server's certificate expired at 2026-11-23T22:16:03Z; renew"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn a_certificate_of_version_1_is_explained() {
+        let fault = rustls::OtherError(std::sync::Arc::new(webpki::Error::UnsupportedCertVersion));
+        assert!(refused(CertificateError::Other(fault)).ends_with(IS_OUTDATED));
     }
 
     #[test]

@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
-use reqwest::{Certificate, Client, ClientBuilder, Proxy, redirect};
-use symphony_protocols::tls::{Tls, system_authorities};
+use reqwest::{Client, ClientBuilder, Proxy, redirect};
+use symphony_protocols::tls::Tls;
 
 use super::{AGENT, REQUEST_TIMEOUT};
 use crate::{
@@ -77,10 +77,8 @@ impl ClientSettings {
     }
 
     fn build_one(&self, builder: ClientBuilder) -> Result<Client, reqwest::Error> {
-        let authorities =
-            system_authorities().iter().chain(self.tls.authorities()).map(|authority| Certificate::from_der(authority));
         builder
-            .tls_certs_only(authorities.collect::<Result<Vec<_>, _>>()?)
+            .tls_backend_preconfigured(self.tls.outside_web_client())
             .user_agent(self.user_agent.clone().unwrap_or_else(|| format!("{AGENT}/{}", env!("CARGO_PKG_VERSION"))))
             .no_gzip()
             // Browsers read such responses, so shops do not notice that they send them.

@@ -6,7 +6,8 @@ use rustls::{AlertDescription, CertificateError, Error as TlsError};
 use symphony_protocols::tls::Refusal;
 
 const UNKNOWN_ISSUER: &str = "the site's certificate leads to no trusted authority; if a browser opens the site, it \
-    probably omits its intermediate certificate: tell its owner, or add the issuer's certificate to the file of tls.ca";
+    probably omits its intermediate certificate: tell its owner, or add the issuer's certificate to the file of tls.ca; \
+    if it is self-signed and you trust it, add the certificate itself";
 
 const OUTDATED: &str = "the site has refused the TLS handshake, probably because it has only outdated versions or \
     ciphers, such as CBC or static RSA; it needs TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20";
@@ -15,9 +16,6 @@ const OUTDATED: &str = "the site has refused the TLS handshake, probably because
 pub(super) fn explain(error: &(dyn Error + 'static)) -> Option<String> {
     match find(error)? {
         TlsError::InvalidCertificate(CertificateError::UnknownIssuer) => Some(UNKNOWN_ISSUER.to_owned()),
-        TlsError::InvalidCertificate(CertificateError::Other(fault)) => {
-            Some(format!("the site's certificate is self-signed or malformed ({fault}): tell its owner"))
-        }
         TlsError::PeerIncompatible(_)
         | TlsError::AlertReceived(
             AlertDescription::HandshakeFailure
