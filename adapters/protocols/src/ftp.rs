@@ -5,6 +5,7 @@
 
 mod address;
 pub mod check;
+mod features;
 mod folder;
 mod listing;
 mod name;

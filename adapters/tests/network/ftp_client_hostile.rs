@@ -211,6 +211,16 @@ async fn data_connections_ignore_the_address_in_a_reply() {
 }
 
 #[tokio::test]
+async fn no_answer_to_feat_ends_the_session() {
+    for features in
+        ["211 none\r\n", "211-a\r\n211-SIZE\r\n211 b\r\n", "211 a\r\n SIZE\r\n211 b\r\n", "what?\r\n", "421 bye\r\n"]
+    {
+        let mut client = connect(Script { features, data: Data::Sends("hello"), ..HONEST }).await.unwrap();
+        assert_eq!(client.download("/a", 5).await.unwrap(), b"hello", "{features}");
+    }
+}
+
+#[tokio::test]
 async fn a_server_without_epsv_is_used_with_pasv() {
     let mut client = connect(Script { epsv: Some("500 unknown\r\n"), ..HONEST }).await.unwrap();
     let files = client.list("/").await.unwrap();

@@ -1,9 +1,7 @@
 //! The mailer with malicious mail servers, and with attackers on the network.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
-use rcgen::{CertifiedKey, generate_simple_self_signed};
-use rustls::{ServerConfig, crypto::ring, pki_types::PrivateKeyDer};
 use symphony_adapters::{
     smtp::{MailError, MailSettings, Mailer, OutgoingMail},
     tls::Tls,
@@ -14,9 +12,8 @@ use tokio::{
     net::TcpStream,
     time::sleep,
 };
-use tokio_rustls::TlsAcceptor;
 
-use crate::{flood, serve_once};
+use crate::{flood, self_signed, serve_once};
 
 /// Reads a command, and sends `reply`.
 async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), reply: &str) {
@@ -31,25 +28,9 @@ async fn send(url: String, tls: &Tls, timeout: Duration) -> Result<(), MailError
     mailer.send(&OutgoingMail { id: "row-1".to_owned(), subject: "Hello".to_owned(), text: "World\n".to_owned() }).await
 }
 
-/// Returns TLS for a server at 127.0.0.1, and for a client that trusts it.
-fn tls() -> (TlsAcceptor, Tls) {
-    let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let key = PrivateKeyDer::try_from(signing_key.serialize_der()).unwrap();
-    let server = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_no_client_auth()
-        .with_single_cert(vec![cert.der().clone()], key)
-        .unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let ca = folder.path().join("ca.pem");
-    std::fs::write(&ca, cert.pem()).unwrap();
-    (TlsAcceptor::from(Arc::new(server)), Tls::new(Some(&ca)).unwrap())
-}
-
 #[tokio::test]
 async fn an_endless_greeting_is_an_error() {
-    let (_, client) = tls();
+    let (_, client) = self_signed();
     for (begin, more) in [("220 ", "x"), ("", "220-x\r\n")] {
         let (address, sent) = flood::serve(begin, more).await;
         let result = send(format!("smtp://{address}"), &client, MailSettings::TIMEOUT).await;
@@ -62,7 +43,7 @@ async fn an_endless_greeting_is_an_error() {
 #[tokio::test]
 async fn an_endless_reply_over_tls_is_an_error() {
     for scheme in ["smtp", "smtps"] {
-        let (server, client) = tls();
+        let (server, client) = self_signed();
         let (address, conversation) = serve_once(async move |mut stream: TcpStream| {
             if scheme == "smtp" {
                 stream.write_all(b"220 ready\r\n").await.unwrap();
@@ -87,7 +68,7 @@ async fn an_endless_reply_over_tls_is_an_error() {
 
 #[tokio::test]
 async fn replies_injected_before_tls_do_not_confirm_a_mail() {
-    let (server, client) = tls();
+    let (server, client) = self_signed();
     let (address, _conversation) = serve_once(async move |mut stream: TcpStream| {
         stream.write_all(b"220 ready\r\n").await.unwrap();
         answer(&mut stream, "250-hello\r\n250 STARTTLS\r\n").await;
@@ -105,7 +86,7 @@ async fn replies_injected_before_tls_do_not_confirm_a_mail() {
 
 #[tokio::test]
 async fn a_slow_endless_reply_causes_a_timeout() {
-    let (_, client) = tls();
+    let (_, client) = self_signed();
     let (address, conversation) = serve_once(async move |mut stream: TcpStream| {
         while stream.write_all(b"2").await.is_ok() {
             sleep(Duration::from_millis(20)).await;
@@ -120,7 +101,7 @@ async fn a_slow_endless_reply_causes_a_timeout() {
 
 #[tokio::test]
 async fn settings_that_do_not_fit_the_server_are_named() {
-    let (_, client) = tls();
+    let (_, client) = self_signed();
     for (url, replies, advice) in [
         ("smtps://HOST", "", "choose STARTTLS"),
         ("smtp://HOST?tls=required", "250 SIZE", "offers no STARTTLS"),
@@ -142,8 +123,29 @@ async fn settings_that_do_not_fit_the_server_are_named() {
 
 #[tokio::test]
 async fn starttls_on_a_port_with_tls_is_named() {
-    let (server, client) = tls();
+    let (server, client) = self_signed();
     let (address, _conversation) = serve_once(async move |stream: TcpStream| server.accept(stream).await.is_ok()).await;
     let error = send(format!("smtp://{address}?tls=required"), &client, Duration::from_secs(2)).await.unwrap_err();
     assert!(error.to_string().contains("choose TLS"), "{error}");
+}
+
+#[tokio::test]
+async fn starttls_accepts_only_the_trusted_certificate() {
+    let (server, client) = self_signed();
+    for (client, is_trusted) in [(client, true), (self_signed().1, false)] {
+        let server = server.clone();
+        let (address, _conversation) = serve_once(async move |mut stream: TcpStream| {
+            stream.write_all(b"220 ready\r\n").await?;
+            answer(&mut stream, "250-hello\r\n250 STARTTLS\r\n").await;
+            answer(&mut stream, "220 go ahead\r\n").await;
+            let mut stream = server.accept(stream).await?;
+            stream.write_all(b"250 hello\r\n250 fine\r\n250 fine\r\n354 go on\r\n250 taken\r\n").await?;
+            stream.read_to_end(&mut Vec::new()).await
+        })
+        .await;
+        match send(format!("smtp://{address}?tls=required"), &client, MailSettings::TIMEOUT).await {
+            Ok(()) => assert!(is_trusted),
+            Err(error) => assert!(!is_trusted && error.to_string().contains("wrong authority"), "{error}"),
+        }
+    }
 }

@@ -2,15 +2,17 @@
 
 pub(crate) mod transfer;
 
-use std::time::Duration;
+use std::{net::SocketAddr, time::Duration};
 
 use suppaftp::{FtpError as Suppaftp, Status, tokio::AsyncRustlsFtpStream, types::FileType};
 use tokio::net::TcpStream;
 use tracing::debug;
 
-use self::transfer::{Content, Passive};
+use self::transfer::{Content, Passive, Received};
 use super::{
-    FtpAddress, FtpError, FtpSettings, RemoteFile, Security, name,
+    FtpAddress, FtpError, FtpSettings, RemoteFile, Security,
+    features::Features,
+    name,
     stream::{Connector, EscapedNames, optional, within},
 };
 
@@ -28,37 +30,28 @@ pub(super) struct FtpSession {
 
 impl FtpSession {
     pub(super) async fn connect(settings: &FtpSettings) -> Result<Self, FtpError> {
-        let address = FtpAddress::new(&settings.address);
         let timeout = settings.timeout;
-        let mut stream = Box::pin(greet(&address, settings)).await?;
-        let peer = {
-            let socket = stream.get_ref().await;
-            // Commands are small, so waiting for more data would only delay them.
-            let _ = socket.set_nodelay(true);
-            socket.peer_addr().map_err(|source| FtpError::Connection { step: "connection", source })?
-        };
-        within(timeout, "login", stream.login(&settings.user, &settings.password)).await.map_err(login_failure)?;
-        // After the login, because a password is no name.
-        stream.set_encoding(EscapedNames).await;
-        if address.is_implicit {
-            // Servers that refuse these encrypt data connections without being asked.
-            for command in ["PBSZ 0", "PROT P"] {
-                optional(within(timeout, command, stream.custom_command(command, &[Status::CommandOk])).await)?;
+        let (mut stream, mut peer) = log_in(settings).await?;
+        let features = match negotiate(&mut stream, timeout).await {
+            Ok(features) => features,
+            // FEAT is optional. But after a reply without a clear end, no later reply can be matched to its command.
+            Err(error) => {
+                debug!(%error, "logging in to FTP again, without FEAT");
+                drop(stream);
+                (stream, peer) = log_in(settings).await?;
+                choose_binary(&mut stream, timeout).await?;
+                Features::default()
             }
-        }
+        };
+        let Features { has_epsv, has_mdtm, has_mlsd, has_utf8 } = features;
 
-        let features = optional(within(timeout, "FEAT", stream.feat()).await)?.unwrap_or_default();
-        let has = |feature: &str| features.keys().any(|key| key.eq_ignore_ascii_case(feature));
-        if has("UTF8") {
+        if has_utf8 {
             // Without it, a server may send names in the code page of its machine.
             optional(within(timeout, "OPTS", stream.opts("UTF8", Some("ON"))).await)?;
         }
-        within(timeout, "TYPE I", stream.transfer_type(FileType::Binary)).await?;
         let home = optional(within(timeout, "PWD", stream.pwd()).await)?.unwrap_or_else(|| "/".to_owned());
 
-        let (stream, passive) = Passive::install(stream, peer.is_ipv6() || has("EPSV"), timeout);
-        let has_mlsd = has("MLSD") || has("MLST");
-        let has_mdtm = has("MDTM");
+        let (stream, passive) = Passive::install(stream, peer.is_ipv6() || has_epsv, timeout);
         debug!(address = settings.address, has_mlsd, has_mdtm, home, "logged in to FTP");
         Ok(Self { stream, timeout, passive, is_local: peer.ip().is_loopback(), home, has_mlsd, has_mdtm })
     }
@@ -86,7 +79,7 @@ impl FtpSession {
             return Err(FtpError::TooLarge { what: path, size_max });
         }
         let before = if self.has_mdtm { self.mdtm(&path).await? } else { None };
-        let content = self.retrieve(&path, size_max).await?;
+        let Received { content, is_abrupt } = self.retrieve(&path, size_max).await?;
         if let Some(size_before) = size_before {
             // Compare with the size after the transfer, too: the file may have grown meanwhile.
             let actual = len(&content);
@@ -94,6 +87,8 @@ impl FtpSession {
             if actual != expected {
                 return Err(FtpError::Incomplete { path, expected, actual });
             }
+        } else if is_abrupt {
+            self.require_listed_size(&path, len(&content)).await?;
         }
         if self.has_mdtm && self.mdtm(&path).await? != before {
             return Err(FtpError::Changed(path));
@@ -164,6 +159,17 @@ impl FtpSession {
         if is_same { Ok(()) } else { Err(FtpError::Changed(expected.path.clone())) }
     }
 
+    /// Compares the size of a download with the listing of its folder, for a server without SIZE.
+    async fn require_listed_size(&mut self, path: &str, actual: u64) -> Result<(), FtpError> {
+        let folder = path.rsplit_once('/').map(|(folder, _)| folder).filter(|folder| !folder.is_empty());
+        let listed = Box::pin(self.read_folder(folder.unwrap_or("/"), &|other| other == path)).await?;
+        match listed.files.iter().find(|file| file.path == path).map(|file| file.size) {
+            Some(expected) if expected == actual => Ok(()),
+            Some(expected) => Err(FtpError::Incomplete { path: path.to_owned(), expected, actual }),
+            None => Err(transfer::maybe_cut("download")),
+        }
+    }
+
     async fn enter_or_create(&mut self, folder: &str) -> Result<(), FtpError> {
         match self.enter(folder).await {
             Err(FtpError::FolderMissing(_)) => {}
@@ -210,6 +216,40 @@ impl FtpSession {
 
 pub(super) fn len(content: &[u8]) -> u64 {
     u64::try_from(content.len()).unwrap_or(u64::MAX)
+}
+
+/// Returns a connection that has logged in, and the address of the server.
+async fn log_in(settings: &FtpSettings) -> Result<(AsyncRustlsFtpStream, SocketAddr), FtpError> {
+    let address = FtpAddress::new(&settings.address);
+    let timeout = settings.timeout;
+    let mut stream = Box::pin(greet(&address, settings)).await?;
+    let peer = {
+        let socket = stream.get_ref().await;
+        // Commands are small, so waiting for more data would only delay them.
+        let _ = socket.set_nodelay(true);
+        socket.peer_addr().map_err(|source| FtpError::Connection { step: "connection", source })?
+    };
+    within(timeout, "login", stream.login(&settings.user, &settings.password)).await.map_err(login_failure)?;
+    // After the login, because a password is no name.
+    stream.set_encoding(EscapedNames).await;
+    if address.is_implicit {
+        // Servers that refuse these encrypt data connections without being asked.
+        for command in ["PBSZ 0", "PROT P"] {
+            optional(within(timeout, command, stream.custom_command(command, &[Status::CommandOk])).await)?;
+        }
+    }
+    Ok((stream, peer))
+}
+
+/// Asks for the features, and chooses binary transfers. The second reply shows that the first was read to its end.
+async fn negotiate(stream: &mut AsyncRustlsFtpStream, timeout: Duration) -> Result<Features, FtpError> {
+    let features = Features::ask(stream, timeout).await?;
+    choose_binary(stream, timeout).await?;
+    Ok(features)
+}
+
+async fn choose_binary(stream: &mut AsyncRustlsFtpStream, timeout: Duration) -> Result<(), FtpError> {
+    within(timeout, "TYPE I", stream.transfer_type(FileType::Binary)).await
 }
 
 /// Connects, reads the greeting, and encrypts the connection before or after that.

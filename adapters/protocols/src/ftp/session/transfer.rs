@@ -117,6 +117,14 @@ impl<'a> Content<'a> {
     }
 }
 
+/// The bytes of a data connection.
+pub(crate) struct Received {
+    pub(crate) content: Vec<u8>,
+    /// Whether TLS has ended without `close_notify`. Some servers never send it. But anybody on the network can end a
+    /// connection in this way, while the server still confirms the transfer.
+    pub(crate) is_abrupt: bool,
+}
+
 impl FtpSession {
     /// Sends a file, and returns its size.
     pub(crate) async fn send(&mut self, path: &str, content: Content<'_>) -> Result<u64, FtpError> {
@@ -151,12 +159,12 @@ impl FtpSession {
         sent
     }
 
-    /// Receives a file.
-    pub(crate) async fn retrieve(&mut self, path: &str, size_max: u64) -> Result<Vec<u8>, FtpError> {
+    /// Receives a file, and the server's confirmation of the transfer.
+    pub(crate) async fn retrieve(&mut self, path: &str, size_max: u64) -> Result<Received, FtpError> {
         let transfer = Transfer::Retrieve(path);
-        let (content, data) = self.receive(transfer, path, size_max).await?;
+        let (received, data) = self.receive(transfer, path, size_max).await?;
         within(self.timeout, transfer.step(), data.finish()).await?;
-        Ok(content)
+        Ok(received)
     }
 
     /// Receives a listing. Also returns the message that ends it, where a server may admit that it is incomplete.
@@ -168,7 +176,11 @@ impl FtpSession {
         let transfer = Transfer::List(command);
         let step = transfer.step();
         let timeout = self.timeout;
-        let (content, mut data) = self.receive(transfer, "listing", size_max).await?;
+        let (Received { content, is_abrupt }, mut data) = self.receive(transfer, "listing", size_max).await?;
+        if is_abrupt && content.last().is_some_and(|last| *last != b'\n') {
+            return Err(maybe_cut(step));
+        }
+
         // vsftpd replies only after the client's `close_notify`. Other servers have closed the connection already.
         let _ = time::timeout(timeout, data.shutdown()).await;
         // `finish` must read a reply, and drops its text. So NOOP reads the reply to the listing, and `finish` the one
@@ -193,19 +205,22 @@ impl FtpSession {
         transfer: Transfer<'_>,
         what: &str,
         size_max: u64,
-    ) -> Result<(Vec<u8>, DataStream), FtpError> {
+    ) -> Result<(Received, DataStream), FtpError> {
         let step = transfer.step();
         let timeout = self.timeout;
         let mut data = self.open(transfer).await?;
-        let content = within_transfer_timeout(step, async {
+        let received = within_transfer_timeout(step, async {
             let mut content = Vec::new();
             let mut chunk = vec![0; CHUNK_SIZE];
             loop {
                 let read = async { data.read(&mut chunk).await.map_err(Suppaftp::ConnectionError) };
-                let count = within(timeout, step, read).await?;
-                if count == 0 {
-                    return Ok(content);
-                }
+                let count = match within(timeout, step, read).await {
+                    Ok(0) => return Ok(Received { content, is_abrupt: false }),
+                    Err(FtpError::Connection { source, .. }) if source.kind() == io::ErrorKind::UnexpectedEof => {
+                        return Ok(Received { content, is_abrupt: true });
+                    }
+                    count => count?,
+                };
                 content.extend_from_slice(chunk.get(..count).unwrap_or_default());
                 if len(&content) > size_max {
                     return Err(FtpError::TooLarge { what: what.to_owned(), size_max });
@@ -213,7 +228,7 @@ impl FtpSession {
             }
         })
         .await?;
-        Ok((content, data))
+        Ok((received, data))
     }
 
     /// Opens a data connection. Servers refuse EPSV or PASV with all sorts of codes, and some firewalls open the port
@@ -259,6 +274,12 @@ impl FtpSession {
             error => error,
         })
     }
+}
+
+/// Returns the error of a transfer that has ended abruptly, and that nothing shows to be whole.
+pub(super) fn maybe_cut(step: &'static str) -> FtpError {
+    let reason = "it may be cut off, because the server has sent no close_notify; make the server end TLS properly";
+    FtpError::Connection { step, source: io::Error::new(io::ErrorKind::UnexpectedEof, reason) }
 }
 
 /// Runs a whole transfer with [`TRANSFER_TIMEOUT`].
