@@ -146,7 +146,8 @@ pub(crate) fn page_with_head(frame: &Frame, title: &str, head: &Markup, main: &M
                 title { (title) " · Symphony" }
                 link rel="icon" type="image/svg+xml" href="/app/icon.svg";
                 link rel="stylesheet" href=(*STYLE_URL);
-                link rel="manifest" href="/app/manifest.json";
+                // Without `crossorigin`, a browser sends no cookies for it, and a proxy with a login refuses it.
+                link rel="manifest" href="/app/manifest.json" crossorigin="use-credentials";
                 (head)
             }
             body {
