@@ -104,6 +104,8 @@ impl Process {
         DirBuilder::new().mode(0o700).create(&folder)?;
         let profile = Profile(folder.clone());
         command.env("HOME", &folder).env("TMPDIR", &folder).args(FLAGS).arg("--remote-debugging-pipe");
+        // This home has no keychain, so Chrome would wait in a dialog: the first flag is for macOS, the second for Linux.
+        command.args(["--use-mock-keychain", "--password-store=basic"]);
         command.arg(format!("--user-data-dir={}", folder.display()));
         command.arg(format!("--proxy-server={NO_PROXY}")).arg(format!("--proxy-bypass-list={NO_BYPASS}"));
         if geteuid().is_root() {
