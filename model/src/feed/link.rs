@@ -61,6 +61,8 @@ pub struct LinkValidators {
     pub etag: Option<String>,
     /// Its header `Last-Modified`.
     pub last_modified: Option<String>,
+    /// Whether that answer is known to be the whole list. Otherwise a later page may have changed, whatever the first says.
+    pub is_whole_list: bool,
 }
 
 /// The content behind a link.

@@ -17,6 +17,8 @@ pub(crate) struct FetchedPage {
     pub(crate) validators: Validators,
     /// The next page that the header `Link` names, as it is written.
     pub(crate) next_link: Option<String>,
+    /// All headers, if it is a price list.
+    pub(crate) list_headers: Vec<(String, String)>,
     /// Whether the status is not 2xx.
     pub(crate) has_error_status: bool,
     pub(crate) reservation: BodyReservation,

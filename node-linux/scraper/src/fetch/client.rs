@@ -289,7 +289,7 @@ impl Fetcher {
     async fn attempt(&self, url: &Url, validators: &Validators, resource: Resource) -> Result<FetchOutcome, Failure> {
         let client = self.client_for(url).await?;
         let response =
-            self.request(client, url, validators, resource).send().await.map_err(Failure::from_send_error)?;
+            Box::pin(self.send(client, url, validators, resource)).await.map_err(Failure::from_send_error)?;
         let sets_cookie = self.cookies.store(url, response.headers());
         let status = response.status();
         if status == StatusCode::NOT_MODIFIED && !validators.is_empty() {
@@ -318,11 +318,29 @@ impl Fetcher {
 
         // The rows that a truncated list lacks would count as gone.
         let ending = if resource == Resource::List { Ending::Announced } else { Ending::Any };
+        let list_headers = if resource == Resource::List { header_texts(response.headers()) } else { Vec::new() };
         let mut page = FetchedPage::receive(response, resource.size_max(), ending).await?;
+        page.list_headers = list_headers;
         if resource != Resource::Sitemap {
             page = page.unpack(resource.size_max()).await?;
         }
         Ok(FetchOutcome::Page(page))
+    }
+
+    async fn send(
+        &self,
+        client: &Client,
+        url: &Url,
+        validators: &Validators,
+        resource: Resource,
+    ) -> reqwest::Result<Response> {
+        let response = self.request(client, url, validators, resource).send().await?;
+        // A list can grow by a page while its first stays the same.
+        let is_unchanged_list = resource == Resource::List && response.status() == StatusCode::NOT_MODIFIED;
+        if is_unchanged_list && link_header::next(response.headers()).is_some() {
+            return self.request(client, url, &Validators::default(), resource).send().await;
+        }
+        Ok(response)
     }
 
     /// Returns the client that may request `url`. Refuses a private address, and a proxy that cannot be used.
@@ -449,6 +467,10 @@ async fn is_challenge(url: &Url, response: Response) -> bool {
 
 fn header(headers: &HeaderMap, name: HeaderName) -> Option<String> {
     headers.get(name)?.to_str().ok().map(str::to_owned)
+}
+
+fn header_texts(headers: &HeaderMap) -> Vec<(String, String)> {
+    headers.iter().filter_map(|(name, value)| Some((name.to_string(), value.to_str().ok()?.to_owned()))).collect()
 }
 
 /// Returns the header Location. Bytes outside ASCII are percent-encoded, as browsers do.

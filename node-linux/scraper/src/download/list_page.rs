@@ -1,0 +1,128 @@
+//! One response of a list: where its rows are, and what it says about further pages.
+
+use std::ops::Range;
+
+use super::{json_page, paging::Paging, xml_page};
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+
+/// Bytes that tell a text from a workbook or an archive.
+const HEAD_SIZE: usize = 1024;
+
+/// A response with rows.
+pub(super) struct ListPage {
+    pub(super) body: Vec<u8>,
+    pub(super) format: Format,
+    pub(super) structure: Structure,
+}
+
+/// The format of a page.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Format {
+    Json,
+    JsonLines,
+    Xml,
+    /// Lines below a line of headings, as in CSV.
+    Text,
+    /// A workbook, an archive, a web page or a damaged file. Its rows are not found.
+    Other,
+}
+
+/// What was found in a page.
+#[derive(Default)]
+pub(super) struct Structure {
+    /// In their order in the body.
+    pub(super) parts: Vec<Part>,
+    /// The number of rows. Where that is not clear, it is too high, so that no whole list seems to lack rows.
+    pub(super) rows: usize,
+    pub(super) paging: Paging,
+}
+
+/// A run of rows, which the part with the same name on the next page continues.
+pub(super) struct Part {
+    /// The path of an array, the name of the root element, or the line of headings.
+    pub(super) name: Vec<u8>,
+    pub(super) range: Range<usize>,
+}
+
+impl ListPage {
+    /// Finds the rows. `first` is the format of the list's first page, because one line of JSON fits two formats.
+    pub(super) fn parse(body: Vec<u8>, first: Option<Format>) -> Self {
+        let text = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&body).trim_ascii_start();
+        let start = body.len() - text.len();
+        let is_binary = text.iter().take(HEAD_SIZE).any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
+
+        let document = || json_page::parse(text).map(|found| (Format::Json, found));
+        let lines = || json_page::parse_lines(text).map(|found| (Format::JsonLines, found));
+        let found = match text.first() {
+            _ if is_binary => None,
+            Some(b'{') if first == Some(Format::JsonLines) => lines(),
+            Some(b'{') => document().or_else(lines),
+            Some(b'[') => document(),
+            Some(b'<') => xml_page::parse(text).map(|found| (Format::Xml, found)),
+            _ => Some((Format::Text, parse_text(text))),
+        };
+
+        let (format, mut structure) = found.unwrap_or((Format::Other, Structure::default()));
+        for Part { range, .. } in &mut structure.parts {
+            *range = start + range.start..start + range.end;
+        }
+        Self { body, format, structure }
+    }
+
+    /// Returns the bytes of a part's rows.
+    pub(super) fn rows_of(&self, part: &Part) -> &[u8] {
+        self.body.get(part.range.clone()).unwrap_or_default()
+    }
+}
+
+fn parse_text(text: &[u8]) -> Structure {
+    let headings = text.split(|byte| matches!(byte, b'\r' | b'\n')).next().unwrap_or_default();
+    let is_line_end = |byte: &&u8| matches!(byte, b'\r' | b'\n');
+    let start = headings.len() + text.iter().skip(headings.len()).take_while(is_line_end).count();
+    let rows = text.split(|byte| matches!(byte, b'\r' | b'\n')).skip(1).filter(|line| !line.is_empty()).count();
+    let part = Part { name: headings.to_vec(), range: start..text.len() };
+    Structure { parts: vec![part], rows, ..Structure::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn structure(body: &str) -> Structure {
+        ListPage::parse(body.into(), None).structure
+    }
+
+    #[test]
+    fn the_url_of_the_next_page_is_found_around_the_rows() {
+        for body in [
+            r#"{"next": "\/p?a=1&b=2", "results": [{"next": "/other"}]}"#,
+            r#"{"items": [], "_links": {"next": {"href": "/p?a=1&b=2"}}}"#,
+            r#"{"items": [], "links": [{"rel": "self", "href": "/p"}, {"rel": "next", "href": "/p?a=1&b=2"}]}"#,
+            r#"<rss><channel><atom:link rel="next" href="/p?a=1&amp;b=2"/><item/></channel></rss>"#,
+            "<list><next_page>/p?a=1&amp;b=2</next_page><p><next>/other</next></p></list>",
+        ] {
+            assert_eq!(structure(body).paging.next_url(), Some("/p?a=1&b=2"), "{body}");
+        }
+    }
+
+    #[test]
+    fn only_a_list_that_goes_on_announces_more() {
+        for (body, expected) in [
+            (r#"{"data": [1, 2], "has_more": true}"#, Some("has_more")),
+            (r#"{"data": [1, 2], "meta": {"total": 3}, "count": 2}"#, Some("meta/total")),
+            (r#"{"data": [1, 2], "page": 1, "totalPages": 2}"#, Some("totalPages")),
+            (r#"{"data": [1, 2], "count": 2, "nextPageToken": "/abc"}"#, Some("nextPageToken")),
+            (r#"{"data": {"nodes": [1], "pageInfo": {"hasNextPage": true}}}"#, Some("data/pageInfo/hasNextPage")),
+            (r#"<list total="3"><p a="1"/><p a="2"/></list>"#, Some("total")),
+            (r#"{"data": [1, 2], "total": 2, "next": null, "pages": 1, "stock": {"total": 70}}"#, None),
+            (r#"{"data": [1, 2], "next_cursor": "abc", "has_more": false, "next_update": "monday"}"#, None),
+            (r#"[{"total": 9, "has_more": true}]"#, None),
+            (r#"{"sku": "A", "total": 9}"#, None),
+            ("<list><count>1</count><offer><count>50</count></offer></list>", None),
+        ] {
+            let Structure { rows, paging, .. } = structure(body);
+            assert_eq!(paging.announces_more(1, rows), expected, "{body}");
+        }
+    }
+}
