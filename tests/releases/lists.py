@@ -12,7 +12,12 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-SAMPLES = ["tests/releases/samples/*/*.csv", "node-linux/feed/tests/files/*.*", "node-linux/shop/*.csv"]
+SAMPLES = [
+    "tests/releases/samples/*/*.csv",
+    "tests/releases/samples/json/*",
+    "node-linux/feed/tests/files/*.*",
+    "node-linux/shop/*.csv",
+]
 SETTINGS = {"sizes.csv": 'key = ["Article", "Size"]', "makes.csv": 'key = ["Make", "Kind"]'}
 # The fields whose values some release has misread, by the name of the file without its ending.
 CORRECTED = {"sale": {"price"}, "styled": {"price", "price_2027"}}

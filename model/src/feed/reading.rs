@@ -40,6 +40,9 @@ pub struct ListReading {
     /// The name of the sheet, in a workbook.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
+    /// Whether the rows of a JSON list are the variants within its objects.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_variants: bool,
     /// The shape of the list; none if an earlier version has read it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outline: Option<ListOutline>,

@@ -10,7 +10,7 @@ use crate::refusal::Refusal;
 /// Most columns of a list.
 pub(crate) const COLUMNS_MAX: usize = 256;
 
-/// The size of a row from which the texts of its cells are cut, in bytes. Such a row is too large to become an item.
+/// Most bytes of a row's texts that are held. Beyond it, the longest are cut. An item is smaller anyway.
 const CUT_SIZE: usize = 96 * 1024;
 
 /// The largest share by which rounding may change a price. 0.0149, shown as 0.01, would lose a third.
@@ -46,6 +46,8 @@ pub(crate) struct Cell {
     pub(crate) columns_merged: u8,
     /// Whether its column is hidden.
     pub(crate) is_hidden: bool,
+    /// Whether its text is only the start of a long one.
+    pub(crate) is_cut: bool,
     /// Its value in JSON, unless that is the text. A column without a role keeps it.
     pub(crate) exact: Option<Box<Value>>,
 }
@@ -123,6 +125,16 @@ impl Cell {
         self.exact.as_deref().and_then(Value::as_str).map_or(self.text.len(), str::len)
     }
 
+    /// Keeps at most `size` bytes of its text.
+    fn cut(&mut self, size: usize) {
+        let start = |text: &str| text.split_at(text.floor_char_boundary(size)).0.to_owned();
+        self.text = start(&self.text);
+        if let Some(Value::String(exact)) = self.exact.as_deref_mut() {
+            *exact = start(exact);
+        }
+        self.is_cut = true;
+    }
+
     /// Returns the text, rounded to the places that the format shows, but to no fewer than `places_min`.
     ///
     /// A number that this would change by more than [`ROUNDING_MAX`] keeps all of its places.
@@ -178,12 +190,6 @@ impl Row {
             self.size = 0;
         }
 
-        let room = CUT_SIZE.saturating_sub(self.size).max(100);
-        cell.text.truncate(cell.text.floor_char_boundary(room));
-        if let Some(Value::String(exact)) = cell.exact.as_deref_mut() {
-            exact.truncate(exact.floor_char_boundary(room));
-            exact.shrink_to_fit();
-        }
         if cell.text.capacity() > cell.text.len() + 100 {
             cell.text = cell.text.as_str().to_owned();
         }
@@ -192,7 +198,22 @@ impl Row {
         if let Some(place) = self.cells.get_mut(column) {
             *place = cell;
         }
+        if self.size > CUT_SIZE {
+            self.cut_longest();
+        }
         Ok(())
+    }
+
+    /// Halves the longest text until the row fits, so that short cells stay whole wherever they are.
+    fn cut_longest(&mut self) {
+        self.size = self.cells.iter().map(Cell::size).sum();
+        while self.size > CUT_SIZE
+            && let Some(longest) = self.cells.iter_mut().max_by_key(|cell| cell.size())
+        {
+            self.size -= longest.size();
+            longest.cut(longest.size().min(CUT_SIZE) / 2);
+            self.size += longest.size();
+        }
     }
 
     /// Empties the cell of a column.

@@ -102,7 +102,7 @@ fn read(
 ) -> Result<CheckedList, Refusal> {
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
-    let mut table = Table::open(content, context.settings, size_max)?;
+    let mut table = Table::open(content, context.settings, context.memory, size_max)?;
     let mut remarks = Remarks::default();
     let sheets = sheet::find(&mut table, context, row_limit, report, &mut remarks)?;
 
@@ -208,6 +208,7 @@ impl CheckedList {
         Some(ListReading {
             valid_until_ms: self.sheets.iter().filter_map(|sheet| sheet.layout.calendar.next_change_ms()).min(),
             export_times: self.export_times.clone(),
+            has_variants: self.table.has_variants(),
             further_sheets: further.iter().map(Sheet::reading).collect(),
             ..first.reading()
         })

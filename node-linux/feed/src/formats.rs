@@ -2,6 +2,7 @@
 //!
 //! - `archive`, `detect`, `encoding`, `charset`: unpack a file, and find its format and its encoding.
 //! - `csv`, `json`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
+//! - `names`: what the names in XML and JSON say about the structure of a list.
 //! - `memory_budget`: the limits that all readers obey.
 //! - `texts`: the entry point for tests of the readers alone.
 
@@ -12,6 +13,7 @@ pub(crate) mod detect;
 mod encoding;
 mod json;
 mod memory_budget;
+mod names;
 pub(crate) mod table;
 pub(crate) mod texts;
 mod workbook;

@@ -20,6 +20,7 @@ pub(crate) enum Doubt {
     DamagedSku,
     DamagedStock,
     Characters,
+    LongText,
     NoPrice,
     OtherPrice,
     Bulk,
@@ -70,6 +71,9 @@ impl Doubt {
                 "the stock is a formula without a result, so the row is read without it: open and save the file in a spreadsheet"
             }
             Self::Characters => "some characters cannot be read: set `encoding`, such as \"windows-1252\"",
+            Self::LongText => {
+                "the row is larger than 64 KiB, so its longest texts are left out: `ignore` can name their column"
+            }
             Self::NoPrice => "the price is empty, 0 or on request, so the item has none",
             Self::OtherPrice => "the price is empty, so the next best column counts: set `columns.price` to avoid that",
             Self::Bulk => {
@@ -90,7 +94,13 @@ impl Doubt {
     fn is_serious(self) -> bool {
         !matches!(
             self,
-            Self::Currency | Self::CheckDigit | Self::Characters | Self::NoPrice | Self::Rounded | Self::InheritedKey
+            Self::Currency
+                | Self::CheckDigit
+                | Self::Characters
+                | Self::LongText
+                | Self::NoPrice
+                | Self::Rounded
+                | Self::InheritedKey
         )
     }
 }

@@ -2,6 +2,7 @@
 //! Ukrainian, as [`compact`] returns them. Those for the headings of prices are in `price_heading`.
 
 pub(crate) mod hint;
+pub(crate) mod minor_units;
 pub(crate) mod price_heading;
 
 use std::{collections::HashSet, sync::LazyLock};

@@ -236,7 +236,7 @@ fn a_format_that_is_not_read_is_named() {
     let office = |part| zipped(&[("[Content_Types].xml", b""), (part, b"")]);
     let files: [(Vec<u8>, &str); 10] = [
         ("%PDF-1.7\n".into(), "PDF"),
-        ("{\n \"rows\": [\n  {\"sku\": \"a\", \"price\": 1}\n ]\n}".into(), "JSON"),
+        ("{\n \"a\": {\"price\": 1}\n}".into(), "JSON"),
         (b"7z\xbc\xaf\x27\x1c".into(), "7-Zip"),
         (office("xl/workbook.bin"), "XLSB"),
         (office("word/document.xml"), "Word"),

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::reading::{read, read_with};
+use crate::reading::{read, read_next, read_with};
 
 #[test]
 fn both_forms_give_the_ids_and_prices_of_a_table() {
@@ -61,9 +61,101 @@ fn an_array_that_is_cut_off_or_followed_by_more_is_refused() {
 }
 
 #[test]
-fn an_object_around_the_array_is_no_item() {
-    let list = read(r#"{"id": "C1", "price": 1, "products": [{"sku": "A1", "price": 2}]}"#);
-    assert!(list.report.refusal.is_some());
+fn the_array_with_prices_is_found_in_an_object() {
+    let table = read("sku;price|A1;2 USD|A2;3 USD");
+    let rows = r#"[{"sku": "A1", "price": 2},|{"sku": "A2", "price": 3}]"#;
+    for list in [
+        format!(r#"{{"id": "C1", "price": 1, "products": {}, "currency": "USD"}}"#, rows.replace('|', "")),
+        format!(
+            r#"{{|"meta": {{"currency": {{"code": "USD"}}}}, "data": {{"tags": [{{"id": 1}}], "items": {rows}}}|}}"#
+        ),
+        format!(r#"{{"currency": "USD", "shipping": [{{"name": "Post", "price": 5}}], "goods": {rows}}}"#),
+    ] {
+        let list = read(&list);
+        assert_eq!((list.ids(), list.field("price")), (table.ids(), table.field("price")), "{:?}", list.report);
+    }
+}
+
+#[test]
+fn an_object_of_any_size_is_read_unless_it_is_cut_off() {
+    let rows: Vec<_> =
+        (0..300).map(|number| json!({"sku": format!("A{number}"), "price": 2, "note": "x".repeat(4000)})).collect();
+    let list = json!({"products": rows}).to_string();
+    assert_eq!(read(&list).items.len(), 300);
+    assert!(read(&list[..list.len() - 1]).report.refusal.unwrap().contains("cut off"));
+}
+
+#[test]
+fn several_arrays_with_prices_need_a_setting() {
+    let list = r#"{"cups": [{"sku": "A1", "price": 2}], "bowls": [{"sku": "B1", "price": 3}]}"#;
+    assert!(read(list).report.refusal.unwrap().contains("`sheet`"));
+    assert!(read_with(list, json!({"sheet": "plates"})).report.refusal.unwrap().contains("\"bowls\""));
+    assert_eq!(read_with(list, json!({"sheet": "Bowls"})).prices(), "3.00");
+    assert_eq!(read_with(list, json!({"sheet": "*"})).prices(), "2.00 3.00");
+}
+
+#[test]
+fn variants_are_rows_as_in_xml() {
+    let xml = read(
+        "<products><product><title>Cup</title><vendor>Acme</vendor><variant><sku>S</sku><price>2</price></variant>\
+         <variant><sku>L</sku><price>3</price></variant></product></products>",
+    );
+    let variants = json!([{"sku": "S", "price": 2}, {"sku": "L", "price": 3}]);
+    let product = json!({"title": "Cup", "vendor": "Acme", "variants": variants});
+    for list in [json!([product]), json!({"products": [product]}), json!([{"name": "Kitchen", "products": [product]}])]
+    {
+        assert_eq!(read(&list.to_string()).items, xml.items, "{list}");
+    }
+}
+
+#[test]
+fn the_name_of_a_variant_has_that_of_its_product() {
+    let variants =
+        ["Large", "Default Title", "Cup, red"].map(|title| json!({"sku": title, "title": title, "price": 2}));
+    let list = read(&json!([{"title": "Cup", "variants": variants}]).to_string());
+    assert_eq!(list.field("name"), json!(["Cup - Large", "Cup", "Cup, red"]));
+}
+
+#[test]
+fn a_feed_keeps_its_choice_between_products_and_variants() {
+    let list = |price: &str| {
+        let variants = r#"[{"sku": "B1", "price": 3}], "accessories": [{"sku": "C", "price": 9}]"#;
+        format!(r#"[{{"sku": "A", "price": 1}}, {{"sku": "B", "price": {price}, "variants": {variants}}}]"#)
+    };
+    let products = read(&list("2"));
+    let variants = read(&list("null"));
+    assert_eq!((products.field("sku"), variants.field("sku")), (json!(["A", "B"]), json!(["A", "B1"])));
+    assert_eq!(read_next(&list("null"), json!({}), &products.memory()).ids(), products.ids());
+    assert_eq!(read_next(&list("2"), json!({}), &variants.memory()).ids(), variants.ids());
+    assert_eq!(read_with(&list("2"), json!({"sheet": "variants"})).ids(), variants.ids());
+}
+
+#[test]
+fn whole_amounts_in_a_small_unit_need_a_setting() {
+    for (list, divisor) in [
+        (r#"[{"sku": "A1", "price": {"amountMicros": "12990000", "currencyCode": "EUR"}}]"#, 1_000_000),
+        ("sku;price_micros|A1;12990000", 1_000_000),
+        (r#"[{"sku": "A1", "price_minor": 1299}]"#, 100),
+        (r#"[{"sku": "A1", "price": {"amount": 1299, "scale": 2}}]"#, 100),
+        (r#"[{"sku": "A1", "price": {"amount": 1299, "unit": "cents"}}]"#, 100),
+        (r#"{"currency": {"code": "EUR", "decimals": 2}, "items": [{"sku": "A1", "price": 1299}]}"#, 100),
+        (r#"{"prices_in": "cents", "items": [{"sku": "A1", "price": 1299}]}"#, 100),
+    ] {
+        let report = read(list).report;
+        assert!(
+            report.refusal.as_ref().is_some_and(|it| it.contains(&format!("price_per = {divisor}`"))),
+            "{list}: {report:?}"
+        );
+        assert_eq!(read_with(list, json!({"price_per": divisor})).prices(), "12.99", "{list}");
+    }
+    assert_eq!(read(r#"[{"sku": "A1", "price": 12.99, "currency_decimals": 2}]"#).prices(), "12.99");
+    assert_eq!(read(r#"[{"sku": "A1", "price": 12, "scale": 87}]"#).prices(), "12.00");
+}
+
+#[test]
+fn an_amount_in_two_parts_is_one_price() {
+    let list = read(r#"[{"sku": "A1", "price": {"currencyCode": "USD", "units": "12", "nanos": 990000000}}]"#);
+    assert_eq!(list.field("price"), json!([{"amount": "12.99", "currency": "USD"}]));
 }
 
 #[test]

@@ -8,6 +8,7 @@ mod differential;
 mod formats;
 mod json;
 mod lists;
+mod long_texts;
 mod meaning;
 mod number_formats;
 mod reading;

@@ -19,6 +19,7 @@ use crate::{
     vocabulary::{
         DISCOUNT, SALES_UNIT, SHOP, compact,
         hint::{Hint, has_any},
+        minor_units,
         price_heading::{PriceHeading, PriceKind, Scale, Tax, currency_in, is_in_thousands, words},
     },
 };
@@ -80,6 +81,7 @@ pub(crate) fn choose(
         choice.sign = currency::abbreviated_in(heading);
     }
     chooser.scale(&mut choice);
+    chooser.refuse_minor_units(&choice)?;
     chooser.report_sale(&choice);
     Ok(Some(choice))
 }
@@ -322,6 +324,24 @@ impl Chooser<'_> {
             let remedy = "set `columns.price_unit` to divide by it, or `price_per = 1`";
             self.remarks.warn(format!("column {name} may have the pieces that a price is for: {remedy}"));
         }
+    }
+
+    /// Asks for the divisor if the prices are whole numbers, and a heading suggests that they count a small unit.
+    fn refuse_minor_units(&self, choice: &PriceChoice) -> Result<(), Refusal> {
+        let Self { headings, sample, .. } = *self;
+        let is_whole = |column: &usize| {
+            let counts = sample.counts(*column);
+            counts.amounts > counts.zeros && counts.fractions + counts.cents == 0
+        };
+        if choice.is_scale_set || choice.scale.is_in_cents {
+            return Ok(());
+        }
+
+        let prices: Vec<_> = [choice.column].into_iter().chain(choice.sale).filter(is_whole).collect();
+        let unit = prices.iter().map(|column| headings.text(*column)).find(|text| minor_units::names_unit(text));
+        let others = (0..headings.width).filter(|column| prices.contains(&choice.column) && is_whole(column));
+        let scale = || others.map(|column| headings.text(column)).find(|text| minor_units::names_scale(text));
+        unit.or_else(scale).map_or(Ok(()), |heading| Err(minor_units::question(heading)))
     }
 
     /// Finds out for how many pieces the prices are, and whether they are in cents.

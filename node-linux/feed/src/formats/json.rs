@@ -1,69 +1,93 @@
-//! Reads an array of objects, or JSON Lines. Each object is a row, and the names of all members are the headings.
+//! Reads arrays of objects, or JSON Lines. Each object is a row, and the names of all members are the headings.
+//!
+//! - `document`, `records`: stream the text, and split it into objects.
+//! - `envelope`: finds the array in an object around it.
+//! - `members`: turns an object into cells.
+//! - `survey`, `variants`: find the arrays within an object whose elements are rows, and split it into them.
 
+mod document;
+mod envelope;
 mod members;
 mod records;
+mod survey;
+mod variants;
 
 use std::collections::HashMap;
 
-use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
-use self::records::Framing;
+use self::{envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants};
 use super::encoding::Text;
 use crate::{
     cell::{COLUMNS_MAX, Cell, Row, Step, Visitor, finish},
-    refusal::{Refusal, excerpt},
-    vocabulary::{compact, is_in},
+    columns::roles::role_of,
+    refusal::{Refusal, excerpt, quoted},
+    vocabulary::minor_units,
 };
 
 const NO_OBJECT: &str = "it is no valid object of JSON: correct it; JSON has no NaN, and each name only once";
-
-/// Members by which the APIs of shops say that 1299 means 12.99.
-const MINOR_UNITS: &str = "centamount divisor currencyminorunit minorunit minorunits fractiondigits";
 
 /// A text of JSON, with its columns.
 pub(crate) struct JsonRecords {
     text: Text,
     framing: Framing,
+    variants: Variants,
+    /// What an object around the rows states for all of them.
+    shared: Vec<Member>,
+    columns: Columns,
+}
+
+/// The headings of all rows.
+#[derive(Default)]
+struct Columns {
     /// The column of each heading, in the order of their first values.
-    columns: HashMap<String, usize>,
+    by_heading: HashMap<String, usize>,
+    /// The first heading whose cell names a unit such as cents.
+    minor_unit: Option<String>,
 }
 
 impl JsonRecords {
     /// Reads the whole text for its headings, because any object may have a further member.
-    pub(crate) fn open(mut text: Text, settings: &FeedSettings) -> Result<Self, Refusal> {
-        let framing = Framing::detect(&text.head()?)?;
-        let mut columns = HashMap::new();
-        let mut count = 0;
-        let mut holds_objects = false;
-        finish(framing.visit(text.reader()?, &mut |record| {
-            count += usize::from(!record.is_empty());
-            for (heading, cell) in members::cells(record).unwrap_or_default() {
-                holds_objects |= cell.text.starts_with("[{");
-                let next = columns.len();
-                columns.entry(heading).or_insert(next);
-            }
-            if columns.len() > COLUMNS_MAX {
-                let limit =
-                    format!("the objects have more than the limit of {COLUMNS_MAX} different members: remove some");
-                return Err(Refusal(limit).into());
-            }
-            Ok(())
-        }))?;
+    pub(crate) fn open(mut text: Text, settings: &FeedSettings, memory: &FeedMemory) -> Result<Self, Refusal> {
+        let Envelope { framing, mut shared } = Envelope::find(&mut text, settings, memory)?;
 
-        let is_wrapper = matches!(framing, Framing::Lines) && count == 1 && holds_objects;
-        if columns.is_empty() || is_wrapper {
+        let mut survey = Survey::new(settings, memory);
+        let mut columns = Columns::default();
+        finish(framing.visit(text.reader()?, &mut |record| {
+            let members = members::cells(record).unwrap_or_default();
+            survey.add(&members);
+            Ok(columns.add(&members)?)
+        }))?;
+        if columns.by_heading.is_empty() {
             return Err(records::other_shape());
         }
-        refuse_minor_units(columns.keys(), settings)?;
-        Ok(Self { text, framing, columns })
+
+        let variants = survey.variants();
+        if !variants.is_empty() {
+            columns = Columns::default();
+            finish(variants.visit(&mut text, &framing, &mut |row| Ok(columns.add(&row.unwrap_or_default())?)))?;
+        }
+
+        shared.retain(|(heading, _)| !columns.has_own(heading));
+        columns.add(&shared)?;
+        columns.refuse_minor_units(settings)?;
+        Ok(Self { text, framing, variants, shared, columns })
+    }
+
+    /// Returns whether the variants within the objects are the rows.
+    pub(crate) fn has_variants(&self) -> bool {
+        !self.variants.is_empty()
     }
 
     pub(crate) fn describe(&self) -> String {
-        let name = match self.framing {
-            Framing::Array => "JSON",
-            Framing::Lines => "JSON Lines",
+        let (name, outer) = match &self.framing {
+            Framing::Arrays(paths) => ("JSON", paths.as_slice()),
+            Framing::Lines => ("JSON Lines", [].as_slice()),
         };
-        format!("{name}, {}", self.text.describe())
+        let outer = outer.iter().map(String::as_str).filter(|path| !path.is_empty());
+        let arrays = if self.has_variants() { quoted(self.variants.names()) } else { quoted(outer) };
+        let rows = if arrays.is_empty() { String::new() } else { format!(" with a row for each of {arrays}") };
+        format!("{name}{rows}, {}", self.text.describe())
     }
 
     /// Visits the headings as row 1, and then the objects.
@@ -72,32 +96,60 @@ impl JsonRecords {
     }
 
     fn visit_rows(&mut self, visit: Visitor<'_>) -> Step {
+        let columns = &self.columns.by_heading;
         let mut row = Row { number: 1, ..Row::default() };
-        for (heading, column) in &self.columns {
+        for (heading, column) in columns {
             row.set(*column, Cell::from_text(heading))?;
         }
         row.pass_to(visit)?;
 
         row.is_record = true;
-        self.framing.visit(self.text.reader()?, &mut |record| {
+        self.variants.visit(&mut self.text, &self.framing, &mut |members| {
             row.number = row.number.saturating_add(1);
-            let cells = members::cells(record);
-            row.fault = cells.is_none().then_some(NO_OBJECT);
-            if cells.is_none() {
-                row.set(0, Cell::from_text(&excerpt(record)))?;
-            }
-            for (heading, cell) in cells.into_iter().flatten() {
-                row.set(self.columns.get(&heading).copied().unwrap_or(COLUMNS_MAX), cell)?;
+            row.fault = members.is_err().then_some(NO_OBJECT);
+            match members {
+                Ok(members) => {
+                    let is_empty = members.iter().all(|(_, cell)| cell.text.is_empty());
+                    let shared = self.shared.iter().filter(|_| !is_empty).cloned();
+                    for (heading, cell) in members.into_iter().chain(shared) {
+                        row.set(columns.get(&heading).copied().unwrap_or(COLUMNS_MAX), cell)?;
+                    }
+                }
+                Err(text) => row.set(0, Cell::from_text(&excerpt(text)))?,
             }
             row.pass_to(visit)
         })
     }
 }
 
-fn refuse_minor_units<'a>(headings: impl Iterator<Item = &'a String>, settings: &FeedSettings) -> Result<(), Refusal> {
-    let is_settled =
-        settings.price_per.is_some() || settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
-    let tells_units = |heading: &&String| heading.split('/').any(|name| is_in(MINOR_UNITS, &compact(name)));
-    let Some(heading) = headings.filter(tells_units).min().filter(|_| !is_settled) else { return Ok(()) };
-    Err(Refusal(format!("{:?} suggests prices in cents: set `price_per = 100`, or `1` to keep them", excerpt(heading))))
+impl Columns {
+    fn add(&mut self, members: &[Member]) -> Result<(), Refusal> {
+        for (heading, cell) in members {
+            if !self.by_heading.contains_key(heading) {
+                self.by_heading.insert(heading.clone(), self.by_heading.len());
+            }
+            if self.minor_unit.is_none() && minor_units::is_stated_in(heading, &cell.text) {
+                self.minor_unit = Some(heading.clone());
+            }
+        }
+        if self.by_heading.len() > COLUMNS_MAX {
+            let limit = format!("the objects have more than the limit of {COLUMNS_MAX} different members: remove some");
+            return Err(Refusal(limit));
+        }
+        Ok(())
+    }
+
+    /// Returns whether the rows have this heading, or one with its role.
+    fn has_own(&self, heading: &str) -> bool {
+        let role = role_of(heading);
+        self.by_heading.keys().any(|own| own == heading || (role.is_some() && role_of(own) == role))
+    }
+
+    fn refuse_minor_units(&self, settings: &FeedSettings) -> Result<(), Refusal> {
+        if settings.price_per.is_some() || settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty) {
+            return Ok(());
+        }
+        let marker = self.by_heading.keys().filter(|heading| minor_units::is_marker(heading)).min();
+        marker.or(self.minor_unit.as_ref()).map_or(Ok(()), |heading| Err(minor_units::question(heading)))
+    }
 }

@@ -1,7 +1,7 @@
 //! Opens a file of any supported format, and passes its rows to a visitor.
 
 use bytes::Bytes;
-use symphony_model::feed::FeedSettings;
+use symphony_model::feed::{FeedMemory, FeedSettings};
 
 use super::{
     archive::{self, Source},
@@ -45,7 +45,12 @@ pub(crate) enum Table {
 
 impl Table {
     /// Opens a file. Its bytes tell the format.
-    pub(crate) fn open(content: Bytes, settings: &FeedSettings, size_max: u64) -> Result<Self, Refusal> {
+    pub(crate) fn open(
+        content: Bytes,
+        settings: &FeedSettings,
+        memory: &FeedMemory,
+        size_max: u64,
+    ) -> Result<Self, Refusal> {
         let mut source = Source::open(content, settings.file.as_deref(), size_max)?;
         let head = source.head()?;
         let packing = source.describe();
@@ -66,7 +71,7 @@ impl Table {
                 Err(Refusal(format!("{refusal}; if it is text, set `encoding`, such as \"utf-16le\"")))
             }
             TextFormat::Separated => Ok(Self::Text(Box::new(text))),
-            TextFormat::Json => Ok(Self::Json(Box::new(JsonRecords::open(text, settings)?))),
+            TextFormat::Json => Ok(Self::Json(Box::new(JsonRecords::open(text, settings, memory)?))),
             TextFormat::Html => Ok(Self::Html(Box::new(text))),
             TextFormat::ExcelXml => Workbook::from_excel_xml(text).map(workbook),
             TextFormat::FlatOds => Workbook::from_flat_ods(text).map(workbook),
@@ -96,6 +101,11 @@ impl Table {
             Self::Workbook(workbook, _) => workbook.hidden_sheets().map(View::Sheet).collect(),
             Self::Text(_) | Self::Html(_) | Self::Xml(_) | Self::Json(_) => Vec::new(),
         }
+    }
+
+    /// See [`symphony_model::feed::ListReading::has_variants`].
+    pub(crate) fn has_variants(&self) -> bool {
+        matches!(self, Self::Json(records) if records.has_variants())
     }
 
     /// Returns the format in words.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
-use symphony_model::feed::FeedSettings;
+use symphony_model::feed::{FeedMemory, FeedSettings};
 
 use super::table::Table;
 use crate::refusal::Refusal;
@@ -20,7 +20,7 @@ pub type CellTexts = BTreeMap<(u32, usize), String>;
 /// Returns the first cells of a small file for each of its sheets or separators, by the format as a report words it.
 pub fn cell_texts(content: Bytes) -> Result<BTreeMap<String, Result<CellTexts, Refusal>>, Refusal> {
     let settings = FeedSettings::default();
-    let mut table = Table::open(content, &settings, SIZE_MAX)?;
+    let mut table = Table::open(content, &settings, &FeedMemory::New, SIZE_MAX)?;
     let mut views = BTreeMap::new();
     for view in table.views(&settings)? {
         let mut texts = CellTexts::new();

@@ -2,12 +2,10 @@
 //!
 //! - `outline`, `products`: the paths of a document; which of them are products.
 //! - `columns`: their columns.
-//! - `names`: what the names of elements mean.
 //! - `bmecat`: BMEcat, whose prices need rules of their own.
 
 mod bmecat;
 mod columns;
-mod names;
 mod outline;
 mod products;
 
@@ -20,6 +18,7 @@ use self::{
 use super::{
     encoding::Text,
     memory_budget::{LINE_SIZE_MAX, append, long_text},
+    names,
 };
 use crate::{
     cell::{Cell, Row, Step, Visitor, finish},

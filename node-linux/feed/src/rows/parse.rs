@@ -10,7 +10,10 @@ use symphony_model::{
     stock::Stock,
 };
 
-use super::article::{Article, Field};
+use super::{
+    article::{Article, Field},
+    long_texts::shortened,
+};
 use crate::{
     cell::{Cell, CellProblem, NOT_COMPUTED, Row},
     columns::{
@@ -33,9 +36,6 @@ use crate::{
 
 /// The field for the unit that follows a price in its cell.
 pub(crate) const UNIT_FIELD: &str = "price_per";
-
-/// Largest row that becomes an item, in bytes.
-const ROW_SIZE_MAX: usize = 64 * 1024;
 
 /// What became of a line.
 pub(crate) enum Outcome<T> {
@@ -92,12 +92,10 @@ impl Layout {
             return Outcome::bad_row(row, text, has_moved || self.key.columns().any(|column| column > 0));
         } else if let Some(what) = skip_reason {
             return Outcome::Skipped(what);
-        } else if row.cells.iter().map(Cell::size).sum::<usize>() > ROW_SIZE_MAX {
-            return Outcome::bad_row(
-                row,
-                "it is larger than the limit of 64 KiB: shorten its texts".to_owned(),
-                !matches!(self.id(row), Ok(Some(_))),
-            );
+        } else if self.is_too_large(row) {
+            let text = "its key, numbers and stock are larger than the limit of 64 KiB: shorten them".to_owned();
+            let is_key_cut = self.key.columns_in(row).filter_map(|column| row.cell(column)).any(|cell| cell.is_cut);
+            return Outcome::bad_row(row, text, is_key_cut || !matches!(self.id(row), Ok(Some(_))));
         }
 
         self.read_item(line)
@@ -348,7 +346,11 @@ impl Layout {
         }
 
         let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(|cell| cell.text.as_str());
-        if let Some(name) = text(ColumnRole::Name) {
+        let long_columns = self.long_columns(row);
+        doubt(Doubt::LongText, !long_columns.is_empty());
+        let is_long = |role| self.roles.get(&role).is_some_and(|column| long_columns.contains(column));
+        let name = text(ColumnRole::Name).map(|name| if is_long(ColumnRole::Name) { shortened(name) } else { name });
+        if let Some(name) = name {
             add("name", Field::Text(name.into()));
         }
 
@@ -377,7 +379,7 @@ impl Layout {
             read => doubt(Doubt::DamagedStock, read.is_err()),
         }
         for (column, name) in &self.others {
-            if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result) {
+            if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result && !long_columns.contains(column)) {
                 let exact = cell.exact.as_deref().cloned().map(Field::Other);
                 add(name, exact.unwrap_or_else(|| Field::Text(cell.text.as_str().into())));
             }
@@ -385,8 +387,8 @@ impl Layout {
         doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));
         doubt(Doubt::Hidden, row.is_hidden);
         let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.text.as_str()));
-        let title = text(ColumnRole::Name).or_else(key).unwrap_or_default();
-        let url = text(ColumnRole::Url).unwrap_or_default();
+        let title = name.or_else(key).unwrap_or_default();
+        let url = text(ColumnRole::Url).filter(|_| !is_long(ColumnRole::Url)).unwrap_or_default();
         Ok((Article { id, title, url, fields }, doubts))
     }
 

@@ -21,16 +21,38 @@ const NAME_LEN_MAX: usize = 100;
 /// Longest object that may be money, in bytes.
 const MONEY_SIZE_MAX: usize = 256;
 
+/// The members of Google's type for money, whose amount has two parts.
+const SPLIT_MONEY: [&str; 4] = ["currencyCode", "currency_code", "units", "nanos"];
+
+/// The heading and the cell of a member.
+pub(super) type Member = (String, Cell);
+
+/// Returns the path of a member, such as `data/products`.
+pub(super) fn path_to(parent: &str, name: &str) -> String {
+    let separator = if parent.is_empty() { "" } else { "/" };
+    format!("{parent}{separator}{name:.NAME_LEN_MAX$}")
+}
+
+/// Returns whether a name from the settings is a path, or the end of it.
+pub(super) fn is_named(path: &str, name: &str) -> bool {
+    format!("/{path}").to_lowercase().ends_with(&format!("/{name}").to_lowercase())
+}
+
+/// Returns the elements of a cell that holds an array.
+pub(super) fn elements(cell: &Cell) -> Option<Vec<&RawValue>> {
+    serde_json::from_str(cell.exact.as_deref().and_then(Value::as_str).unwrap_or(&cell.text)).ok()
+}
+
 /// Returns the heading and the cell of each member, or more than [`COLUMNS_MAX`] of them. Returns none for anything but
 /// a valid object with different headings.
-pub(super) fn cells(record: &str) -> Option<Vec<(String, Cell)>> {
+pub(super) fn cells(record: &str) -> Option<Vec<Member>> {
     let mut cells = Vec::new();
     add_members(record, "", 1, &mut cells)?;
     let headings: HashSet<_> = cells.iter().map(|(heading, _)| heading).collect();
     (headings.len() == cells.len()).then_some(cells)
 }
 
-fn add_members(object: &str, prefix: &str, depth: usize, cells: &mut Vec<(String, Cell)>) -> Option<()> {
+fn add_members(object: &str, prefix: &str, depth: usize, cells: &mut Vec<Member>) -> Option<()> {
     let mut parser = serde_json::Deserializer::from_str(object);
     let members = parser.deserialize_map(InOrder).ok()?;
     parser.end().ok()?;
@@ -93,7 +115,7 @@ fn money(json: &str) -> Option<Cell> {
         return None;
     }
     let value = serde_json::from_str(json).ok()?;
-    let Money { amount, currency } = Money::of(&value)?;
+    let Money { amount, currency } = Money::of(&value).or_else(|| split_money(&value))?;
     let cell = match sign_of(&Cell::from_text(&currency)).filter(|_| amount.parse::<Number>().is_ok()) {
         Some(sign) => Cell { text: amount, is_number: true, sign: Some(sign), ..Cell::default() },
         None => Cell::from_text(&format!("{amount} {currency}")),
@@ -101,6 +123,19 @@ fn money(json: &str) -> Option<Cell> {
     // As money, such a field would become the price of an item whose own one is missing.
     let exact = Some(Box::new(as_text(&value).into()));
     Some(Cell { exact, ..cell })
+}
+
+/// Reads `{"currencyCode": "EUR", "units": "15", "nanos": 500000000}`. Google leaves out a part that is 0.
+fn split_money(value: &Value) -> Option<Money> {
+    let members =
+        value.as_object().filter(|members| members.keys().all(|name| SPLIT_MONEY.contains(&name.as_str())))?;
+    let currency = members.get("currencyCode").or(members.get("currency_code"))?.as_str()?;
+    let part = |name| match members.get(name) {
+        None => Some(0),
+        Some(part) => part.as_i64().or_else(|| part.as_str()?.parse().ok()),
+    };
+    let micros = part("units")?.checked_mul(1_000_000)?.checked_add(part("nanos")? / 1000)?;
+    (members.len() > 1).then(|| Money::of_micros(micros, currency.to_owned()))
 }
 
 /// Reads the members of an object in their order.

@@ -1,5 +1,5 @@
-//! What the names of elements and attributes say about the structure of a feed. The lists are in lower case, with
-//! letters and digits only.
+//! What the names of elements, attributes and members say about the structure of a feed. The lists are in lower case,
+//! with letters and digits only.
 
 /// Parts of the name of a price.
 const PRICES: &str = "price preis prix precio prijs prezzo preco cena cijena pris cost tarif цена ціна";
@@ -66,6 +66,11 @@ pub(super) fn is_variant(name: &str) -> bool {
 
 pub(super) fn has_other_price(name: &str) -> bool {
     name == "tax" || OTHER_PRICES.split(' ').any(|word| name.starts_with(word))
+}
+
+/// Returns whether a step of a path such as `shop/shipping` has a price that is not the product's.
+pub(super) fn has_other_price_in(path: &str) -> bool {
+    path.split('/').any(|name| has_other_price(&plain(name)))
 }
 
 pub(super) fn is_group(name: &str) -> bool {

@@ -1,0 +1,134 @@
+//! Finds the array with the rows in an object around it, such as `{"currency": "EUR", "products": […]}`.
+
+use std::collections::BTreeMap;
+
+use symphony_model::feed::{ALL_SHEETS, FeedMemory, FeedSettings};
+
+use super::{
+    document::{self, Entry},
+    members::{self, Member, is_named},
+    records::{self, Framing},
+    survey::Survey,
+};
+use crate::{
+    cell::{Cell, Stop},
+    formats::{encoding::Text, names},
+    refusal::{Refusal, quoted},
+    values::price::sign_of,
+    vocabulary::minor_units,
+};
+
+/// Most arrays of objects. An object with more has a member for each product.
+const ARRAYS_MAX: usize = 100;
+
+/// Elements of each array that show whether it has prices.
+const EXAMINED_MAX: usize = 1000;
+
+/// Most values that all rows get from the object around them.
+const SHARED_MAX: usize = 8;
+
+/// Where the rows of a text are.
+pub(super) struct Envelope {
+    pub(super) framing: Framing,
+    /// The currency and the unit of the prices, if they are stated once.
+    pub(super) shared: Vec<Member>,
+}
+
+/// An array of objects.
+struct Array<'a> {
+    len: usize,
+    survey: Survey<'a>,
+}
+
+impl Envelope {
+    /// Reads a text that begins with an object to the end of that object.
+    pub(super) fn find(text: &mut Text, settings: &FeedSettings, memory: &FeedMemory) -> Result<Self, Refusal> {
+        let bare = |framing| Ok(Self { framing, shared: Vec::new() });
+        let head = text.head()?;
+        let head = head.trim_start_matches('\u{feff}').trim_start();
+        if head.starts_with('[') {
+            return bare(Framing::Arrays(vec![String::new()]));
+        }
+
+        let mut arrays = BTreeMap::new();
+        let mut shared = Vec::new();
+        let walked = document::walk(text.reader()?, &mut |path, entry| {
+            match entry {
+                Entry::Value(value) => add_shared(&mut shared, path, value),
+                Entry::Element(object) if object.starts_with('{') => {
+                    let new = || Array { len: 0, survey: Survey::new(settings, memory) };
+                    arrays.entry(path.to_owned()).or_insert_with(new).add(object);
+                }
+                Entry::Element(_) => {}
+            }
+            if arrays.len() > ARRAYS_MAX { Err(Stop::Enough) } else { Ok(()) }
+        });
+
+        match walked {
+            Err(Stop::Refused(refusal)) => Err(refusal),
+            Ok(None) if !arrays.is_empty() => Ok(Self { framing: Framing::Arrays(choose(&arrays, settings)?), shared }),
+            Ok(Some(fault)) if spans_lines(head) || (fault.is_eof() && !arrays.is_empty()) => {
+                Err(document::invalid(&fault))
+            }
+            _ if spans_lines(head) => Err(records::other_shape()),
+            // Further lines follow, or the only one is a row.
+            _ => bare(Framing::Lines),
+        }
+    }
+}
+
+impl Array<'_> {
+    fn add(&mut self, object: &str) {
+        self.len += 1;
+        if self.len <= EXAMINED_MAX {
+            self.survey.add(&members::cells(object).unwrap_or_default());
+        }
+    }
+}
+
+/// Returns whether the first object continues in the second line.
+fn spans_lines(head: &str) -> bool {
+    let mut lines = head.lines().map(str::trim);
+    let first = lines.next().unwrap_or_default();
+    lines.next().is_some_and(|next| first.ends_with(['{', '[']) || next.starts_with('"'))
+}
+
+/// Returns the paths of the arrays that are read: the one that `sheet` names, or the only one with prices.
+fn choose(arrays: &BTreeMap<String, Array<'_>>, settings: &FeedSettings) -> Result<Vec<String>, Refusal> {
+    let paths_with = |test: &dyn Fn(&str, &Survey<'_>) -> bool| -> Vec<String> {
+        arrays.iter().filter(|(path, array)| test(path, &array.survey)).map(|(path, _)| path.clone()).collect()
+    };
+
+    if let Some(wanted) = settings.named_sheet() {
+        let named = paths_with(&|path, survey| is_named(path, wanted) || survey.has_array(wanted));
+        let names = quoted(arrays.keys());
+        let missing = Refusal(format!("the JSON has no array {wanted:?}: set `sheet` to one of {names}"));
+        return if named.is_empty() { Err(missing) } else { Ok(named) };
+    }
+
+    let priced = paths_with(&|path, survey| survey.has_prices() && !names::has_other_price_in(path));
+    let likely = if priced.is_empty() { paths_with(&|_, _| true) } else { priced };
+    if likely.len() > 1 && settings.sheet.as_deref() != Some(ALL_SHEETS) {
+        let names = quoted(&likely);
+        return Err(Refusal(format!(
+            "the JSON has several arrays: set `sheet` to one of {names}, or to \"*\" for all"
+        )));
+    }
+    Ok(likely)
+}
+
+/// Keeps a value outside the rows if it is about their prices. The first of each heading counts.
+fn add_shared(shared: &mut Vec<Member>, path: &str, value: &str) {
+    let cell = Cell::from_text(value);
+    // `"currency": {"code": "EUR"}` counts too.
+    let names_currency = path.rsplit('/').take(2).any(|name| names::is_in(names::CURRENCIES, &names::plain(name)));
+    let is_code = cell.text.bytes().all(|byte| byte.is_ascii_alphabetic()) && sign_of(&cell).is_some();
+    let is_unit =
+        minor_units::is_marker(path) || minor_units::names_scale(path) || minor_units::is_stated_in(path, value);
+
+    let heading = if names_currency && is_code { "currency" } else { path };
+    let is_new = shared.len() < SHARED_MAX && shared.iter().all(|(known, _)| known != heading);
+    if is_new && ((names_currency && is_code) || is_unit) && !names::has_other_price_in(path) {
+        shared.push((heading.to_owned(), cell));
+    }
+}
