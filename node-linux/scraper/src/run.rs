@@ -241,7 +241,8 @@ impl SiteRunner {
         let started_at_ms = opened.ledger.run_start_ms;
         let previous_start_ms = self.job.routine.as_ref().filter(|_| is_routine).map(|it| it.previous_start_ms);
         let times = RunTimes { now_ms: now_ms(), previous_start_ms, wanted_at_ms: self.job.wanted_at_ms };
-        let Some(crawled) = self.crawl(opened, times, &self.publisher(reporter), compared.is_some()).await? else {
+        let Some(crawled) = Box::pin(self.crawl(opened, times, &self.publisher(reporter), compared.is_some())).await?
+        else {
             return Ok(None);
         };
 
