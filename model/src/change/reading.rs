@@ -15,7 +15,7 @@ use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 pub const PAGE_READER: u32 = 0xc269_304c;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x21a2_1a54;
+pub const LIST_READER: u32 = 0xb702_2d5d;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

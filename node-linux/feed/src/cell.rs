@@ -211,7 +211,7 @@ impl Row {
             && let Some(longest) = self.cells.iter_mut().max_by_key(|cell| cell.size())
         {
             self.size -= longest.size();
-            longest.cut(longest.size().min(CUT_SIZE) / 2);
+            longest.cut((longest.size() / 2).min(CUT_SIZE));
             self.size += longest.size();
         }
     }
