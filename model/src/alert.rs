@@ -4,7 +4,9 @@ mod delivery;
 pub mod destination;
 mod http_target;
 mod index;
+mod need;
 pub mod new_low;
+mod number_limit;
 mod offer_move;
 pub mod told;
 
@@ -19,10 +21,12 @@ pub use self::{
     destination::Destination,
     http_target::HttpTarget,
     index::Rules,
+    need::Need,
+    number_limit::NumberLimit,
 };
 use crate::{
     change::{Change, ChangeKind},
-    item::{Item, Money},
+    item::{Item, Money, nested},
     text::fold,
 };
 
@@ -37,7 +41,7 @@ pub struct Rule {
     pub site: Option<String>,
     /// Words that the title or the fields must contain, [folded](fold).
     pub words: Vec<String>,
-    /// Name of a field that the item must have.
+    /// [Path](nested::get) of a field that the item must have.
     pub field: Option<String>,
     /// Value that this field must have, [folded](fold).
     pub value: Option<String>,
@@ -51,8 +55,10 @@ pub struct Rule {
     pub price_rose: Option<i64>,
     /// Whose offers the rule follows.
     pub scope: Scope,
-    /// Fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
+    /// Paths of the fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
     pub changed: Vec<String>,
+    /// Limits for [`Event::Above`] and [`Event::Below`].
+    pub limits: Vec<NumberLimit>,
     /// The site for [`Event::Cheaper`].
     pub cheaper_than: Option<String>,
     /// The other events that it reports.
@@ -100,6 +106,9 @@ pub struct Channel {
     /// [`Rule::cheaper_than`], which the alerts name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rival: Option<String>,
+    /// [`Rule::limits`], which the alerts name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub limits: Vec<NumberLimit>,
     /// The names of the other rules whose alerts are in the same mail. See [`Channel::merge`].
     #[serde(skip)]
     pub other_rules: BTreeSet<String>,
@@ -131,6 +140,10 @@ pub enum Event {
     AnyFall,
     /// The price has risen by at least the percentage.
     PriceRose,
+    /// A number has come above its limit.
+    Above,
+    /// A number has come below its limit.
+    Below,
 }
 
 impl Event {
@@ -193,13 +206,18 @@ impl Channel {
     pub fn bundled_by(&self) -> Self {
         match self.webhook {
             Some(_) => self.clone(),
-            None => Self { rule: String::new(), rival: None, ..self.clone() },
+            None => Self { rule: String::new(), rival: None, limits: Vec::new(), ..self.clone() },
         }
     }
 
     /// Adds the rule of another alert in the same bundle.
     pub fn merge(&mut self, other: Self) {
         self.rival = self.rival.take().or(other.rival);
+        for limit in other.limits {
+            if !self.limits.contains(&limit) {
+                self.limits.push(limit);
+            }
+        }
         if other.rule != self.rule {
             self.other_rules.insert(other.rule);
         }
@@ -237,9 +255,12 @@ impl<'a> Examined<'a> {
                     "*" => values.differ(),
                     "title" if values.old_title.is_some() => true,
                     "url" if values.old_url.is_some() => true,
-                    name => values.fields.contains_key(name),
+                    path => values.field(path).is_some(),
                 };
                 is_known && rule.changed.iter().any(has_changed)
+            }
+            Event::Above | Event::Below => {
+                rule.limits.iter().any(|limit| limit.event() == event && limit.is_crossed_by(values))
             }
             _ => self.offer.raises(event, rule),
         }
@@ -253,6 +274,7 @@ impl Rule {
         let events =
             [Event::PriceBelow, Event::PriceFell, Event::Changed, Event::Cheaper, Event::Target, Event::PriceRose]
                 .iter()
+                .chain(&[Event::Above, Event::Below])
                 .chain(&self.events);
         events.copied().filter(move |event| is_of_site && examined.is(*event, self))
     }
@@ -265,6 +287,7 @@ impl Rule {
             || self.price_rose.is_some()
             || self.cheaper_than.is_some()
             || !self.changed.is_empty()
+            || !self.limits.is_empty()
             || !self.events.is_empty()
     }
 
@@ -297,7 +320,8 @@ impl Rule {
 
     /// Returns the channel of its alerts. For people, that of a product has no name, like that of a watch.
     pub fn alert_channel(&self) -> Channel {
-        let mut channel = Channel { rival: self.cheaper_than.clone(), ..self.channel.clone() };
+        let mut channel =
+            Channel { rival: self.cheaper_than.clone(), limits: self.limits.clone(), ..self.channel.clone() };
         if self.is_for_people() {
             channel.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
             if self.is_product_alert() {
@@ -310,7 +334,7 @@ impl Rule {
     /// Returns whether an item has the words and the field of this rule. `text` is its [`crate::text::searchable`].
     pub fn chooses(&self, item: &Item, text: &str) -> bool {
         let has_value = |field: &Value| self.value.as_ref().is_none_or(|wanted| is_value(field, wanted));
-        self.field.as_ref().is_none_or(|name| item.fields.get(name).is_some_and(has_value))
+        self.field.as_ref().is_none_or(|path| nested::get(item, path).is_some_and(has_value))
             && self.words.iter().all(|word| text.contains(word.as_str()))
     }
 }
@@ -428,6 +452,15 @@ mod tests {
         let of = |old, new| events(&rule, ChangeKind::Changed, old, new);
         assert_eq!(of(json!({"rating": 4}), json!({})), [Event::Changed]);
         assert_eq!(of(json!({"rating": 4, "a": 1}), json!({"rating": 4.0, "a": 2})), []);
+    }
+
+    #[test]
+    fn a_nested_field_counts_as_changed_but_its_neighbours_do_not() {
+        let rule = Rule { changed: vec!["payment.state".into()], ..Rule::default() };
+        let of = |new| events(&rule, ChangeKind::Changed, json!({"payment": {"state": "open", "tries": 1}}), new);
+        assert_eq!(of(json!({"payment": {"state": "failed", "tries": 1}})), [Event::Changed]);
+        assert_eq!(of(json!({})), [Event::Changed]);
+        assert_eq!(of(json!({"payment": {"state": "open", "tries": 2}})), []);
     }
 
     #[test]

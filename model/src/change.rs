@@ -1,5 +1,6 @@
 //! The history of items: changes with their old and new values.
 
+mod fields;
 mod former_list;
 mod offers;
 pub(crate) mod order;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::{
+    fields::ValueChange,
     former_list::{FormerList, FormerRow, FormerRows},
     offers::{Candidate, OFFERS_MAX, Offers},
     state::{Dirty, ItemState, LastKnown, MessageKind, Notes},

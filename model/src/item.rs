@@ -4,12 +4,17 @@ mod doubt;
 mod fingerprint;
 #[doc(hidden)]
 pub mod json;
+#[doc(hidden)]
+pub mod kind;
+#[doc(hidden)]
+pub mod nested;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use self::kind::ItemKind;
 pub use self::{
     doubt::{Doubt, Reason},
     fingerprint::Fingerprint,
@@ -122,13 +127,16 @@ impl Item {
         Source::deserialize(self.fields.get(Self::SOURCES)?.get(name)?).ok()
     }
 
-    /// Returns name and value of the field `price`, or else of the first field that is money. Among those other
-    /// fields, an amount in text comes before one that is a number.
+    /// Returns name and value of the item's price: the field `price` if it is money, or else the only field that is.
+    ///
+    /// An item with several other amounts, such as a total and a discount, has no price. The crossed-out `old_price` does not
+    /// count.
     #[must_use]
     pub fn price(&self) -> Option<(&str, Money)> {
-        let price = self.fields.get("price").map(|price| ("price", price));
-        let in_text = self.values().filter(|(_, field)| field.get("amount").is_some_and(Value::is_string));
-        price.into_iter().chain(in_text).chain(self.values()).find_map(|(name, field)| Some((name, Money::of(field)?)))
+        match ItemKind::from_item(self) {
+            ItemKind::Offer { field, price } => Some((field, price)),
+            ItemKind::Unpriced | ItemKind::SeveralAmounts | ItemKind::Record => None,
+        }
     }
 
     /// Returns the body of a message with this item.

@@ -1,11 +1,14 @@
 //! Decides how messages and price lists change some items, and which alerts that raises.
 
+mod removal;
+
 use std::{
     cell::LazyCell,
     collections::{BTreeMap, HashMap, btree_map::Entry},
     time::Duration,
 };
 
+pub use self::removal::Removal;
 use crate::{
     alert::{Channel, Event, Examined, Limit, Rule, Rules, Scope, Watch},
     change::{

@@ -88,6 +88,7 @@ mod alerts {
 
 /// Writes items, and remembers their messages.
 mod items {
+    mod former_prices;
     pub(crate) mod inbox;
     mod lost_messages;
     pub(crate) mod matching;
@@ -95,6 +96,7 @@ mod items {
     mod misread;
     pub(crate) mod moves;
     pub(crate) mod present;
+    mod removal;
     mod retirement;
     mod row;
     pub(crate) mod sources;

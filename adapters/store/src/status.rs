@@ -48,9 +48,11 @@ const DEAD: &str = "SELECT
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_files LIMIT $1) AS first) AS files,
     (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'dead' LIMIT $1) AS first) AS mails";
 
+/// Only its publisher's removal confirms an item at a time when it is gone. That publisher may send further items.
 const WITHOUT_ITEMS: &str = "
     SELECT value ->> 0 AS site FROM jsonb_array_elements($1::jsonb)
-    WHERE NOT EXISTS (SELECT 1 FROM items WHERE gone_at_ms IS NULL AND items.site = value ->> 0)";
+    WHERE NOT EXISTS (SELECT 1 FROM items WHERE gone_at_ms IS NULL AND items.site = value ->> 0)
+        AND NOT EXISTS (SELECT 1 FROM items WHERE confirmed_at_ms >= gone_at_ms AND items.site = value ->> 0)";
 
 /// The numbers of what the pipeline has given up.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
@@ -112,7 +114,7 @@ impl Store {
         Ok(self.read(DEAD, &[&COUNTED_MAX]).await?.first()?.unwrap_or_default())
     }
 
-    /// Returns those of some sites that have no item on offer.
+    /// Returns those of some sites that have no item on offer, and none that its publisher has removed.
     pub async fn sites_without_items(&self, names: &[&str]) -> Result<HashSet<String>, DatabaseError> {
         let names = value::keys(names.iter())?;
         let found: Vec<String> = self.read(WITHOUT_ITEMS, &[&names]).await?.column()?;

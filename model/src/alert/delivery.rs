@@ -68,6 +68,7 @@ impl Channel {
             destination: Some(destination),
             digest_s: Some(digest.as_secs()),
             rival: self.rival.clone(),
+            limits: self.limits.clone(),
             ..Self::default()
         };
         let destinations = urls.flat_map(|url| Destination::parse(url).unwrap_or_default()).map(of_destination);

@@ -6,7 +6,10 @@ use aho_corasick::AhoCorasick;
 use serde_json::Value;
 
 use super::Rule;
-use crate::{item::Item, text::fold};
+use crate::{
+    item::{Item, nested},
+    text::fold,
+};
 
 /// Places in a list of rules.
 type Places = Vec<usize>;
@@ -18,7 +21,7 @@ pub struct Rules {
     /// Finds the words in a text. Its patterns are numbered as `by_word`.
     words: Option<AhoCorasick>,
     by_word: Vec<Places>,
-    /// By the name of a field, and then by its value.
+    /// By the path of a field, and then by its value.
     by_value: HashMap<String, HashMap<String, Places>>,
     by_site: HashMap<String, Places>,
     others: Places,
@@ -27,6 +30,11 @@ pub struct Rules {
 }
 
 impl Rules {
+    /// Returns all rules, in their order.
+    pub fn iter(&self) -> impl Iterator<Item = &Rule> {
+        self.all.iter()
+    }
+
     /// Returns the alert of the tracked product with this name, unless it is paused.
     pub fn product_alert(&self, site: &str) -> Option<&Rule> {
         self.by_site.get(site)?.iter().filter_map(|place| self.all.get(*place)).find(|rule| rule.is_product_alert())
@@ -42,8 +50,8 @@ impl Rules {
     pub fn candidates<'t>(&self, item: &Item, text: impl FnOnce() -> &'t str) -> impl Iterator<Item = &Rule> {
         let mut places = self.others.clone();
         places.extend(self.by_site.get(&item.site).into_iter().flatten());
-        for (name, by_value) in &self.by_value {
-            item.fields.get(name).into_iter().for_each(|field| add_by_value(&mut places, by_value, field));
+        for (path, by_value) in &self.by_value {
+            nested::get(item, path).into_iter().for_each(|field| add_by_value(&mut places, by_value, field));
         }
         if let Some(words) = &self.words {
             let mut found: Vec<_> = words.find_overlapping_iter(text()).map(|it| it.pattern().as_usize()).collect();
@@ -139,6 +147,14 @@ mod tests {
                 assert_eq!(found, all.iter().filter(chooses).collect::<Vec<_>>(), "{title} {kind}");
             }
         }
+    }
+
+    #[test]
+    fn a_nested_value_chooses_its_items() {
+        let rules = Rules::from_iter(["open", "failed"].map(|state| rule("", "", "kind.state", state)));
+        let item = item("", &json!({"state": "Failed"}));
+        let chosen: Vec<_> = rules.candidates(&item, || "").filter(|rule| rule.chooses(&item, "")).collect();
+        assert_eq!(chosen, [&rule("", "", "kind.state", "failed")]);
     }
 
     #[test]

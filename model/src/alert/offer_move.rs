@@ -64,7 +64,7 @@ impl OfferMove {
             Event::New => is_wanted && self.kind == ChangeKind::New,
             Event::Gone => is_wanted && self.kind == ChangeKind::Gone,
             // These are about an item's other fields, and about other offers.
-            Event::Changed | Event::Cheaper => false,
+            Event::Changed | Event::Above | Event::Below | Event::Cheaper => false,
         }
     }
 

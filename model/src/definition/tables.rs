@@ -190,6 +190,12 @@ impl SiteTable {
         }
     }
 
+    /// Returns the names of the fields that are money, if the site reads no price automatically.
+    pub fn own_amounts(&self) -> Vec<&str> {
+        let fields = self.fields.iter().filter(|_| self.auto != Some(true)).flatten();
+        fields.filter(|(_, field)| field.get("type").is_some_and(|it| it == "money")).map(|(name, _)| &**name).collect()
+    }
+
     pub(crate) fn price_field(&self) -> Option<&Value> {
         self.fields.as_ref()?.get("price")
     }

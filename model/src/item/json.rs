@@ -100,7 +100,5 @@ mod tests {
         for (number, amount) in [("15.5", "15.50"), ("20", "20"), ("1e-6", "0.000001"), ("-1.299", "-1.299")] {
             assert_eq!(price(&format!(r#"{{"cost": {{"amount": {number}, "currency": "EUR"}}}}"#)), amount);
         }
-        let both = r#"{"fee": {"amount": 1, "currency": "EUR"}, "total": {"amount": "9", "currency": "EUR"}}"#;
-        assert_eq!(price(both), "9");
     }
 }

@@ -7,7 +7,7 @@ use serde::{
     de::{Error, SeqAccess, Visitor},
 };
 use symphony_model::{
-    alert::{Channel, Event, Limit, Rule, Scope},
+    alert::{Channel, Event, Limit, NumberLimit, Rule, Scope},
     item::Money,
     price::{PERCENTAGE, typed_percentage},
     text::fold,
@@ -43,6 +43,8 @@ pub struct AlertSettings {
     gone: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     changed: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    limits: Vec<NumberLimit>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) to: Vec<String>,
     pub(crate) webhook: Option<Secret>,
@@ -82,6 +84,7 @@ impl AlertSettings {
             scope: Scope::Items,
             cheaper_than: self.cheaper_than.clone(),
             changed: self.changed.clone(),
+            limits: self.limits.clone(),
             events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),
         }
     }

@@ -43,6 +43,8 @@ pub(crate) struct Entry {
     pub(crate) site: String,
     /// The URL of the item, as the shop or another program has given it.
     pub(crate) url: String,
+    /// Whether the item is no offer, so that its URL leads to no shop.
+    pub(crate) is_record: bool,
     /// Its page in Symphony.
     pub(crate) page: Option<String>,
 }
@@ -88,7 +90,8 @@ impl Draft {
         for entry in &self.entries {
             let _ = writeln!(text, "{}: {}", entry.title, entry.description);
             text.extend(entry.verdict.as_ref().map(|verdict| format!("  {verdict}\n")));
-            text.extend(entry.shop().map(|url| format!("  Shop:    {url}\n")));
+            let label = if entry.is_record { "Source:" } else { "Shop:" };
+            text.extend(entry.shop().map(|url| format!("  {label:<8} {url}\n")));
             text.extend(entry.page.as_ref().map(|url| format!("  History: {url}\n")));
             text.push('\n');
         }

@@ -63,7 +63,7 @@ impl Notices {
             Bundle::Webhook(alerts) => return self.request(channel, &alerts),
             Bundle::Mail(changes) => changes,
         };
-        let draft = self.list(&changes, channel.rival.as_deref(), LISTED_MAX, "/app/changes");
+        let draft = self.list(&changes, channel, LISTED_MAX, "/app/changes");
         if let Some(destination) = &channel.destination {
             let subject = match draft.entries.first().filter(|it| it.verdict.is_none() && !is_all_new(&changes)) {
                 Some(first) => format!("{}: {}, and more", many(changes.total(), "change"), first.title),
@@ -84,7 +84,7 @@ impl Notices {
         let page =
             if shop.is_some() { "/app/changes".to_owned() } else { format!("/app/changes?site={}", encoded(site)) };
         let site = shop.unwrap_or(site);
-        let mut draft = self.list(changes, None, listed_max, &page);
+        let mut draft = self.list(changes, &Channel::default(), listed_max, &page);
         draft.subject = format!("{} ({site})", draft.subject);
         draft.paragraphs = vec![format!("{site}: {}.", counts(changes))];
         if let Some(result) = result {
@@ -157,9 +157,9 @@ impl Notices {
     }
 
     /// Returns a draft with the most important change first. `all` is the page that has the others.
-    fn list(&self, changes: &ChangeSummary, rival: Option<&str>, listed_max: usize, all: &str) -> Draft {
+    fn list(&self, changes: &ChangeSummary, channel: &Channel, listed_max: usize, all: &str) -> Draft {
         let total = changes.total();
-        let mut lines = Line::ranked(&changes.first, rival, &self.verdicts);
+        let mut lines = Line::ranked(&changes.first, channel, &self.verdicts);
         let lead = lines.first().and_then(Line::lead);
         let has_lead = lead.is_some();
         let subject = match (lead.or_else(|| lines.first().map(Line::to_string)), total) {
@@ -176,6 +176,7 @@ impl Notices {
             verdict: line.verdict(),
             site: line.change.site.clone(),
             url: line.change.values.url.clone(),
+            is_record: !line.change.values.is_of_offer(),
             page: self.item_page(&line.change.item_id),
         };
         let mut draft = Draft { subject, entries: lines.iter().map(entry).collect(), ..Draft::default() };
@@ -191,7 +192,7 @@ impl Notices {
     }
 
     fn request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
-        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, channel.rival.as_deref()).to_string());
+        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, channel).to_string());
         let lines: Vec<_> = alerts.iter().map(line).collect();
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
             json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})

@@ -8,6 +8,7 @@ mod held_lists;
 mod large_files;
 mod offers;
 mod own_items;
+mod records;
 mod watches;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

@@ -4,18 +4,18 @@ use serde_json::{Value, json};
 
 use crate::{Node, browser, signed};
 
-fn entry(site: &str, id: &str, at_ms: i64, fields: &Value) -> Value {
+pub(crate) fn entry(site: &str, id: &str, at_ms: i64, fields: &Value) -> Value {
     let item = json!({"id": id, "site": site, "url": "", "title": id, "fields": fields, "scraped_at_ms": at_ms});
     json!({"message_id": format!("{site}-{id}-{at_ms}"), "item": item})
 }
 
-async fn post(node: &Node, entries: &[Value]) -> (u16, Value) {
+pub(crate) async fn post(node: &Node, entries: &[Value]) -> (u16, Value) {
     let request = signed(browser().post(format!("{}/v1/items", node.url))).json(&json!({"items": entries}));
     let response = request.send().await.unwrap();
     (response.status().as_u16(), response.json().await.unwrap())
 }
 
-async fn changes(node: &Node) -> Vec<Value> {
+pub(crate) async fn changes(node: &Node) -> Vec<Value> {
     node.json("/v1/changes").await["rows"].as_array().unwrap().clone()
 }
 

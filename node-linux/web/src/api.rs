@@ -13,6 +13,7 @@ pub(crate) mod files;
 pub(crate) mod held_lists;
 pub(crate) mod imports;
 pub(crate) mod item_moves;
+mod item_removal;
 mod items;
 pub(crate) mod previews;
 mod runs;
@@ -83,7 +84,7 @@ fn groups() -> Vec<Group> {
     vec![
         // Managers answer the reads of items and changes themselves.
         Group::new("Items", symphony_pipeline::items::routes()),
-        Group::new("Items", items::routes().merge(item_moves::routes())).forwarded(),
+        Group::new("Items", items::routes().merge(item_removal::routes()).merge(item_moves::routes())).forwarded(),
         Group::new("Changes", symphony_pipeline::changes::routes()),
         Group::new("Changes", runs::routes()).forwarded(),
         Group::new("Watchlist", watchlist::routes()).forwarded(),

@@ -1,12 +1,13 @@
 //! The one list of everything that needs a person. The Problems page, the menu and `GET /v1/status` show it.
 //!
 //! - `entry`: a problem with its cause and its remedy.
-//! - `faults`, `sites`, `sources`, `alerts`, `storage`: find and word the problems of each subject.
+//! - `faults`, `sites`, `sources`, `alerts`, `silent_rules`, `storage`: find and word the problems of each subject.
 //! - `summary`: the recent numbers, which every page needs.
 
 mod alerts;
 mod entry;
 mod faults;
+mod silent_rules;
 mod sites;
 mod sources;
 mod storage;
@@ -23,6 +24,7 @@ pub(crate) use self::{
     alerts::lacks_mail_server,
     entry::{ProblemDetail, ProblemEntry, ProblemKind},
     faults::faults_beside_stages,
+    silent_rules::MetNeeds,
     summary::{ProblemSummary, RecentProblems},
 };
 use crate::WebState;
@@ -78,6 +80,7 @@ async fn read_stored(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError>
     entries.extend(sources::lists(&web.database).await?);
     entries.extend(sources::shared_ids(&web.database).await?);
     entries.extend(alerts::rules(&web.database, &defined).await?);
+    entries.extend(silent_rules::read(web, &defined).await?);
     entries.extend(storage::dead(web).await?);
     Ok(entries)
 }

@@ -20,7 +20,10 @@ use tokio::sync::watch;
 
 use super::{definitions::Definitions, leadership::LeadershipHandle};
 use crate::{
-    alerting::Alerting, api::fault_mails::MailClaims, definitions::Defined, problems::RecentProblems,
+    alerting::Alerting,
+    api::fault_mails::MailClaims,
+    definitions::Defined,
+    problems::{MetNeeds, RecentProblems},
     schedule::Scheduler,
 };
 
@@ -64,6 +67,7 @@ pub struct WebState {
     pub(crate) mail_claims: MailClaims,
     /// Receives the result of each check whether this node could write as the leader, apart from the space on the disk.
     pub(crate) reaches_database: watch::Sender<bool>,
+    pub(crate) met_needs: MetNeeds,
     pub(crate) lists_read: ListsRead,
     /// Whether this is the only node of `symphony serve`.
     pub(crate) is_standalone: bool,
@@ -107,6 +111,7 @@ impl WebState {
             faults: watch::Sender::default(),
             mail_claims: MailClaims::default(),
             reaches_database: watch::Sender::new(true),
+            met_needs: MetNeeds::default(),
             lists_read: ListsRead::default(),
             is_standalone: false,
         }

@@ -24,6 +24,7 @@ promises![
     rules_that_are_bundled_together_get_their_own_alerts,
     a_person_hears_once_of_an_event_that_several_rules_and_sites_report,
     a_watch_reports_its_item_until_it_is_removed,
+    a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit,
     new_lows_and_rises_are_reported_for_any_item,
     an_offer_that_passes_that_of_another_site_is_reported_once,
     a_digest_waits_for_its_time_and_keeps_its_changes,
@@ -333,4 +334,24 @@ async fn a_site_that_breaks_or_recovers_causes_one_mail(url: String) {
             .unwrap();
     }
     assert_eq!(mails(&database, &token).await, ["2", "4"]);
+}
+
+async fn a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let store = symphony_store::Store::from(database.clone());
+    let heat = Rule { limits: vec!["air.heat above 30".parse().unwrap()], ..rule("heat", &[]) };
+    let rules = Rules::from_iter([rule("all", &[Event::New, Event::Gone]), heat]);
+
+    // The first state fires both rules, and only the last crosses the limit again.
+    let states: Vec<_> =
+        (1..).zip([31, 32, 29, 35]).map(|(at_ms, heat)| state(at_ms, json!({"air": {"heat": heat}}))).collect();
+    store.store_items(&token, &states, &rules).await.unwrap();
+    store.remove_item(&token, &item(1).id, None, &rules).await.unwrap();
+
+    let with_limits = |channel: &Channel, bundle| {
+        let (count, envelope) = word(channel, bundle);
+        (text(format!("{} {}", count.subject, json!(channel.limits))), envelope)
+    };
+    store.bundle_alerts(&token, &store.due_channels().await.unwrap(), with_limits).await.unwrap();
+    assert_eq!(mails(&database, &token).await, [r#"3 ["air.heat above 30"]"#]);
 }

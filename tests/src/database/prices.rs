@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
-    alert::Rules,
+    alert::{Limit, Rule, Rules},
     change::MessageKind,
     item::{Fingerprint, Item, Money},
-    listing::ItemSelection,
+    listing::{ItemSelection, ItemSort},
     update::Update,
 };
 use symphony_store::Store;
@@ -22,6 +22,7 @@ promises![
     a_packed_change_is_read_as_it_was_made,
     amounts_and_words_are_found_as_they_are_now,
     an_earlier_release_reads_and_writes_the_same_rows,
+    a_discount_that_an_earlier_release_took_for_the_price_is_forgotten_in_silence,
 ];
 
 fn money(text: &str) -> Value {
@@ -127,4 +128,34 @@ async fn an_earlier_release_reads_and_writes_the_same_rows(url: String) {
         assert_eq!(found(&database, "12.30", ["", ""]).await, [""; 0]);
         store.catch_up_items(&token).await.unwrap();
     }
+}
+
+async fn a_discount_that_an_earlier_release_took_for_the_price_is_forgotten_in_silence(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let store = Store::from(database.clone());
+    let order = |at_ms, step| state(at_ms, json!({"total": money("€120"), "discount": money("€5"), "step": step}));
+    database.store_items(&token, &[order(1, "open"), incoming(2)]).await.unwrap();
+
+    let old_price = money("€7");
+    let id = item(1).id;
+    let writes = format!(
+        "UPDATE items SET price_currency = 'EUR', price_micros = 5000000, old_price = '{old_price}' WHERE id = '{id}'"
+    );
+    let begin = carry(&url, token.term, token.holder);
+    let end = if is_sqlite(&url) { "DELETE FROM token; COMMIT" } else { "COMMIT" };
+    let mut session = AnyConnection::connect(&url).await.unwrap();
+    execute(&mut session, &format!("BEGIN; {begin}; {writes}; {end}")).await.unwrap();
+
+    store.outdate_former_prices(&token).await.unwrap();
+    assert_eq!(store.catch_up_items(&token).await.unwrap(), 1);
+    let by_price = ItemSelection { sort: ItemSort::PriceAsc, ..ItemSelection::default() };
+    let priced = store.items(&by_price, None, None).await.unwrap().rows;
+    assert_eq!(priced.iter().map(|row| &row.stored.item.id).collect::<Vec<_>>(), [&item(2).id]);
+    assert_eq!(store.item(&id).await.unwrap().unwrap().old_price, None);
+    assert_eq!(all(&database).await.len(), 2);
+
+    let price_below = Limit::from_price(&"200 EUR".parse().unwrap());
+    let rules = Rules::from_iter([Rule { price_below, price_fell: Some(0), price_rose: Some(0), ..Rule::default() }]);
+    store.store_items(&token, &[order(2, "paid")], &rules).await.unwrap();
+    assert_eq!(store.due_channels().await.unwrap(), [""; 0]);
 }

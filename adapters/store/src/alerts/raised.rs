@@ -144,9 +144,10 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
     let usual = channels::read(&mut write.session).await?;
     let mut rows = Vec::new();
     let mut receivers = HashMap::new();
-    // Of the alerts about one change, a person gets the first. Only that of `cheaper_than` can name the rival.
-    let (with_rival, others): (Vec<_>, Vec<_>) = alerts.iter().partition(|alert| alert.channel.rival.is_some());
-    for alert in with_rival.into_iter().chain(others) {
+    // Of the alerts about one change, a person gets the first. Only that of their own rule can name a rival or a limit.
+    let has_details = |alert: &&Raised| alert.channel.rival.is_some() || !alert.channel.limits.is_empty();
+    let (with_details, others): (Vec<_>, Vec<_>) = alerts.iter().partition(has_details);
+    for alert in with_details.into_iter().chain(others) {
         let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(place) => {

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use symphony_model::{
-    item::{Item, Money},
+    item::{Item, Money, kind::ItemKind},
     listing::ListedItem,
     records::StoredItem,
     stock::Stock,
@@ -48,11 +48,13 @@ pub(crate) fn read(row: ListedRow) -> Result<(ListedItem, Position), DatabaseErr
     let fields = serde_json::from_str(&row.fields).map_err(damaged)?;
     let position = Position { text: row.order_text, number: row.order_number, id: id.clone() };
     let item = Item { id, site, url, title, fields, scraped_at_ms };
+    // Releases up to 0.2.3 took one of several amounts for the price, and noted its changes.
+    let old_price = row.old_price.filter(|_| ItemKind::from_item(&item) != ItemKind::SeveralAmounts);
     let listed = ListedItem {
         gone_at_ms: row.gone_at_ms,
         stock: Stock::from_item(&item),
-        price_changed_at_ms: row.price_changed_at_ms.filter(|_| row.old_price.is_some()),
-        old_price: row.old_price,
+        price_changed_at_ms: row.price_changed_at_ms.filter(|_| old_price.is_some()),
+        old_price,
         stored: StoredItem { item, first_stored_at_ms, stored_at_ms, term, revision },
     };
     Ok((listed, position))

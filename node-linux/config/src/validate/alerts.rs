@@ -36,7 +36,7 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
             "needs `field` as well",
         );
         let message = "needs an event: price_below, price_fell, target, any_fall, price_rose, cheaper_than, back_in_stock, \
-                       out_of_stock, new, gone or changed";
+                       out_of_stock, new, gone, changed or limits";
         // The alert of a product always reports that the product is gone or back.
         check.require(rule.has_event() || settings.per_product, &path, message);
         check.require(!settings.per_product || rule.site.is_some(), &path.key("per_product"), "needs `site` as well");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::{
     Router,
     body::{Body, HttpBody as _},
-    extract::{Request, State},
+    extract::{MatchedPath, Request, State},
     http::{HeaderName, HeaderValue, Method, StatusCode, header},
     response::{IntoResponse as _, Response},
     routing::{any, get},
@@ -77,7 +77,7 @@ async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) ->
     match forwarder.mode {
         config::RouteMode::Redirect => Ok(redirect(&target(&leader.url, request.uri()).map_err(not_understood)?)),
         config::RouteMode::Proxy => {
-            let wants_any_leader = request.uri().path() == "/v1/items" && !request.headers().contains_key(TERM_HEADER);
+            let wants_any_leader = is_of_publisher(&request);
             let response = forward(&forwarder, leader, request).await;
             if matches!(&response, Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST) {
                 forwarder.known_leader.request_search();
@@ -89,6 +89,12 @@ async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) ->
             response.map_err(|error| not_forwarded(&forwarder.known_leader, error))
         }
     }
+}
+
+/// Returns whether a request stores or removes items, and names no term.
+fn is_of_publisher(request: &Request) -> bool {
+    let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
+    matches!(route, Some("/v1/items" | "/v1/items/{id}")) && !request.headers().contains_key(TERM_HEADER)
 }
 
 /// Forwards a request to `leader`. If a later leader is known before the response begins, that one gets the request,

@@ -1,6 +1,9 @@
 //! Redirecting and forwarding users' requests to the leader.
 
-use axum::{body::Body, routing::get};
+use axum::{
+    body::Body,
+    routing::{delete, get},
+};
 use futures_util::{StreamExt as _, stream};
 use symphony_test_support::eventually;
 
@@ -125,5 +128,26 @@ async fn a_request_that_waits_for_a_frozen_leader_is_repeated_with_its_successor
     // The successor has no such page.
     assert_eq!(read.await.unwrap().unwrap().status(), 404);
     assert_eq!(write.await.unwrap().unwrap().status(), 502);
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_removal_is_forwarded_and_may_be_repeated_if_the_node_does_not_lead() {
+    let running = RunningManager::start(With::default()).await;
+    let statuses = [("gone", StatusCode::NO_CONTENT), ("misdirected", StatusCode::MISDIRECTED_REQUEST)];
+    let router = statuses.into_iter().fold(Router::new(), |router, (id, status)| {
+        router.route(&format!("/v1/items/{id}"), delete(move || async move { status }))
+    });
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let leader = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(serve(listener, router, running.shutdown.clone()));
+    running.announce(&json!({"term": 5, "node": 1, "url": leader})).await;
+
+    for (id, status) in [("gone", 204), ("misdirected", 503)] {
+        let response = browser().delete(format!("{}/v1/items/{id}", running.url)).send().await.unwrap();
+        assert_eq!(response.status(), status, "{id}");
+    }
+    // The manager still reads items by itself. The leader above would answer 405.
+    assert_eq!(running.get("/v1/items/gone").await.status(), 404);
     running.stop().await;
 }

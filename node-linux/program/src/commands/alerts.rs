@@ -73,7 +73,7 @@ struct RuleTrial {
     #[serde(skip_serializing_if = "Option::is_none")]
     sample: Option<String>,
     #[serde(skip)]
-    cheaper_than: Option<String>,
+    channel: Channel,
 }
 
 impl AlertsCommand {
@@ -146,7 +146,7 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
     let tls = config.tls.client().map_err(|error| error.to_string())?;
     let mail = mail_client(&config.mail).ok_or("set mail.url and mail.to in this configuration");
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
-    let channel = Channel { rival: rule.cheaper_than.clone(), ..rule.channel.clone() };
+    let channel = Channel { rival: rule.cheaper_than.clone(), limits: rule.limits.clone(), ..rule.channel.clone() };
     sample::send(mail, &tls, &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
 }
 
@@ -163,7 +163,7 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
         rule: rule.channel.rule.clone(),
         alerts: dry_run::alerts(rule, &changes, &items),
         sample: None,
-        cheaper_than: rule.cheaper_than.clone(),
+        channel: rule.alert_channel(),
     };
     Ok(Trial { changes: changes.len(), rules: rules.iter().map(tried).collect() })
 }
@@ -187,7 +187,7 @@ async fn latest_changes(client: &WebClient, url: &str, last: u32) -> Result<Vec<
 fn describe(trial: &Trial) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    for RuleTrial { rule, alerts, sample, cheaper_than } in &trial.rules {
+    for RuleTrial { rule, alerts, sample, channel } in &trial.rules {
         let _ = writeln!(
             text,
             "{}: {} of the latest {}",
@@ -196,7 +196,7 @@ fn describe(trial: &Trial) -> String {
             many(trial.changes as u64, "change")
         );
         for Alert { change, .. } in alerts.iter().rev().take(SHOWN_MAX) {
-            let line = one_line(&format!("{}  {}", change.site, Line::new(change, cheaper_than.as_deref())));
+            let line = one_line(&format!("{}  {}", change.site, Line::new(change, channel)));
             let _ = writeln!(text, "  {}  {line}", format_time(change.at_ms));
         }
         if alerts.len() > SHOWN_MAX {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use symphony_config::FieldKind;
-use symphony_model::item::{Item, Money};
+use symphony_model::item::{Item, Money, kind};
 
 use super::ledger::Published;
 use crate::{
@@ -126,12 +126,13 @@ fn restore(plan: &SitePlan, name: &str, stored: &Item, item: &mut Item) -> bool 
     true
 }
 
-/// Returns the field `price`, or else the first that is money.
+/// Returns the field `price`, or else the only one that is money.
 fn price_field(plan: &SitePlan) -> Option<&str> {
     if plan.is_automatic() || plan.field("price").is_some() {
         return Some("price");
     }
-    plan.fields.iter().find(|field| field.kind == FieldKind::Money).map(|field| field.name.as_str())
+    let amounts = plan.fields.iter().filter(|field| field.kind == FieldKind::Money);
+    kind::price_field(amounts.map(|field| field.name.as_str()))
 }
 
 fn title_field(plan: &SitePlan) -> &str {

@@ -35,12 +35,20 @@ pub(crate) async fn run(web: WebState) {
 pub(crate) async fn summarize(web: WebState) {
     let mut task =
         LeaderTask::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
+    let mut are_prices_searched = false;
     loop {
         let token = task.next().await;
         let step = || async {
             Ok(web.database.catch_up_items(&token).await? > 0 || web.database.catch_up_sites(&token).await?)
         };
-        task.finish(&token, in_steps(step).await);
+        let round = async {
+            if !are_prices_searched {
+                web.database.outdate_former_prices(&token).await?;
+                are_prices_searched = true;
+            }
+            in_steps(step).await
+        };
+        task.finish(&token, round.await);
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod compare;
 pub(crate) mod item;
 pub(super) mod item_trace;
 pub(crate) mod items;
+mod numbers;
 pub(super) mod price_history;
 pub(crate) mod same_product;
 pub(super) mod watch;

@@ -8,8 +8,8 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    change::{Change, ChangeKind, ChangeQuery, ChangedValues, FieldChange},
-    item::Money,
+    change::{Change, ChangeKind, ChangeQuery, ChangedValues, ValueChange},
+    item::{Money, kind::CROSSED_OUT_PRICE},
     listing::ListedItem,
     records::Page as Rows,
 };
@@ -73,12 +73,13 @@ pub(crate) fn url(query: &ChangeQuery) -> String {
 
 /// Returns a table of changes. That of one item names neither the item nor its site.
 pub(crate) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_ms: i64) -> Markup {
+    let shows_price = changes.iter().any(|change| change.values.price.is_some());
     html! {
         table.items.changes {
             thead {
                 tr {
                     th scope="col" { @if shows_item { "Item" } @else { "Values" } }
-                    th.number scope="col" { "Price" }
+                    @if shows_price { th.number scope="col" { "Price" } }
                     th.state scope="col" { "Kind" }
                     @if shows_site { th.site scope="col" { "Site" } }
                     th.moment scope="col" { "Seen" }
@@ -92,11 +93,13 @@ pub(crate) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
                             @if *kind != ChangeKind::New { (differences(values)) }
                             @if let Some(note) = reading_note(*kind, values) { ul.facts { li.muted { (note) } } }
                         }
-                        td.number {
-                            @match (values.prices(), &values.price) {
-                                (Some((old, new)), _) => (offer::from_to(old, new)),
-                                (None, Some(price)) => span.same { (price) },
-                                (None, None) => {}
+                        @if shows_price {
+                            td.number {
+                                @match (values.prices(), &values.price) {
+                                    (Some((old, new)), _) => (offer::from_to(old, new)),
+                                    (None, Some(price)) => span.same { (price) },
+                                    (None, None) => {}
+                                }
                             }
                         }
                         @let (class, word) = if values.correction { ("plain", "Correction") } else { badge_style(*kind) };
@@ -243,15 +246,15 @@ fn differences(values: &ChangedValues) -> Markup {
     for (label, old, new) in [("Title", &values.old_title, &values.title), ("Address", &values.old_url, &values.url)] {
         lines.extend(old.as_ref().map(|old| (label.to_owned(), excerpts(old, new))));
     }
-    let money = |value: &Option<Value>| value.as_ref().and_then(Money::of);
-    for (name, FieldChange { old, new }) in &values.fields {
+    let money = |value: Option<&Value>| value.and_then(Money::of);
+    for (name, ValueChange { old, new }) in values.differences() {
         let is_price = money(old) == values.old_price && money(new) == values.price;
-        if values.prices().is_none() || !(is_price || name == fields::CROSSED_OUT_PRICE) {
-            let text = |value: &Option<Value>| match value {
-                Some(value) => fields::words(name, value.as_str()).map_or_else(|| value::text(value), str::to_owned),
+        if values.prices().is_none() || !(is_price || name == CROSSED_OUT_PRICE) {
+            let text = |value: Option<&Value>| match value {
+                Some(value) => fields::words(&name, value.as_str()).map_or_else(|| value::text(value), str::to_owned),
                 None => String::new(),
             };
-            lines.push((fields::label(name), excerpts(&text(old), &text(new))));
+            lines.push((fields::label(&name), excerpts(&text(old), &text(new))));
         }
     }
     let side = |text: &str| html! { @if text.is_empty() { i { "none" } } @else { (text) } };

@@ -1,4 +1,4 @@
-//! The chart of an item's price.
+//! The chart of an item's price, or of another of its numbers.
 
 mod price_axis;
 mod time_axis;
@@ -41,8 +41,17 @@ struct Level<'a> {
     is_last: bool,
 }
 
-/// The prices of one source, in its latest currency.
+/// What a chart shows.
+#[derive(Clone, Copy)]
+pub(crate) enum Subject<'a> {
+    Price,
+    /// The number with this label.
+    Number(&'a str),
+}
+
+/// The prices of one source, in its latest currency. Another number is drawn as a price without a currency.
 pub(crate) struct Chart<'a> {
+    pub(crate) subject: Subject<'a>,
     pub(crate) source: &'a str,
     pub(crate) steps: &'a [PriceStep],
     pub(crate) others: &'a OtherLines,
@@ -50,7 +59,7 @@ pub(crate) struct Chart<'a> {
     pub(crate) usual: Option<&'a Money>,
     /// The path of the page with the chart, and its query.
     pub(crate) page: &'a str,
-    pub(crate) view: ChartView,
+    pub(crate) view: &'a ChartView,
     /// The last time at which the price is known, unless that is now.
     pub(crate) end_ms: Option<i64>,
 }
@@ -69,16 +78,48 @@ struct Axes {
     prices: PriceAxis,
 }
 
+impl Subject<'_> {
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Price => "price",
+            Self::Number(_) => "value",
+        }
+    }
+
+    /// Returns the id of the element to which the links of the chart lead.
+    fn anchor(self) -> &'static str {
+        match self {
+            Self::Price => "prices",
+            Self::Number(_) => "numbers",
+        }
+    }
+
+    fn label(&self) -> &str {
+        match self {
+            Self::Price => "Price",
+            Self::Number(label) => label,
+        }
+    }
+
+    /// Returns an id for a part of the chart of the price. A page may have several charts of numbers.
+    fn id(self, id: &str) -> Option<&str> {
+        matches!(self, Self::Price).then_some(id)
+    }
+}
+
 impl Axes {
     /// Covers the levels, as far as they are in the `period`, and the `marks`. Returns none if there is no level.
-    fn new(levels: &[&Level<'_>], marks: &[&Money], period: Range<i64>) -> Option<Self> {
+    fn new(subject: Subject<'_>, levels: &[&Level<'_>], marks: &[&Money], period: Range<i64>) -> Option<Self> {
         let start_ms = levels.iter().map(|level| level.start_ms).min()?.max(period.start);
         let marks = marks.iter().filter_map(|price| price.micros());
         let amounts: Vec<_> = levels.iter().map(|level| level.micros).chain(marks).collect();
         Some(Self {
             start_ms,
             end_ms: period.end.max(start_ms.saturating_add(1)),
-            prices: PriceAxis::around(&amounts)?,
+            prices: match subject {
+                Subject::Price => PriceAxis::around(&amounts)?,
+                Subject::Number(_) => PriceAxis::fitting(&amounts)?,
+            },
         })
     }
 
@@ -105,28 +146,29 @@ impl Axes {
 impl Chart<'_> {
     /// Returns the section with the chart; nothing if there has never been a price.
     pub(crate) fn render(&self, now_ms: i64) -> Markup {
-        let Self { source, steps, others, .. } = *self;
+        let Self { subject, source, steps, others, .. } = *self;
         let Some(latest) = price_history::latest(steps) else { return html! {} };
         let end_ms = self.end_ms.unwrap_or(now_ms).max(steps.last().map_or(i64::MIN, |step| step.at_ms));
         let has_other_currency =
             steps.iter().flat_map(|step| &step.price).any(|price| price.currency != latest.currency);
         html! {
-            section aria-labelledby="prices" {
-                div.heading.compact { h2 #prices { "Price" } (self.view.ranges(self.page)) }
+            section.charted aria-labelledby=[subject.id("prices")] {
+                div.heading.compact { h2 id=[subject.id("prices")] { (subject.label()) } (self.view.ranges(self.page, subject)) }
                 @match self.figure(self.view.range.start_ms(end_ms)..end_ms) {
                     Some(figure) => (figure),
-                    None => p.legend { "It had no price in this time." },
+                    None => p.legend { "It had no " (subject.noun()) " in this time." },
                 }
                 @if !others.lines.is_empty() { (legend(source, &others.lines)) }
                 @if !others.switch.0.is_empty() { p.legend { (others.switch) } }
-                @if has_other_currency { p.legend { "The chart has only the prices in " (latest.currency) "." } }
-                (list(steps))
+                @if has_other_currency { p.legend { "The chart has only the " (subject.noun()) "s in " (latest.currency) "." } }
+                (list(subject, steps))
             }
         }
     }
 
     /// Returns the drawing of a period, with its lowest price; none if it has no price.
     fn figure(&self, period: Range<i64>) -> Option<Markup> {
+        let subject = self.subject;
         let shown = |steps| {
             let mut levels = levels(steps);
             levels.retain(|level| level.end_ms.is_none_or(|at_ms| at_ms > period.start));
@@ -136,6 +178,8 @@ impl Chart<'_> {
         let levels = shown(self.steps);
         // Of equal prices, the latest is marked.
         let low = levels.iter().rev().min_by_key(|level| (level.is_sold_out, level.micros))?;
+        let high = levels.iter().max_by_key(|level| level.micros)?;
+        let is_price = matches!(subject, Subject::Price);
         let is_flat = levels.iter().all(|level| level.micros == low.micros);
         let is_cut = self.steps.first().is_some_and(|step| step.at_ms < period.start);
 
@@ -143,19 +187,20 @@ impl Chart<'_> {
         let target = self.target.filter(|target| target.currency == *currency);
         let usual = self.usual.filter(|usual| usual.currency == *currency);
         let all: Vec<_> = lines.iter().flatten().chain(&levels).collect();
-        let mut axes = Axes::new(&all, &Vec::from_iter(target.into_iter().chain(usual)), period)?;
+        let mut axes = Axes::new(subject, &all, &Vec::from_iter(target.into_iter().chain(usual)), period)?;
         let ticks = axes.prices.round(currency);
         let gone = gone_spans(self.steps, |at_ms| axes.x(at_ms));
 
         Some(html! {
-            p #lowest {
-                @if is_flat { "The only price" } @else { "Lowest price" }
+            p id=[subject.id("lowest")] {
+                @if is_flat { "The only " } @else { "Lowest " } (subject.noun())
                 @if is_cut { " in this time: " } @else if is_flat { " so far: " } @else { ": " }
-                b { (low.price) } @if low.end_ms.is_some() { " on " } @else { " since " } (time::full(low.start_ms))
+                (dated(low))
+                @if !is_price && !is_flat { ". Highest: " (dated(high)) }
             }
             div.chart {
                 div.scale { @for tick in &ticks { span { (tick) } } }
-                svg role="img" aria-label="The price over time. The list below has its values." {
+                svg role="img" aria-label={ "The " (subject.noun()) " over time. The list below has its values." } {
                     @for Range { start, end } in gone.iter().filter(|span| (span.end - span.start) * COLUMNS >= 100.0) {
                         rect.gone x=(percent(*start)) width=(percent(end - start)) height="100%" { title { "Gone" } }
                     }
@@ -168,7 +213,7 @@ impl Chart<'_> {
                         path d=(axes.path(&levels)) {}
                     }
                     @for level in &levels {
-                        @let is_lowest = !is_flat && std::ptr::eq(level, low);
+                        @let is_lowest = is_price && !is_flat && std::ptr::eq(level, low);
                         @let has_dot = levels.len() <= DOTS_MAX && level.start_ms >= axes.start_ms;
                         @if is_lowest || has_dot { (dot(&axes, level, is_lowest)) }
                     }
@@ -188,10 +233,14 @@ impl Chart<'_> {
 pub(crate) fn sparkline(steps: &[PriceStep], end_ms: i64) -> Markup {
     let levels = levels(steps);
     html! {
-        @if let Some(axes) = Axes::new(&Vec::from_iter(&levels), &[], i64::MIN..end_ms) {
+        @if let Some(axes) = Axes::new(Subject::Price, &Vec::from_iter(&levels), &[], i64::MIN..end_ms) {
             svg.sparkline viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true" { path d=(axes.path(&levels)) {} }
         }
     }
+}
+
+fn dated(level: &Level<'_>) -> Markup {
+    html! { b { (level.price) } @if level.end_ms.is_some() { " on " } @else { " since " } (time::full(level.start_ms)) }
 }
 
 /// Returns the ticks of the time axis.
@@ -294,15 +343,15 @@ fn line(levels: impl Iterator<Item = (f64, f64, f64, bool)>) -> String {
     path
 }
 
-fn list(steps: &[PriceStep]) -> Markup {
+fn list(subject: Subject<'_>, steps: &[PriceStep]) -> Markup {
     html! {
         details {
-            summary { "Prices as a list" }
+            summary { (value::capitalized(subject.noun())) "s as a list" }
             dl {
                 @for step in steps.iter().rev().take(LISTED_MAX) {
                     dt { (time::full(step.at_ms)) }
                     dd {
-                        @match &step.price { Some(price) => (price), None if step.kind == StepKind::Gone => "gone", None => "no price" }
+                        @match &step.price { Some(price) => (price), None if step.kind == StepKind::Gone => "gone", None => { "no " (subject.noun()) } }
                         @if step.kind == StepKind::SoldOut { ", sold out" }
                     }
                 }

@@ -1,4 +1,4 @@
-//! The page `/app/items/{id}`, one item with its prices, its alerts, its fields and its history.
+//! The page `/app/items/{id}`, one item with its charts, its alerts, its fields and its history.
 
 use std::time::Duration;
 
@@ -10,7 +10,10 @@ use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     change::ChangeQuery,
-    item::Item,
+    item::{
+        Item,
+        kind::{ItemKind, PRICE},
+    },
     listing::{ItemSelection, ListedItem},
 };
 use symphony_store::DatabaseError;
@@ -18,8 +21,10 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     changes,
-    chart::{Chart, ChartView, OtherLines},
-    item_trace, items, price_history, same_product,
+    chart::{Chart, ChartView, OtherLines, Subject},
+    item_trace, items,
+    numbers::Numbers,
+    price_history, same_product,
     watch::{Refusal, WatchSection},
 };
 use crate::{
@@ -57,7 +62,7 @@ pub(crate) async fn respond(
     refusal: Option<&Refusal>,
 ) -> Response {
     let frame = frames.read(Section::Items).await;
-    let page = match Box::pin(content(web, id, view, headers, refusal)).await {
+    let page = match Box::pin(content(web, id, &view, headers, refusal)).await {
         Ok(Some((title, content))) => {
             let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);
             Page { status, ..Page::ok(layout::page(&frame, &title, &content)) }
@@ -77,15 +82,17 @@ pub(crate) async fn respond(
 async fn content(
     web: &WebState,
     id: &str,
-    view: ChartView,
+    view: &ChartView,
     headers: &HeaderMap,
     refusal: Option<&Refusal>,
 ) -> Result<Option<(String, Markup)>, DatabaseError> {
     let Some(row) = web.database.item(id).await? else { return Ok(None) };
-    let steps = price_history::history(&web.database, &row).await?;
-    let alerts =
-        WatchSection { web, headers, item: &row, price: price_history::latest(&steps), refusal }.render().await?;
     let item = &row.stored.item;
+    let is_offer = is_or_was_offer(web, item).await?;
+    let steps = if is_offer { price_history::history(&web.database, &row).await? } else { Vec::new() };
+    let numbers = Numbers::read(&web.database, &row).await?;
+    let price = price_history::latest(&steps);
+    let alerts = WatchSection { web, headers, item: &row, is_offer, price, refusal }.render().await?;
     let now_ms = time::now_ms();
 
     let (offers, _) = same_product::read(&web.database, item).await?;
@@ -93,8 +100,18 @@ async fn content(
     let source = labels.shop(&item.site).unwrap_or(&item.site);
     let others = other_lines(web, item, &offers, view).await?;
     let page = &items::item_url(id);
-    let chart = Chart { source, steps: &steps, others: &others, target: None, usual: None, page, view, end_ms: None };
-    let changes = latest_changes(web, id).await?;
+    let chart = Chart {
+        subject: Subject::Price,
+        source,
+        steps: &steps,
+        others: &others,
+        target: None,
+        usual: None,
+        page,
+        view,
+        end_ms: None,
+    };
+    let changes = latest_changes(web, item).await?;
     let origin = origin(web, &row).await?;
 
     let title = items::title(&item.title, &item.url);
@@ -103,15 +120,18 @@ async fn content(
         article.item {
             div.heading {
                 h1 { (title) }
-                @if item.price().is_some() { p.price { (items::marked_price(item)) } }
+                @if let Some((name, _)) = item.price() {
+                    p.price { @if name != PRICE { small { (fields::label(name)) } " " } (items::marked_price(item)) }
+                }
             }
             div.offer { p { (value::source(&item.url)) } p { (offer::change(&row)) " " (offer::availability(&row)) } }
             @if let Some(at_ms) = row.gone_at_ms {
-                p.banner.bad { "This item has left its site. It is missing since the run of " (time::full(at_ms)) ". These are its last values." }
+                p.banner.bad { "This item is gone since " (time::full(at_ms)) ". These are its last values." }
             }
             (fields::doubts(item))
             (chart.render(now_ms))
-            (same_product::section(&offers, item, now_ms))
+            (numbers.render(id, is_offer, view, now_ms))
+            @if is_offer || offers.len() > 1 { (same_product::section(&offers, item, now_ms)) }
             (alerts)
             (field_list(item))
             (changes)
@@ -121,17 +141,29 @@ async fn content(
     Ok(Some((title.to_owned(), content)))
 }
 
+/// Returns whether an item is an offer, or has lost its price. Its latest change has the last price.
+async fn is_or_was_offer(web: &WebState, item: &Item) -> Result<bool, DatabaseError> {
+    match ItemKind::from_item(item) {
+        ItemKind::Record => {
+            let query = ChangeQuery { item: Some(item.id.clone()), limit: Some(1), ..ChangeQuery::default() };
+            let latest = web.database.latest_changes(&query).await?.rows;
+            Ok(latest.iter().any(|change| change.values.old_price.is_some()))
+        }
+        kind => Ok(kind.is_offer()),
+    }
+}
+
 /// Returns the prices of the product's other sources if the user wants them, and the link that shows or hides them.
 pub(crate) async fn other_lines(
     web: &WebState,
     item: &Item,
     offers: &[ListedItem],
-    view: ChartView,
+    view: &ChartView,
 ) -> Result<OtherLines, DatabaseError> {
     let currency = |item: &Item| item.price().map(|(_, price)| price.currency);
     let is_rival = |other: &Item| other.id != item.id && currency(other).is_some() && currency(other) == currency(item);
     let rivals: Vec<_> = offers.iter().filter(|other| is_rival(&other.stored.item)).take(OTHERS_DRAWN).collect();
-    let url = ChartView { others: !view.others, ..view }.url(&items::item_url(&item.id));
+    let url = ChartView { others: !view.others, ..view.clone() }.url(&items::item_url(&item.id)) + "#prices";
     if !view.others {
         let switch = html! { @if !rivals.is_empty() { a href=(url) { "Show the other sources too" } } };
         return Ok(OtherLines { lines: Vec::new(), switch });
@@ -171,9 +203,17 @@ pub(crate) fn field_list(item: &Item) -> Markup {
 }
 
 /// Returns the section with the latest changes of an item.
-pub(crate) async fn latest_changes(web: &WebState, id: &str) -> Result<Markup, DatabaseError> {
+pub(crate) async fn latest_changes(web: &WebState, item: &Item) -> Result<Markup, DatabaseError> {
+    let id = item.id.as_str();
     let query = ChangeQuery { item: Some(id.to_owned()), limit: CHANGES_SHOWN, ..ChangeQuery::default() };
-    let latest = web.database.latest_changes(&query).await?;
+    let mut latest = web.database.latest_changes(&query).await?;
+    if ItemKind::from_item(item) == ItemKind::SeveralAmounts {
+        // Releases up to 0.2.3 have recorded one of the amounts as the price.
+        for change in &mut latest.rows {
+            change.values.price = None;
+            change.values.old_price = None;
+        }
+    }
     Ok(html! {
         @if !latest.rows.is_empty() {
             section aria-labelledby="changes" {

@@ -13,7 +13,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
     health::Staleness,
-    item::Item,
+    item::{
+        Item,
+        kind::{CROSSED_OUT_PRICE, ItemKind},
+    },
     listing::{ItemSelection, ItemSort, ListedItem},
     records::Page as Rows,
     stock::{self, Stock},
@@ -273,7 +276,8 @@ fn nothing(selection: &ItemSelection, is_first: bool, overview: &Overview) -> Ma
 pub(crate) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Markup {
     let shows_price = rows.iter().any(|row| row.stored.item.price().is_some());
     let shows_change = rows.iter().any(|row| row.old_price.is_some());
-    let shows_stock = rows.iter().any(|row| row.stock.is_some() || row.gone_at_ms.is_some());
+    let shows_stock = rows.iter().any(|row| offer::shown_stock(row).is_some());
+    let shows_state = shows_stock || rows.iter().any(|row| row.gone_at_ms.is_some());
     html! {
         table.items {
             thead {
@@ -281,7 +285,7 @@ pub(crate) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Marku
                     th scope="col" { "Item" }
                     @if shows_price { th.number scope="col" { "Price" } }
                     @if shows_change { th.shift scope="col" { "Change" } }
-                    @if shows_stock { th.state scope="col" { "Availability" } }
+                    @if shows_state { th.state scope="col" { @if shows_stock { "Availability" } @else { "State" } } }
                     @if shows_site { th.site scope="col" { "Site" } }
                     th.moment scope="col" { "Updated" }
                 }
@@ -293,7 +297,7 @@ pub(crate) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Marku
                         td.title { a href=(item_url(&item.id)) { (title(&item.title, &item.url)) } (facts(item)) }
                         @if shows_price { td.number { (marked_price(item)) } }
                         @if shows_change { td.shift { (offer::change(row)) } }
-                        @if shows_stock { td.state { (offer::availability(row)) } }
+                        @if shows_state { td.state { (offer::availability(row)) } }
                         @if shows_site { td.site { (item.site) } }
                         td.moment { (time::ago(row.stored.stored_at_ms, now_ms)) }
                     }
@@ -308,11 +312,12 @@ pub(crate) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Marku
 /// and a long text is shown only if there is nothing else.
 fn facts(item: &Item) -> Markup {
     let price_name = item.price().map(|(name, _)| name);
+    let is_offer = ItemKind::from_item(item).is_offer();
     let has_column = |name, field: &Value| {
         Some(name) == price_name
-            || name == fields::CROSSED_OUT_PRICE
+            || name == CROSSED_OUT_PRICE
             || field.as_str() == Some(&item.title)
-            || (stock::FIELDS.contains(&name) && Stock::from_value(field).is_some())
+            || (is_offer && stock::FIELDS.contains(&name) && Stock::from_value(field).is_some())
     };
     let (long, mut facts): (Vec<_>, Vec<_>) = fields::in_order(item)
         .into_iter()
@@ -343,7 +348,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_price_is_the_field_of_that_name_or_the_first_that_is_money() {
+    fn the_price_is_the_field_of_that_name_or_the_only_one_that_is_money() {
         let price = |fields: Value| {
             let item =
                 json!({"id": "1", "site": "s", "url": "u", "title": "Lamp", "fields": fields, "scraped_at_ms": 0});

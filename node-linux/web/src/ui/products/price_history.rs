@@ -4,66 +4,77 @@ use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
     listing::ListedItem,
-    records::Page,
     watchlist::{PriceStep, StepKind},
 };
 use symphony_store::{DatabaseError, Store};
 
 /// Changes that are read at once.
-const PAGE_LEN: Option<u32> = Some(200);
+pub(super) const PAGE_LEN: Option<u32> = Some(200);
+
+/// A price or another number before and after a change.
+pub(super) struct Move<T> {
+    kind: ChangeKind,
+    at_ms: i64,
+    old_at_ms: Option<i64>,
+    pub(super) old: Option<T>,
+    pub(super) new: Option<T>,
+}
+
+impl<T> Move<T> {
+    pub(super) fn new(change: &Change, old: Option<T>, new: Option<T>) -> Self {
+        Self { kind: change.kind, at_ms: change.at_ms, old_at_ms: change.values.old_at_ms, old, new }
+    }
+
+    pub(super) fn map<U>(self, convert: impl Fn(T) -> U) -> Move<U> {
+        let Self { kind, at_ms, old_at_ms, old, new } = self;
+        Move { kind, at_ms, old_at_ms, old: old.map(&convert), new: new.map(&convert) }
+    }
+}
 
 /// Returns the whole history of an item's price, the oldest step first.
 pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
     let item = &row.stored.item;
     let mut query = ChangeQuery { item: Some(item.id.clone()), limit: PAGE_LEN, ..ChangeQuery::default() };
+    let mut moves = Vec::new();
+    loop {
+        let page = database.latest_changes(&query).await?;
+        moves.extend(page.rows.iter().map(|it| Move::new(it, it.values.old_price.clone(), it.values.price.clone())));
+        query.cursor = page.next;
+        if query.cursor.is_none() {
+            return Ok(steps(row, item.price().map(|(_, price)| price), moves.into_iter()));
+        }
+    }
+}
+
+/// Returns the history that leads to the `present` amount, the oldest step first. `moves` has the latest first.
+pub(super) fn steps(
+    row: &ListedItem,
+    present: Option<Money>,
+    moves: impl Iterator<Item = Move<Money>>,
+) -> Vec<PriceStep> {
+    let offered = |at_ms, price| PriceStep { at_ms, price, kind: StepKind::Offered, is_doubted: false };
+    let gone = |at_ms| PriceStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false };
+
     // Retention may have deleted all changes, and a leader of an earlier release records none.
     let mut steps = Vec::new();
-    if let Some(at_ms) = row.gone_at_ms {
-        prepend(&mut steps, PriceStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false });
-    }
-    let present = PriceStep {
-        at_ms: item.scraped_at_ms,
-        price: item.price().map(|(_, price)| price),
-        kind: StepKind::Offered,
-        is_doubted: false,
-    };
-    let mut present = Some(present);
+    steps.extend(row.gone_at_ms.map(gone));
+    let mut present = Some(offered(row.stored.item.scraped_at_ms, present));
     let mut before_all = None;
-    loop {
-        let Page { rows, next } = database.latest_changes(&query).await?;
-        for Change { kind, at_ms, values, .. } in rows {
-            let is_gone = kind == ChangeKind::Gone;
-            // The present state is a step of its own only if no change has recorded it.
-            if let Some(present) = present.take_if(|present| present.at_ms > at_ms) {
-                prepend(&mut steps, present);
-            }
-            present = present.filter(|_| is_gone);
-            prepend(
-                &mut steps,
-                PriceStep {
-                    at_ms,
-                    price: values.price.filter(|_| !is_gone),
-                    kind: if is_gone { StepKind::Gone } else { StepKind::Offered },
-                    is_doubted: false,
-                },
-            );
-            // An item that is back was gone since an unknown time, so its old price has no end.
-            let old = values.old_at_ms.zip(values.old_price).filter(|_| kind != ChangeKind::Back);
-            before_all = old.map(|(at_ms, price)| PriceStep {
-                at_ms,
-                price: Some(price),
-                kind: StepKind::Offered,
-                is_doubted: false,
-            });
+    for Move { kind, at_ms, old_at_ms, old, new } in moves {
+        let is_gone = kind == ChangeKind::Gone;
+        // The present state is a step of its own only if no change has recorded it.
+        if let Some(present) = present.take_if(|present| present.at_ms > at_ms) {
+            prepend(&mut steps, present);
         }
-        query.cursor = next;
-        if query.cursor.is_none() {
-            break;
-        }
+        present = present.filter(|_| is_gone);
+        prepend(&mut steps, if is_gone { gone(at_ms) } else { offered(at_ms, new) });
+        // An item that is back was gone since an unknown time, so its old price has no end.
+        let old = old_at_ms.zip(old).filter(|_| kind != ChangeKind::Back);
+        before_all = old.map(|(at_ms, price)| offered(at_ms, Some(price)));
     }
     present.into_iter().chain(before_all).for_each(|step| prepend(&mut steps, step));
     steps.reverse();
-    Ok(steps)
+    steps
 }
 
 /// Returns the latest price of a history.

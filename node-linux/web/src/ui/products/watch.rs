@@ -48,6 +48,8 @@ pub(crate) struct WatchSection<'a> {
     pub(crate) web: &'a WebState,
     pub(crate) headers: &'a HeaderMap,
     pub(crate) item: &'a ListedItem,
+    /// Whether the item is or was an offer. Only rules report on other records.
+    pub(crate) is_offer: bool,
     /// The latest price, whose currency a limit has. The item may show none at present.
     pub(crate) price: Option<&'a Money>,
     pub(crate) refusal: Option<&'a Refusal>,
@@ -65,9 +67,14 @@ impl WatchSection<'_> {
                 html! {
                     @for rule in defined.rules_of(&self.item.stored.item.site) { p.action { (rule_summary::link(rule)) } }
                     (self.watches(&watches, &session, &path))
-                    @if elsewhere.is_none() || self.refusal.is_some() { (self.form(&session, &path)) }
+                    @if !self.is_offer {
+                        (self.new_rule())
+                    } @else if elsewhere.is_none() || self.refusal.is_some() {
+                        (self.form(&session, &path))
+                    }
                 }
             }
+            None if !self.is_offer => self.new_rule(),
             None => html! {
                 p { "Get an alert when the price is below your limit, or when the item is back in stock." }
                 @if elsewhere.is_none() {
@@ -83,6 +90,13 @@ impl WatchSection<'_> {
                 @if let Some(elsewhere) = elsewhere { p.action { (elsewhere) } }
             }
         })
+    }
+
+    fn new_rule(&self) -> Markup {
+        html! {
+            p { "A rule can tell you when a field changes, or when a number crosses a limit." }
+            p.action { a.button href=(list::url("/app/rule", [("site", self.item.stored.item.site.as_str())])) { "New rule" } }
+        }
     }
 
     pub(crate) fn watches(&self, watches: &[Watch], session: &Session<'_>, path: &str) -> Markup {
@@ -127,7 +141,9 @@ impl WatchSection<'_> {
             Some(_) => None,
             None => Some("No field tells the item's stock. A mail comes only if it leaves its site and returns."),
         };
-        price.into_iter().chain(stock.map(str::to_owned))
+        let no_price = (!self.is_offer && watch.price_below.is_some())
+            .then_some("The item has no price. Among several amounts, only a field with the name price counts.");
+        price.into_iter().chain(no_price.into_iter().chain(stock).map(str::to_owned))
     }
 
     fn form(&self, session: &Session<'_>, path: &str) -> Markup {

@@ -38,7 +38,7 @@ use crate::{
 
 const NAME: [Input; 1] = [Input::new("name", "Name", Control::Text, "")];
 
-const EVENTS: [Input; 7] = [
+const EVENTS: [Input; 8] = [
     Input::new("price_rose", "The price rises by at least", Control::Text, "In percent. With 0, any rise counts."),
     Input::new(
         "cheaper_than",
@@ -46,7 +46,18 @@ const EVENTS: [Input; 7] = [
         Control::Text,
         "The name of a site or list. Products match as on the page Compare.",
     ),
-    Input::new("changed", "One of these fields changes", Control::Words, "Such as `price, title`, or `*` for all."),
+    Input::new(
+        "changed",
+        "One of these fields changes",
+        Control::Words,
+        "Such as `title, payment.state`, or `*` for all.",
+    ),
+    Input::new(
+        "limits",
+        "A number crosses a limit",
+        Control::Lines,
+        "One on each line, such as `temperature above 30` or `battery.volts below 3.1`.",
+    ),
     Input::new("back_in_stock", "An item is back in stock", Control::Checkbox, ""),
     Input::new("out_of_stock", "An item runs out of stock", Control::Checkbox, ""),
     Input::new("new", "An item is new", Control::Checkbox, ""),

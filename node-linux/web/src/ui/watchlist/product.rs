@@ -36,7 +36,7 @@ use crate::{
             response::Page,
         },
         products::{
-            chart::{Chart, ChartView, OtherLines},
+            chart::{Chart, ChartView, OtherLines, Subject},
             item, items, same_product,
             watch::WatchSection,
         },
@@ -135,13 +135,14 @@ impl<'a> ProductPage<'a> {
         let steps = history.drawn_steps();
         let range = product.checked_at_ms.and_then(|at_ms| history.recent_range(at_ms));
         let chart = Chart {
+            subject: Subject::Price,
             source: &product.shop,
             steps: &steps,
             others: &parts.other_lines,
             target: product.alert.target.as_ref(),
             usual: range.as_ref().map(|range| &range.usual),
             page: &product_page(self.name),
-            view: self.view,
+            view: &self.view,
             end_ms: product.checked_at_ms,
         };
         Ok(html! {
@@ -179,9 +180,9 @@ impl<'a> ProductPage<'a> {
         let origin = item::origin(web, row).await?;
         Ok(ItemParts {
             doubts: fields::doubts(item),
-            other_lines: item::other_lines(web, item, &offers, self.view).await?,
+            other_lines: item::other_lines(web, item, &offers, &self.view).await?,
             offers: same_product::section(&offers, item, time::now_ms()),
-            changes: item::latest_changes(web, &item.id).await?,
+            changes: item::latest_changes(web, item).await?,
             details: html! { (item::field_list(item)) (origin) },
         })
     }
@@ -203,8 +204,14 @@ impl<'a> ProductPage<'a> {
                 continue;
             };
             let price = item.stored.item.price().map(|(_, price)| price);
-            let section =
-                WatchSection { web, headers: self.headers, item: &item, price: price.as_ref(), refusal: None };
+            let section = WatchSection {
+                web,
+                headers: self.headers,
+                item: &item,
+                is_offer: true,
+                price: price.as_ref(),
+                refusal: None,
+            };
             let path = items::item_url(&watch.item_id);
             other_watches.push(section.watches(&[watch], session, &path));
         }

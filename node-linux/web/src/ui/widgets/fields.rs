@@ -12,9 +12,6 @@ use super::value;
 /// The fields of an item that was read automatically, the most important first.
 const AUTOMATIC: [&str; 9] = ["name", "price", "old_price", "availability", "brand", "sku", "gtin", "mpn", "image"];
 
-/// The price that a shop shows crossed out. Beside a recorded old price, it would confuse.
-pub(crate) const CROSSED_OUT_PRICE: &str = "old_price";
-
 /// Returns the fields by name, after the automatic ones if the item has any.
 pub(crate) fn in_order(item: &Item) -> Vec<(&str, &Value)> {
     let mut fields: Vec<_> = item.values().collect();
@@ -24,7 +21,7 @@ pub(crate) fn in_order(item: &Item) -> Vec<(&str, &Value)> {
     fields
 }
 
-/// Turns the name of a field into a label: `unit_price` becomes "Unit price".
+/// Turns the name of a field into a label: `unit_price` becomes "Unit price". A path keeps its dots.
 pub(crate) fn label(name: &str) -> String {
     match name {
         "sku" | "gtin" | "mpn" => name.to_uppercase(),

@@ -1,7 +1,12 @@
 //! The price of an item, its change and its availability, as all pages show them.
 
 use maud::{Markup, html};
-use symphony_model::{item::Money, listing::ListedItem, price::percent, stock::Stock};
+use symphony_model::{
+    item::{Money, kind::ItemKind},
+    listing::ListedItem,
+    price::percent,
+    stock::Stock,
+};
 
 use super::value;
 
@@ -22,10 +27,15 @@ pub(crate) fn availability(row: &ListedItem) -> Markup {
     html! {
         @if row.gone_at_ms.is_some() {
             span.badge.bad { "Gone" }
-        } @else if let Some(stock) = row.stock {
+        } @else if let Some(stock) = shown_stock(row) {
             (self::stock(stock))
         }
     }
+}
+
+/// Returns the stock of an offer. A room that is `available` is not in stock.
+pub(crate) fn shown_stock(row: &ListedItem) -> Option<Stock> {
+    row.stock.filter(|_| row.old_price.is_some() || ItemKind::from_item(&row.stored.item).is_offer())
 }
 
 pub(crate) fn stock(stock: Stock) -> Markup {

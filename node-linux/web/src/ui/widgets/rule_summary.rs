@@ -8,7 +8,7 @@ use symphony_notify::encoded;
 use super::value;
 
 /// The events in words, with `_` for the value.
-const EVENT_WORDS: [(&str, &str); 12] = [
+const EVENT_WORDS: [(&str, &str); 13] = [
     ("price_fell", "the price falls by _ or more"),
     ("price_below", "the price comes below _"),
     ("target", "the price comes below _, or to a new low below that"),
@@ -20,6 +20,7 @@ const EVENT_WORDS: [(&str, &str); 12] = [
     ("new", "an item is new"),
     ("gone", "an item leaves its site"),
     ("changed", "these fields change: _"),
+    ("limits", "a number crosses its limit: _"),
     ("per_product", "the product is gone or back"),
 ];
 

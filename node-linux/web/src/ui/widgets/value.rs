@@ -2,7 +2,11 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_model::{item::Money, price::UNKNOWN_CURRENCY, text::with_separators};
+use symphony_model::{
+    item::{Money, nested},
+    price::UNKNOWN_CURRENCY,
+    text::with_separators,
+};
 use url::Url;
 
 /// Longest text in a list, in characters.
@@ -17,7 +21,12 @@ pub(crate) fn full(value: &Value) -> Markup {
         },
         Value::Array(values) if values.is_empty() => html! { span.muted { "none" } },
         Value::Array(values) => html! { ul { @for value in values { li { (full(value)) } } } },
-        value => html! { (plain(value)) },
+        value => match nested::members(value).filter(|members| !members.is_empty()) {
+            Some(members) => {
+                html! { ul { @for (name, member) in members { li { span.muted { (name) } " " (full(member)) } } } }
+            }
+            None => html! { (plain(value)) },
+        },
     }
 }
 

@@ -36,6 +36,12 @@ impl PriceAxis {
         Some(Self { bottom, top: highest.max(bottom.saturating_add(span_min)) })
     }
 
+    /// Returns an axis that these numbers fill, because 1,013 → 1,015 hPa is no small step. A constant one is in the middle.
+    pub(super) fn fitting(numbers: &[i64]) -> Option<Self> {
+        let axis = Self { bottom: *numbers.iter().min()?, top: *numbers.iter().max()? };
+        if axis.bottom < axis.top { Some(axis) } else { Self::around(numbers) }
+    }
+
     /// Widens the axis to round amounts. Returns its evenly spaced ticks, from the top to the bottom.
     pub(super) fn round(&mut self, currency: &str) -> Vec<Money> {
         let span = self.top.saturating_sub(self.bottom);

@@ -3,15 +3,18 @@
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::Subject;
 use crate::ui::widgets::{list, time::DAY_MS};
 
 /// The query of a page with a chart.
-#[derive(Clone, Copy, Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct ChartView {
     /// Whether the chart has the prices of other sources too.
     pub(crate) others: bool,
     pub(crate) range: TimeRange,
+    /// The path of the only number that has a chart beside the price.
+    pub(crate) field: Option<String>,
 }
 
 /// The time before its end that a chart shows.
@@ -37,19 +40,20 @@ const RANGES: [(TimeRange, Option<&str>, &str); 5] = [
 ];
 
 impl ChartView {
-    /// Returns the link to the chart with this view on a page.
-    pub(crate) fn url(self, page: &str) -> String {
+    /// Returns the URL of a page with this view.
+    pub(crate) fn url(&self, page: &str) -> String {
         let range = RANGES.into_iter().find(|(range, ..)| *range == self.range).and_then(|(_, name, _)| name);
-        let parameters = [self.others.then_some(("others", "true")), range.map(|name| ("range", name))];
-        format!("{}#prices", list::url(page, parameters.into_iter().flatten()))
+        let field = self.field.as_deref().map(|path| ("field", path));
+        let parameters = [self.others.then_some(("others", "true")), range.map(|name| ("range", name)), field];
+        list::url(page, parameters.into_iter().flatten())
     }
 
-    /// Returns a link for each range.
-    pub(super) fn ranges(self, page: &str) -> Markup {
+    /// Returns a link for each range of a chart.
+    pub(super) fn ranges(&self, page: &str, subject: Subject<'_>) -> Markup {
         html! {
-            nav.tabs aria-label="Range of the chart" {
+            nav.tabs aria-label={ "Range of the chart: " (subject.label()) } {
                 @for (range, _, label) in RANGES {
-                    a href=(Self { range, ..self }.url(page)) aria-current=[(range == self.range).then_some("true")] { (label) }
+                    a href={ (Self { range, ..self.clone() }.url(page)) "#" (subject.anchor()) } aria-current=[(range == self.range).then_some("true")] { (label) }
                 }
             }
         }

@@ -1,0 +1,149 @@
+//! A limit for any number of an item, such as `temperature above 30`.
+
+use std::{fmt, str::FromStr};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Event;
+use crate::{change::ChangedValues, item::nested};
+
+/// A limit for a number. Settings and the database have it as a text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct NumberLimit {
+    /// [Path](nested::get) of the field.
+    pub field: String,
+    side: Side,
+    /// A number, as the user has written it.
+    level: String,
+}
+
+/// The side of a limit that is reported.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Side {
+    Above,
+    Below,
+}
+
+impl NumberLimit {
+    /// Returns whether a change brings the field beyond the limit. A first number that is beyond it counts too.
+    pub fn is_crossed_by(&self, values: &ChangedValues) -> bool {
+        values.field(&self.field).is_some_and(|field| self.is_beyond(field.new) && !self.is_beyond(field.old))
+    }
+
+    /// Returns the limit without its field, such as "above 30".
+    pub fn words(&self) -> String {
+        let side = match self.side {
+            Side::Above => "above",
+            Side::Below => "below",
+        };
+        format!("{side} {}", self.level)
+    }
+
+    pub(super) fn event(&self) -> Event {
+        match self.side {
+            Side::Above => Event::Above,
+            Side::Below => Event::Below,
+        }
+    }
+
+    fn is_beyond(&self, value: Option<&Value>) -> bool {
+        let numbers = value.and_then(nested::number).zip(nested::parse_number(&self.level));
+        numbers.is_some_and(|(number, level)| match self.side {
+            Side::Above => number > level,
+            Side::Below => number < level,
+        })
+    }
+}
+
+/// Reads a limit that a user has typed. The error says what to write.
+impl FromStr for NumberLimit {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let wrong = || {
+            format!(
+                "{text:?} is no limit: write a field, `above` or `below`, and a number without a unit or a comma, such as \
+                 \"temperature above 30.5\""
+            )
+        };
+        let (start, level) = text.trim().rsplit_once(char::is_whitespace).ok_or_else(wrong)?;
+        let (field, side) = start.trim_end().rsplit_once(char::is_whitespace).ok_or_else(wrong)?;
+        let side = match side.to_ascii_lowercase().as_str() {
+            "above" => Side::Above,
+            "below" => Side::Below,
+            _ => return Err(wrong()),
+        };
+        nested::parse_number(level).ok_or_else(wrong)?;
+        Ok(Self { field: field.trim_end().to_owned(), side, level: level.to_owned() })
+    }
+}
+
+impl fmt::Display for NumberLimit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.field, self.words())
+    }
+}
+
+impl TryFrom<String> for NumberLimit {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl From<NumberLimit> for String {
+    fn from(limit: NumberLimit) -> Self {
+        limit.to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::item::Item;
+
+    fn is_crossed(limit: &str, old: &Value, new: &Value) -> bool {
+        let item = |level: &Value| {
+            let fields = json!({"tank": {"level": level}});
+            let item = json!({"id": "a", "site": "s", "url": "", "title": "t", "fields": fields, "scraped_at_ms": 1});
+            serde_json::from_value::<Item>(item).unwrap()
+        };
+        limit.parse::<NumberLimit>().unwrap().is_crossed_by(&ChangedValues::between(Some(&item(old)), &item(new)))
+    }
+
+    #[test]
+    fn a_limit_fires_once_when_it_is_crossed() {
+        let euros = |amount: &str| json!({"amount": amount, "currency": "EUR"});
+        for (limit, old, new, expected) in [
+            ("tank.level above 30", json!(29), json!(30.1), true),
+            ("tank.level above 30", json!(30), json!(31), true),
+            ("tank.level above 30", json!(null), json!(31), true),
+            ("tank.level above 30", json!("9.5"), json!("100"), true),
+            ("tank.level above 30", euros("20"), euros("120"), true),
+            ("tank.level below -2.5", json!(0), json!(-3), true),
+            ("tank.level above 30", json!(29), json!(30), false),
+            ("tank.level above 30", json!(31), json!(32), false),
+            ("tank.level above 30", json!(31), json!(29), false),
+            ("tank.level below 5", json!(9), json!(null), false),
+            ("tank.level below 5", json!(9), json!(""), false),
+            ("level above 30", json!(29), json!(31), false),
+        ] {
+            assert_eq!(is_crossed(limit, &old, &new), expected, "{limit}: {old} to {new}");
+        }
+    }
+
+    #[test]
+    fn a_typed_limit_is_read_or_refused() {
+        assert_eq!(" Air temp  ABOVE 1e3 ".parse::<NumberLimit>().unwrap().to_string(), "Air temp above 1e3");
+        for text in
+            ["", "above 30", "t above", "t > 30", "t above 1,299", "t above 30 °C", "t above inf", "t below NaN"]
+        {
+            assert!(text.parse::<NumberLimit>().is_err(), "{text}");
+        }
+    }
+}

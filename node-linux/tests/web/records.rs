@@ -1,0 +1,97 @@
+//! Records that are no offers: their pages, the rules about them, and their removal.
+
+use serde_json::{Value, json};
+
+use crate::{
+    Node, browser,
+    fields::texts,
+    own_items::{changes, entry, post},
+    signed,
+};
+
+/// Returns a leader that has stored these states of the item `a`, at the times 1, 2 and so on.
+async fn leader_with(states: &[Value]) -> Node {
+    let leader = Node::start_leader(1).await;
+    let entries: Vec<_> = (1..).zip(states).map(|(at_ms, fields)| entry("own", "a", at_ms, fields)).collect();
+    assert_eq!(post(&leader, &entries).await.0, 200);
+    leader
+}
+
+async fn put_rule(leader: &Node, rule: &Value) -> u16 {
+    let request = signed(browser().put(format!("{}/v1/rules/mine", leader.url))).json(rule);
+    request.send().await.unwrap().status().as_u16()
+}
+
+async fn remove(leader: &Node, path: &str) -> u16 {
+    signed(browser().delete(format!("{}/v1/items/{path}", leader.url))).send().await.unwrap().status().as_u16()
+}
+
+async fn causes_about_rules(leader: &Node) -> Vec<String> {
+    let status = leader.json("/v1/status").await;
+    let entries = status["problems"]["entries"].as_array().unwrap().iter().filter(|entry| entry["kind"] == "rule");
+    entries.map(|entry| entry["cause"].as_str().unwrap().to_owned()).collect()
+}
+
+#[tokio::test]
+async fn the_numbers_of_a_record_have_charts_and_its_pages_have_no_words_of_a_shop() {
+    let sensor = |heat: &str| json!({"air": {"heat": heat}, "available": heat != "9", "floor": 2});
+    let euros = |amount: u32| json!({"amount": amount, "currency": "EUR"});
+    let order = |total| json!({"total": euros(total), "discount": euros(5)});
+    for (states, chart, values, other) in [
+        (["21.5", "-3", "9"].map(sensor), "Air.heat", ["9", "-3", "21.5"], "floor"),
+        ([120, 80, 90].map(order), "Total", ["€90", "€80", "€120"], "discount"),
+    ] {
+        let leader = leader_with(&states).await;
+        let page = leader.html("/app/items/a").await;
+        assert_eq!(texts(&page, "section:has(.chart) h2"), [chart]);
+        assert_eq!(texts(&page, "section:has(.chart) dd"), values);
+        let chosen = leader.html(&format!("/app/items/a?field={other}")).await;
+        assert_eq!(texts(&chosen, "section:has(.chart) h2")[0].to_lowercase(), other);
+
+        let lists = [leader.html("/app/items").await, leader.html("/app/changes").await];
+        let shown = [texts(&page, "article"), texts(&lists[0], "table"), texts(&lists[1], "table")].concat().concat();
+        for word in ["price", "stock", "offer", "product", "shop"] {
+            assert!(!shown.to_lowercase().contains(word), "{word}: {shown}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_rule_that_cannot_fire_is_refused_or_a_problem_until_it_can() {
+    let leader = leader_with(&[json!({"air": {"mode": "auto"}})]).await;
+    assert_eq!(put_rule(&leader, &json!({"limits": ["air.heat > 30"]})).await, 422);
+    for (rule, lacking) in [
+        (json!({"site": "own", "price_fell": 0}), "a price"),
+        (json!({"changed": ["air.mood"]}), "air.mood"),
+        (json!({"site": "own", "limits": ["air.heat above 30"]}), "air.heat"),
+    ] {
+        assert!(put_rule(&leader, &rule).await < 300, "{rule}");
+        let causes = causes_about_rules(&leader).await;
+        assert!(matches!(causes.as_slice(), [cause] if cause.contains(lacking)), "{causes:?}");
+    }
+
+    // The only item with the number is not among the latest.
+    post(&leader, &[entry("own", "a", 2, &json!({"air": {"heat": 20}}))]).await;
+    post(&leader, &Vec::from_iter((0..100).map(|id| entry("own", &format!("b{id}"), 1, &json!({}))))).await;
+    assert_eq!(causes_about_rules(&leader).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn a_removed_record_is_gone_until_a_later_state_comes() {
+    let leader = leader_with(&[json!({"step": 1})]).await;
+    put_rule(&leader, &json!({"site": "own", "gone": true})).await;
+    let unsigned = browser().delete(format!("{}/v1/items/a", leader.url)).send().await.unwrap();
+    assert_eq!(unsigned.status(), 401);
+    for (path, status) in [("b", 404), ("a?at_ms=1", 409), ("a?at=9", 400), ("a?at_ms=9", 204), ("a?at_ms=9", 204)] {
+        assert_eq!(remove(&leader, path).await, status, "{path}");
+    }
+    assert_eq!(leader.json("/v1/items/a").await["gone_at_ms"], 9);
+    assert_eq!(causes_about_rules(&leader).await, [""; 0]);
+
+    for at_ms in [5, 10] {
+        post(&leader, &[entry("own", "a", at_ms, &json!({"step": at_ms}))]).await;
+    }
+    assert_eq!(remove(&leader, "a").await, 204);
+    let kinds: Vec<_> = changes(&leader).await.into_iter().map(|change| change["kind"].clone()).collect();
+    assert_eq!(kinds, ["new", "gone", "back", "gone"]);
+}

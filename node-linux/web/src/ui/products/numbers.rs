@@ -1,0 +1,215 @@
+//! The charts of an item's numbers other than its price. They are drawn from its changes.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+use serde_json::Value;
+use symphony_model::{
+    change::{Change, ChangeQuery},
+    item::{
+        Money,
+        kind::{CROSSED_OUT_PRICE, PRICE},
+        nested,
+    },
+    listing::ListedItem,
+    watchlist::PriceStep,
+};
+use symphony_store::{DatabaseError, Store};
+
+use super::{
+    chart::{Chart, ChartView, OtherLines, Subject},
+    items,
+    price_history::{self, Move, PAGE_LEN},
+};
+use crate::ui::widgets::{fields, value};
+
+/// Most changes that are read for the charts. A sensor that changes each minute has as many in a week.
+const CHANGES_MAX: usize = 10_000;
+
+/// Most numbers of an item that can have a chart, and most charts on a page.
+const NUMBERS_MAX: usize = 50;
+const CHARTS_MAX: usize = 4;
+
+/// The sizes that a chart draws as they are. It counts in millionths, so it draws others in a power of ten.
+const PLAIN_SIZES: std::ops::Range<f64> = 1e-2..1e12;
+
+/// The numbers of an item over time.
+pub(super) struct Numbers {
+    series: Vec<Series>,
+    /// Whether earlier changes were left out.
+    is_cut: bool,
+}
+
+/// The history of one number.
+struct Series {
+    path: String,
+    /// The amounts are the numbers.
+    steps: Vec<PriceStep>,
+}
+
+/// The values of one number, while the changes are read from the latest to the first.
+struct Readings {
+    present: Option<Reading>,
+    moves: Vec<Move<Reading>>,
+}
+
+#[derive(Clone)]
+enum Reading {
+    Plain(f64),
+    Money(Money),
+}
+
+impl Numbers {
+    /// Reads the histories of the numbers that an item has, or has had in its latest changes.
+    pub(super) async fn read(database: &Store, row: &ListedItem) -> Result<Self, DatabaseError> {
+        let item = &row.stored.item;
+        let mut query = ChangeQuery { item: Some(item.id.clone()), limit: PAGE_LEN, ..ChangeQuery::default() };
+        let mut page = database.latest_changes(&query).await?;
+        let mut readings = present_readings(row, &page.rows);
+
+        let mut count = 0;
+        loop {
+            count += page.rows.len();
+            for (path, readings) in &mut readings {
+                page.rows.iter().for_each(|change| readings.add_earlier(path, change));
+            }
+            query.cursor = page.next;
+            if query.cursor.is_none() || count >= CHANGES_MAX || readings.is_empty() {
+                break;
+            }
+            page = database.latest_changes(&query).await?;
+        }
+
+        let series = readings.into_iter().map(|(path, readings)| Series { path, steps: readings.into_steps(row) });
+        Ok(Self { series: series.collect(), is_cut: query.cursor.is_some() })
+    }
+
+    /// Returns the chart that the user has chosen, or else those of the numbers that have changed. Links lead to the others.
+    pub(super) fn render(&self, id: &str, is_offer: bool, view: &ChartView, now_ms: i64) -> Markup {
+        let mut drawn: Vec<_> = match &view.field {
+            Some(path) => self.series.iter().filter(|series| series.path == *path).collect(),
+            None => self.series.iter().filter(|series| series.has_changed()).collect(),
+        };
+        // The constant numbers of an offer are article numbers and the like.
+        if drawn.is_empty() && !is_offer {
+            drawn.extend(self.series.first());
+        }
+        drawn.truncate(CHARTS_MAX);
+        if drawn.is_empty() {
+            return html! {};
+        }
+
+        let page = &items::item_url(id);
+        let no_lines = &OtherLines::default();
+        let is_drawn = |series: &Series| drawn.iter().any(|other| other.path == series.path);
+        let others: Vec<_> = self.series.iter().filter(|series| !is_drawn(series)).collect();
+        html! {
+            div #numbers {
+                @for Series { path, steps } in &drawn {
+                    @let subject = Subject::Number(&fields::label(path));
+                    (Chart { subject, source: "", steps, others: no_lines, target: None, usual: None, page, view, end_ms: None }.render(now_ms))
+                }
+                @if self.is_cut { p.legend { "The charts have the latest " (value::count(CHANGES_MAX as u64)) " changes." } }
+                @if !others.is_empty() {
+                    p.action {
+                        "Other charts: "
+                        @for (place, Series { path, .. }) in others.iter().enumerate() {
+                            @if place > 0 { ", " }
+                            a href={ (ChartView { field: Some(path.clone()), ..view.clone() }.url(page)) "#numbers" } { (fields::label(path)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Series {
+    fn has_changed(&self) -> bool {
+        let mut numbers = self.steps.iter().filter_map(|step| step.price.as_ref());
+        numbers.next().is_some_and(|first| numbers.any(|other| other != first))
+    }
+}
+
+impl Readings {
+    fn add_earlier(&mut self, path: &str, change: &Change) {
+        // A change has only the fields that differ.
+        let unchanged = self.moves.last().map_or(&self.present, |later| &later.old);
+        let [old, new] = match change.values.field(path) {
+            Some(field) => [field.old, field.new].map(|value| value.and_then(Reading::from_value)),
+            None => [unchanged.clone(), unchanged.clone()],
+        };
+        self.moves.push(Move::new(change, old, new));
+    }
+
+    fn into_steps(self, row: &ListedItem) -> Vec<PriceStep> {
+        let all = self.moves.iter().flat_map(|it| [&it.old, &it.new]).chain([&self.present]).flatten();
+        let exponent = exponent(all.filter_map(Reading::plain_size).fold(0.0, f64::max));
+        let amount = |reading| match reading {
+            Reading::Plain(number) => as_amount(number, exponent),
+            Reading::Money(money) => money,
+        };
+        price_history::steps(row, self.present.map(amount), self.moves.into_iter().map(|it| it.map(amount)))
+    }
+}
+
+impl Reading {
+    fn from_value(value: &Value) -> Option<Self> {
+        Money::of(value).map(Self::Money).or_else(|| nested::number(value).map(Self::Plain))
+    }
+
+    fn plain_size(&self) -> Option<f64> {
+        match self {
+            Self::Plain(number) => Some(number.abs()),
+            Self::Money(_) => None,
+        }
+    }
+}
+
+/// Returns the numbers of an item, and those that it has lost in its `latest` changes. Its prices are left out.
+fn present_readings(row: &ListedItem, latest: &[Change]) -> BTreeMap<String, Readings> {
+    let item = &row.stored.item;
+    let changed = latest.iter().flat_map(|change| &change.values.fields);
+    let earlier = changed.filter_map(|(name, field)| Some((name.as_str(), field.old.as_ref()?)));
+    let price_field = item.price().map(|(name, _)| name);
+    let is_price = |name: &str| Some(name) == price_field || [PRICE, CROSSED_OUT_PRICE].contains(&name);
+
+    let fields = earlier.chain(item.values()).filter(|(name, value)| !(is_price(name) && value.is_object()));
+    let paths = nested::numbers(fields).into_keys().take(NUMBERS_MAX);
+    let readings =
+        |path: &str| Readings { present: nested::get(item, path).and_then(Reading::from_value), moves: Vec::new() };
+    paths.map(|path| (path.clone(), readings(&path))).collect()
+}
+
+/// Returns the power of ten in which numbers up to this size are drawn.
+fn exponent(largest: f64) -> i32 {
+    if largest.is_normal() && !PLAIN_SIZES.contains(&largest) { largest.log10().floor() as i32 } else { 0 }
+}
+
+/// Returns a number as an amount whose unit is the power of ten, so that the chart of prices can draw it.
+fn as_amount(number: f64, exponent: i32) -> Money {
+    if exponent == 0 {
+        return Money { amount: number.to_string(), currency: String::new() };
+    }
+    let amount = format!("{:.6}", number / 10_f64.powi(exponent));
+    Money {
+        amount: amount.trim_end_matches('0').trim_end_matches('.').to_owned(),
+        currency: format!("× 10^{exponent}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_of_any_size_can_be_drawn() {
+        for (number, shown) in
+            [(-21.5, "-21.5"), (0.0, "0"), (2.5e-9, "2.5\u{a0}× 10^-9"), (-4e300, "-4\u{a0}× 10^300")]
+        {
+            let amount = as_amount(number, exponent(f64::abs(number)));
+            assert_eq!(amount.to_string(), shown);
+            assert!(amount.micros().is_some(), "{number}");
+        }
+    }
+}
