@@ -15,7 +15,7 @@ from waiting import DEADLINE, free_port, wait_for
 
 PAGE = "docs/own-data.md"
 # Commands without these words only read, so they are repeated until the data have arrived.
-WRITES = re.compile(r"--json|publish\.py")
+WRITES = re.compile(r"--json|DELETE|publish\.py")
 # What one block of commands leaves to the next.
 SHELL = "{ declare -f; declare -p token cursor || true; } > shell 2> /dev/null"
 RIGHTS = """
@@ -44,6 +44,7 @@ def test_own_data_pass_through_the_cluster(browser):
         a_bad_record_costs_no_neighbour(clone)
         with window(browser, link_in(printed), tolerated=REFUSALS, ignore_https_errors=True) as page:
             choose_password(page)
+            the_sensor_has_its_chart(clone, page)
             shared_ids_are_a_problem(clone, page)
 
         # On an empty volume, RabbitMQ makes the queue from its definitions, and the manager must accept that one.
@@ -97,6 +98,14 @@ def a_bad_record_costs_no_neighbour(clone):
     [letter] = wait_for("the dead letter", lambda: api(clone, "dead-letters")["entries"])
     assert "fields: " in letter["reason"], letter
     assert "message_id" in shell(clone, """api items --json '{"items": [{}]}' --no-fail""")
+
+
+def the_sensor_has_its_chart(clone, page):
+    path = re.search(r"/app/items/\S+", clone.section(PAGE, "Watch a sensor"))[0]
+    visit(page, clone.url + path)
+    expect(page.locator("section:has(.chart) h2")).to_have_text("Temperature")
+    expect(page.locator(".chart circle")).to_have_count(6)
+    screenshot(page, "sensor")
 
 
 def shared_ids_are_a_problem(clone, page):

@@ -1,12 +1,14 @@
 """Makes the pictures in docs/: `tests/browser/python tests/browser/pictures.py [SCENE...]`.
 
-The scenes are tracker, watchlist, cluster and simulator; by default all. It runs target/debug/symphony, or $SYMPHONY.
+The scenes are tracker, watchlist, sensor, cluster and simulator; by default all.
+It runs target/debug/symphony, or $SYMPHONY.
 """
 
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 from pages import track_reloads
@@ -63,6 +65,19 @@ def watchlist(page: Page) -> None:
         save(page, "product.png")
 
 
+def sensor(page: Page) -> None:
+    """Shows the chart at the end of docs/own-data.md."""
+    with Dev() as dev:
+        for hours, temperature in zip(range(6, 0, -1), [21, 22.5, 22, 28.5, 31.5, 33], strict=True):
+            at_ms = int((time.time() - hours * 3600) * 1000)
+            item = {"id": "plant-boiler", "site": "plant", "url": "", "title": "Boiler room", "scraped_at_ms": at_ms}
+            dev.store(f"boiler-{hours}", fields={"temperature": temperature}, **item)
+
+        page.goto(f"{dev.manager}/app/items/plant-boiler")
+        page.locator("section:has(.chart)").screenshot(path=DOCS / "sensor.png")
+        print("docs/sensor.png", flush=True)
+
+
 def cluster(page: Page) -> None:
     """Shows the demonstration after its first changes of prices, and after a failover."""
     with Demonstration() as dev:
@@ -97,7 +112,7 @@ def simulator(_page: Page) -> None:
 
 
 def main() -> None:
-    scenes = {"tracker": tracker, "watchlist": watchlist, "cluster": cluster, "simulator": simulator}
+    scenes = {"tracker": tracker, "watchlist": watchlist, "sensor": sensor, "cluster": cluster, "simulator": simulator}
     expect.set_options(timeout=DEADLINE * 1000)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=["--disable-gpu"])
