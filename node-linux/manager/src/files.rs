@@ -37,7 +37,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::{cleanup::Cleanup, listings::Listings, scan::Scan, selection::FileSelection, skipped::Skipped};
 use super::backlog::Backlog;
-use crate::known_leader::KnownLeader;
+use crate::{known_leader::KnownLeader, write_check::WriteCheck};
 
 /// Largest file that the leader accepts, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024 * 1024;
@@ -49,6 +49,9 @@ const ROUND_TIME: Duration = Duration::from_secs(600);
 const FILE_TIMEOUT: Duration = Duration::from_secs(1200);
 /// Time after which an unfinished upload that does not change is shown as a problem.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
+
+/// Replies of an FTP server that shuts down, cannot open the data connection, or has lost it (RFC 959, section 4.2).
+const CONNECTION_CODES: [u32; 3] = [421, 425, 426];
 
 /// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same file.
 const LOCK: &str = "symphony.files";
@@ -231,19 +234,37 @@ impl Files {
             if self.database.has_file(&file.path, file.size, file.modified_at_ms).await? {
                 self.listings.finish(&file);
             } else {
+                // Further failures count against the file, so they must not be those of an outage.
+                if self.listings.was_interrupted(&file) && !self.can_store().await {
+                    self.known_leader.request_search();
+                    return Err(RoundError::Leader("none is ready, or the database does not commit".into()));
+                }
+
                 let delivered = timeout(FILE_TIMEOUT, self.fetch_and_deliver(ftp, &file)).await;
                 let delivered = delivered.unwrap_or_else(|_| Err(RoundError::Timeout(file.path.clone())));
                 match &delivered {
                     Ok(true) => {}
-                    // The error may concern any file. It only changes the order of the next round.
-                    Err(RoundError::Leader(_)) => self.listings.put_back(&file, Instant::now(), Duration::ZERO),
-                    _ => self.listings.put_back(&file, Instant::now(), self.every),
+                    Ok(false) | Err(RoundError::Timeout(_)) => {
+                        self.listings.put_back(&file, Instant::now(), self.every);
+                    }
+                    Err(RoundError::Ftp(_) | RoundError::Database(_) | RoundError::Leader(_)) => {
+                        self.listings.note_interruption(&file, Instant::now(), self.every);
+                    }
                 }
                 delivered?;
             }
         }
         self.delivered.notify_one();
         Ok(self.outcome(listing))
+    }
+
+    async fn can_store(&self) -> bool {
+        let check = WriteCheck {
+            client: self.client.clone(),
+            known_leader: self.known_leader.clone(),
+            database: Some(self.database.clone()),
+        };
+        check.passes().await
     }
 
     fn outcome(&self, listing: &[RemoteFile]) -> RoundOutcome {
@@ -275,12 +296,7 @@ impl Files {
                 self.give_up(file, &error.to_string()).await?;
                 Ok(None)
             }
-            Err(
-                error @ (FtpError::Incomplete { .. }
-                | FtpError::Changed(_)
-                | FtpError::Refused { .. }
-                | FtpError::Name { .. }),
-            ) => {
+            Err(error) if is_about_file(&error) => {
                 tracing::warn!(path = file.path, %error, "cannot fetch a file yet");
                 self.listings.note_refusal(file, error.to_string());
                 Ok(None)
@@ -370,6 +386,14 @@ pub(crate) async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), R
         (content, sha256)
     });
     hashed.await.map_err(|error| RoundError::Leader(error.to_string()))
+}
+
+/// Returns whether a download has failed because of its file, so that the next file can be fetched.
+fn is_about_file(error: &FtpError) -> bool {
+    match error {
+        FtpError::Refused { code, .. } => !CONNECTION_CODES.contains(code),
+        _ => matches!(error, FtpError::Incomplete { .. } | FtpError::Changed(_) | FtpError::Name { .. }),
+    }
 }
 
 fn state(file: &RemoteFile) -> FileState {

@@ -15,6 +15,11 @@ use super::{report, state};
 /// Longest wait before a file that could not be fetched is tried again.
 const RETRY_MAX: Duration = Duration::from_secs(600);
 
+/// Interruptions after which a file is taken for their cause, and lets later files pass.
+const INTERRUPTIONS_MAX: u32 = 3;
+/// Failures within this time are one interruption. A leader takes a few seconds to notice that its database is away.
+const INTERRUPTION_TIME: Duration = Duration::from_secs(10);
+
 /// Decides which files of a listing are fetched.
 ///
 /// An uploader may write under the final name. So a file counts as complete when its size and time are the same in two
@@ -42,6 +47,14 @@ struct Listed {
     /// It is delivered or given up.
     is_done: bool,
     failed: Option<Failed>,
+    interrupted: Option<Interrupted>,
+}
+
+/// Attempts at one file that have ended with an error of a server, which any other file might have met too.
+#[derive(Clone, Copy)]
+struct Interrupted {
+    count: u32,
+    counted_at: Instant,
 }
 
 /// Failed attempts at one file.
@@ -97,6 +110,23 @@ impl Listings {
         }
     }
 
+    /// Records an attempt that an error of a server has ended. The file keeps its place before newer ones, until that
+    /// has happened [`INTERRUPTIONS_MAX`] times. From then on, it is [put back](Self::put_back).
+    pub(super) fn note_interruption(&mut self, file: &RemoteFile, now: Instant, wait: Duration) {
+        let Some(listed) = self.listed.get_mut(&file.path) else { return };
+        let interrupted = listed.interrupted.get_or_insert(Interrupted { count: 1, counted_at: now });
+        if now.duration_since(interrupted.counted_at) >= INTERRUPTION_TIME {
+            *interrupted = Interrupted { count: interrupted.count.saturating_add(1), counted_at: now };
+        }
+        if interrupted.count >= INTERRUPTIONS_MAX {
+            self.put_back(file, now, wait);
+        }
+    }
+
+    pub(super) fn was_interrupted(&self, file: &RemoteFile) -> bool {
+        self.listed.get(&file.path).is_some_and(|listed| listed.interrupted.is_some())
+    }
+
     /// Records why the server has not sent a file.
     pub(super) fn note_refusal(&mut self, file: &RemoteFile, reason: String) {
         if let Some(listed) = self.listed.get_mut(&file.path) {
@@ -132,6 +162,7 @@ impl Listed {
             refusal: None,
             is_done: false,
             failed: None,
+            interrupted: None,
         }
     }
 
@@ -224,6 +255,21 @@ mod tests {
         let listing = [file("a", 2), file("b", 1)];
         let _ = listings.update(&listing, now);
         assert_eq!(listings.update(&listing, now), [file("a", 2)]);
+    }
+
+    #[test]
+    fn an_interrupted_file_keeps_its_place_until_it_has_failed_too_often() {
+        let mut listings = Listings::default();
+        let listing = [file("a", 1), file("b", 1)];
+        let start = Instant::now();
+        let _ = listings.update(&listing, start);
+
+        let mut first_after_failure_at = |seconds| {
+            let now = start + Duration::from_secs(seconds);
+            listings.note_interruption(&listing[0], now, Duration::from_secs(30));
+            listings.update(&listing, now).remove(0).name
+        };
+        assert_eq!([0, 1, 2, 9, 600, 601, 610].map(&mut first_after_failure_at), ["a", "a", "a", "a", "a", "a", "b"]);
     }
 
     #[test]
