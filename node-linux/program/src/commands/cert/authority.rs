@@ -16,7 +16,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose
 use thiserror::Error;
 use time::{Duration, OffsetDateTime};
 
-use super::issuer::{IssuerError, issuer};
+use super::issuer::{IssuerError, issuer, valid_until};
 
 /// Validity of the authority.
 const CA_VALID: Duration = Duration::days(3653);
@@ -111,6 +111,19 @@ pub enum CertError {
         /// The defect in the files.
         source: IssuerError,
     },
+    /// The authority has expired, so no client would accept a certificate from it.
+    #[error(
+        "the authority in {} has expired on {}; delete it with all certificates and their copies, run this command \
+         again, and give every client the new ca.pem",
+        .folder.display(),
+        .until.date()
+    )]
+    Expired {
+        /// The folder of the files.
+        folder: PathBuf,
+        /// End of its validity.
+        until: OffsetDateTime,
+    },
     /// A certificate could not be made.
     #[error("cannot make the certificate of {name}: {source}")]
     Make {
@@ -176,7 +189,8 @@ fn make_authority(folder: &Path) -> Result<Made, CertError> {
     params.distinguished_name.push(DnType::CommonName, format!("Symphony private authority {tag}"));
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    let until = validity(&mut params, CA_VALID);
+    let until = OffsetDateTime::now_utc() + CA_VALID;
+    set_validity(&mut params, until);
     let certificate = params.self_signed(&key).map_err(failed)?;
     pair.write(&certificate.pem(), &key.serialize_pem())?;
     Ok(pair.done(Vec::new(), Some(until)))
@@ -189,8 +203,15 @@ fn make_leaf(folder: &Path, name: &CertName) -> Result<Made, CertError> {
     }
     let authority = Pair::new(folder, CA);
     let ca_pem = read(&authority.certificate)?;
-    let issuer = issuer(&ca_pem, &read(&authority.key)?)
-        .map_err(|source| CertError::Authority { folder: folder.to_owned(), source })?;
+    let unusable = |source| CertError::Authority { folder: folder.to_owned(), source };
+    let issuer = issuer(&ca_pem, &read(&authority.key)?).map_err(unusable)?;
+
+    // A certificate ends with its authority at the latest, so that the alarm about its end comes in time.
+    let now = OffsetDateTime::now_utc();
+    let until = valid_until(&ca_pem).map_err(unusable)?.min(now + LEAF_VALID);
+    if until <= now {
+        return Err(CertError::Expired { folder: folder.to_owned(), until });
+    }
 
     let failed = |source| CertError::Make { name: name.name.clone(), source };
     let names = name.all_names();
@@ -201,18 +222,15 @@ fn make_leaf(folder: &Path, name: &CertName) -> Result<Made, CertError> {
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     params.use_authority_key_identifier_extension = true;
-    let until = validity(&mut params, LEAF_VALID);
+    set_validity(&mut params, until);
     let certificate = params.signed_by(&key, &issuer).map_err(failed)?;
     pair.write(&(certificate.pem() + &ca_pem), &key.serialize_pem())?;
     Ok(pair.done(names, Some(until)))
 }
 
-/// Sets the validity, and returns its end.
-fn validity(params: &mut CertificateParams, valid: Duration) -> OffsetDateTime {
-    let now = OffsetDateTime::now_utc();
-    params.not_before = now - BACKDATED;
-    params.not_after = now + valid;
-    params.not_after
+fn set_validity(params: &mut CertificateParams, until: OffsetDateTime) {
+    params.not_before = OffsetDateTime::now_utc() - BACKDATED;
+    params.not_after = until;
 }
 
 /// A certificate and its key.
@@ -308,6 +326,33 @@ mod tests {
         assert_eq!(done[2].names, ["web2", "web2.example.org", "10.0.0.2", "localhost", "127.0.0.1", "::1"]);
         assert!(after["web2.pem"].ends_with(&after["ca.pem"]), "the chain ends with the first run's authority");
         assert!(done[0].to_string().ends_with(": kept"), "{}", done[0]);
+    }
+
+    /// Returns a folder with an authority that ends after this many days.
+    fn with_authority(days: i64) -> tempfile::TempDir {
+        let folder = tempfile::tempdir().unwrap();
+        let key = KeyPair::generate().unwrap();
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+        params.not_after = OffsetDateTime::now_utc() + Duration::days(days);
+        Pair::new(folder.path(), CA).write(&params.self_signed(&key).unwrap().pem(), &key.serialize_pem()).unwrap();
+        folder
+    }
+
+    #[test]
+    fn a_certificate_ends_with_its_authority_at_the_latest() {
+        let folder = with_authority(100);
+        make(folder.path(), &names(&["web1"])).unwrap();
+        let files = content(folder.path());
+        assert_eq!(valid_until(&files["web1.pem"]).unwrap(), valid_until(&files["ca.pem"]).unwrap());
+    }
+
+    #[test]
+    fn an_expired_authority_signs_nothing() {
+        let folder = with_authority(-1);
+        let error = make(folder.path(), &names(&["web1"])).unwrap_err();
+        assert!(matches!(error, CertError::Expired { .. }), "{error}");
+        assert_eq!(content(folder.path()).len(), 2);
     }
 
     #[test]

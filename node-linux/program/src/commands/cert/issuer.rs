@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use rcgen::{Issuer, KeyPair, PublicKeyData as _};
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use thiserror::Error;
+use time::OffsetDateTime;
 use x509_parser::parse_x509_certificate;
 
 /// Why an authority cannot sign.
@@ -41,4 +42,11 @@ pub fn issuer(certificate: &str, key: &str) -> Result<Issuer<'static, KeyPair>, 
     parsed.key_usage().map_err(|_| IssuerError::Certificate)?;
     // The name is all that rcgen may still refuse.
     Issuer::from_ca_cert_der(&der, key).map_err(|_| IssuerError::Name)
+}
+
+/// Returns the end of the validity of a certificate in PEM.
+pub(super) fn valid_until(certificate: &str) -> Result<OffsetDateTime, IssuerError> {
+    let der = CertificateDer::from_pem_slice(certificate.as_bytes()).map_err(|_| IssuerError::Certificate)?;
+    let (_, parsed) = parse_x509_certificate(&der).map_err(|_| IssuerError::Certificate)?;
+    Ok(parsed.validity().not_after.to_datetime())
 }
