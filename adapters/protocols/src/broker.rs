@@ -225,6 +225,8 @@ pub struct Delivery {
     pub redeliveries: u64,
     /// When it was published, in milliseconds since the Unix epoch by the publisher's clock, if known.
     pub published_at_ms: Option<i64>,
+    /// Whether the message was a dead letter, and has been published again.
+    pub is_replay: bool,
     settle: Box<dyn Settle>,
 }
 
@@ -232,13 +234,20 @@ impl Delivery {
     /// Returns a delivery that `settle` settles.
     #[must_use]
     pub fn new(message: Message, redeliveries: u64, settle: Box<dyn Settle>) -> Self {
-        Self { message, redeliveries, published_at_ms: None, settle }
+        Self { message, redeliveries, published_at_ms: None, is_replay: false, settle }
     }
 
     /// Sets the time of publication.
     #[must_use]
     pub fn published_at(mut self, published_at_ms: Option<i64>) -> Self {
         self.published_at_ms = published_at_ms;
+        self
+    }
+
+    /// Sets [`Delivery::is_replay`].
+    #[must_use]
+    pub fn replayed(mut self, is_replay: bool) -> Self {
+        self.is_replay = is_replay;
         self
     }
 
@@ -286,13 +295,25 @@ pub async fn open(url: &str, queue: &str) -> Result<Arc<dyn Broker>, BrokerError
 }
 
 /// As [`open`]. With `amqps://`, the server needs a certificate that `tls` trusts.
-#[cfg_attr(not(feature = "amqp"), expect(unused_variables, reason = "only the connection to RabbitMQ uses TLS"))]
 pub async fn open_with_tls(url: &str, queue: &str, tls: &Tls) -> Result<Arc<dyn Broker>, BrokerError> {
+    open_with_exchange(url, queue, None, tls).await
+}
+
+/// As [`open_with_tls`], and keeps the queue in RabbitMQ bound to an `exchange`, to which other programs publish.
+#[cfg_attr(not(feature = "amqp"), expect(unused_variables, reason = "only RabbitMQ has exchanges and TLS"))]
+pub async fn open_with_exchange(
+    url: &str,
+    queue: &str,
+    exchange: Option<&str>,
+    tls: &Tls,
+) -> Result<Arc<dyn Broker>, BrokerError> {
     check_queue_name(queue)?;
     // Errors never show the URL, because it may hold a password.
     match url.split_once(':').map(|(scheme, _)| scheme) {
         #[cfg(feature = "amqp")]
-        Some("amqp" | "amqps") => Ok(Arc::new(amqp::AmqpBroker::open(url, queue, tls.clone())?)),
+        Some("amqp" | "amqps") => {
+            Ok(Arc::new(amqp::AmqpBroker::open_with_exchange(url, queue, exchange, tls.clone())?))
+        }
         #[cfg(feature = "sql")]
         Some("sqlite") => Ok(Arc::new(embedded::EmbeddedBroker::open(url, queue).await?)),
         _ => Err(unknown_scheme()),

@@ -149,11 +149,13 @@ pub struct Broker {
     pub url: Secret,
     /// Name of the queue; `NAME.dead` is the dead-letter queue.
     pub queue: String,
+    /// An exchange of RabbitMQ to which other programs publish. The queue is kept bound to it.
+    pub exchange: Option<String>,
 }
 
 impl Default for Broker {
     fn default() -> Self {
-        Self { url: Secret::from("amqp://localhost:5672".to_owned()), queue: "symphony.items".into() }
+        Self { url: Secret::from("amqp://localhost:5672".to_owned()), queue: "symphony.items".into(), exchange: None }
     }
 }
 

@@ -104,6 +104,8 @@ fn queue_and_database(check: &mut Check<'_>, config: &Config) {
     let fits = !queue.is_empty() && queue.len() <= QUEUE_NAME_SIZE_MAX && !queue.starts_with("amq.");
     let message = format!("expected 1 to {QUEUE_NAME_SIZE_MAX} bytes that do not begin with \"amq.\"");
     check.require(fits, &Path::new("broker", "queue"), message);
+    let fits = config.broker.exchange.as_ref().is_none_or(|name| (1..=QUEUE_NAME_SIZE_MAX).contains(&name.len()));
+    check.require(fits, &Path::new("broker", "exchange"), format!("expected 1 to {QUEUE_NAME_SIZE_MAX} bytes"));
     if let Err(message) = text::database_url(config.database.url.expose()) {
         check.secret_problem(&Path::new("database", "url"), message);
     }

@@ -91,7 +91,8 @@ pub async fn run(
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
     let bearer = config.api.bearer()?;
-    let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
+    let exchange = config.broker.exchange.as_deref();
+    let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
 
     // The operator must hear of a database that never answers, and see the pages meanwhile.
     let fault_log = faults::new_log(&config);

@@ -60,7 +60,8 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
         loss::set_states_aside(folder, &[&config.node.state])?;
     }
     let database = database.for_sole_writer();
-    let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
+    let exchange = config.broker.exchange.as_deref();
+    let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
     let watch = data_folder::Watch::start(folder, [&config.database.url, &config.broker.url])?;
 
     let listeners = InnerListeners::bind(&mut config, folder).await?;

@@ -46,7 +46,8 @@ pub enum RoleError {
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RoleError> {
     let (listener, tls) = listen::open(config.scraper.operations, &config).await?;
     let health = Health::new();
-    let broker = broker::open_with_tls(config.broker.url.expose(), &config.broker.queue, &tls).await?;
+    let exchange = config.broker.exchange.as_deref();
+    let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
     let probe = task::spawn(probe(broker.clone(), tls.expiries(), health.clone()));
     let stopped = CancellationToken::new();
     let (progress, seen) = watch::channel(Progress::default());

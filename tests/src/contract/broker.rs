@@ -247,6 +247,7 @@ async fn replayed_one(url: String, queue: String) {
     let mut consumer = broker.consume(10).await.unwrap();
     let delivery = next(&mut consumer).await;
     assert_eq!((&delivery.message, delivery.redeliveries), (&message("2"), 0));
+    assert!(delivery.is_replay);
     // It can be rejected again, for another reason.
     delivery.reject("still no 2").await.unwrap();
     settles_at(&broker, 0, 3).await;

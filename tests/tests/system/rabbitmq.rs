@@ -53,6 +53,7 @@ pub(super) fn trials() -> Vec<Trial> {
     on_shared("rabbitmq: a dead letter stays, wherever its message came from", |url| block_on(foreign_message(url)));
     on_shared("rabbitmq: a message without an id is a dead letter", |url| block_on(no_id_is_dead(url)));
     on_shared("rabbitmq: a deleted queue is reported and declared again", |url| block_on(deleted_queue(url)));
+    on_shared("rabbitmq: a deleted queue gets its binding back", |url| block_on(binding_returns(url)));
     on_shared("rabbitmq: no returned message of a batch counts as published", |url| block_on(returned_in_batch(url)));
     on_shared("rabbitmq: a consumer outlives the deletion of its queue", |url| block_on(consumer_outlives_queue(url)));
     on_shared("rabbitmq: a queue declared otherwise is reported", |url| block_on(declared_otherwise(url)));
@@ -231,6 +232,27 @@ async fn look_at(connection: &Connection, queue: &str) -> Option<(u32, u32)> {
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::durable() };
     let queue = channel.queue_declare(queue.into(), passive, FieldTable::default()).await.ok()?;
     Some((queue.message_count(), queue.consumer_count()))
+}
+
+async fn binding_returns(url: String) {
+    let queue = "bound";
+    // Every virtual host has this exchange.
+    let exchange = "amq.fanout";
+    let (connection, channel) = channel(&url).await;
+    let tls = symphony_adapters::tls::Tls::new(None).unwrap();
+    let broker = symphony_protocols::broker::open_with_exchange(&url, queue, Some(exchange), &tls).await.unwrap();
+    let is_routed = async || {
+        // This declares a missing queue.
+        broker.depth().await.ok()?;
+        let options = BasicPublishOptions::default();
+        channel.basic_publish(exchange.into(), "".into(), options, b"1", BasicProperties::default()).await.unwrap();
+        look_at(&connection, queue).await.filter(|(ready, _)| *ready > 0)
+    };
+
+    until("a message reaches the queue", &is_routed).await;
+    delete(&channel, queue).await;
+    until("a message reaches the new queue", &is_routed).await;
+    broker.close().await;
 }
 
 async fn declared_otherwise(url: String) {

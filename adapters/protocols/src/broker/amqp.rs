@@ -73,11 +73,22 @@ impl AmqpBroker {
     /// Starts to connect to `amqp[s]://USER:PASSWORD@HOST:PORT/VHOST`, and returns at once. Commas separate the
     /// hosts of a cluster: `HOST:PORT,HOST:PORT`.
     ///
-    /// With `amqps`, the server needs a certificate that `tls` trusts. Without a virtual host, `/` is used, which can
-    /// also be written as `%2f`. Needs a tokio runtime.
+    /// With `amqps`, the server needs a certificate from an authority in the file `?cacertfile=PATH`, or else one that
+    /// `tls` trusts. Without a virtual host, `/` is used, which can also be written as `%2f`. Needs a tokio runtime.
     pub fn open(url: &str, queue: &str, tls: Tls) -> Result<Self, BrokerError> {
+        Self::open_with_exchange(url, queue, None, tls)
+    }
+
+    /// See [`super::open_with_exchange`].
+    pub(super) fn open_with_exchange(
+        url: &str,
+        queue: &str,
+        exchange: Option<&str>,
+        tls: Tls,
+    ) -> Result<Self, BrokerError> {
         let uris = address::parse(url)?;
-        let topology = Topology::new(queue)?;
+        let tls = address::own_trust(url)?.unwrap_or(tls);
+        let topology = Topology::new(queue)?.with_exchange(exchange)?;
         let link = Link::spawn(uris.clone(), topology.clone(), tls.clone(), "publish");
         let publisher = Arc::new(Publisher::new(link, topology.clone()));
         Ok(Self { uris, topology, tls, publisher, asker: Arc::default(), consuming: OnceLock::new() })
@@ -183,7 +194,7 @@ impl QueueServer for AmqpBroker {
     }
 
     fn publish_letter<'a>(&'a self, message: &'a Message) -> BrokerFuture<'a, ()> {
-        Box::pin(self.publisher.publish_unchecked(message))
+        Box::pin(self.publisher.replay(message))
     }
 
     fn set_mark<'a>(&'a self, mark: &'a str) -> BrokerFuture<'a, ()> {

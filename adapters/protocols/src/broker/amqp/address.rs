@@ -1,9 +1,11 @@
 //! The nodes that a URL names.
 
-use lapin::uri::AMQPUri;
-use url::{Host, Url};
+use std::path::Path;
 
-use crate::broker::BrokerError;
+use lapin::uri::AMQPUri;
+use url::{Host, Url, form_urlencoded};
+
+use crate::{broker::BrokerError, tls::Tls};
 
 /// Heartbeat in seconds, unless the URL sets `heartbeat`. A connection counts as lost after twice that time without
 /// data.
@@ -19,6 +21,16 @@ pub(super) fn parse(url: &str) -> Result<Vec<AMQPUri>, BrokerError> {
     let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let (account, hosts) = authority.split_at(authority.rfind('@').map_or(0, |at| at + 1));
     hosts.split(',').map(|host| parse_one(&format!("{scheme}://{account}{host}{path}"))).collect()
+}
+
+/// Returns settings that trust only the authorities in the file that the parameter `cacertfile` names, if the URL has it.
+/// The name is that of RabbitMQ's own clients.
+pub(super) fn own_trust(url: &str) -> Result<Option<Tls>, BrokerError> {
+    let Some((_, query)) = url.split_once('?') else { return Ok(None) };
+    let Some((_, path)) = form_urlencoded::parse(query.as_bytes()).find(|(name, _)| name == "cacertfile") else {
+        return Ok(None);
+    };
+    Tls::new(Some(Path::new(&*path))).map(Some).map_err(|error| configuration(format!("cacertfile: {error}")))
 }
 
 /// Returns `HOST:PORT`, with brackets around an IPv6 address.
@@ -91,5 +103,12 @@ mod tests {
         for url in ["amqp:", "amqp://", "amqp:///vhost", "http://broker", "amqp://one,", "amqp://me@one,,two"] {
             assert!(matches!(parse(url), Err(BrokerError::Configuration(_))), "{url}");
         }
+    }
+
+    #[test]
+    fn a_missing_file_of_authorities_is_refused() {
+        assert!(own_trust("amqps://one,two/x?heartbeat=3").unwrap().is_none());
+        let missing = own_trust("amqps://one,two/x?heartbeat=3&cacertfile=/missing/ca.pem");
+        assert!(matches!(missing, Err(BrokerError::Configuration(_))));
     }
 }

@@ -49,6 +49,8 @@ pub(in crate::broker) async fn check(
     consumes: bool,
 ) -> Result<Vec<Finding>, BrokerError> {
     let uris = address::parse(url)?;
+    let own_trust = address::own_trust(url)?;
+    let tls = own_trust.as_ref().unwrap_or(tls);
     let topology = Topology::new(queue)?;
     let attempts = join_all(uris.iter().map(|uri| dial::connect(uri, "symphony check", tls))).await;
     let first = attempts.iter().flatten().next();

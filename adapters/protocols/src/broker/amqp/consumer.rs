@@ -73,7 +73,9 @@ impl Consumer for AmqpConsumer {
                     Some(ReceivedMessage { message, redeliveries, settler }) => {
                         telemetry::delivered(NAME);
                         let published_at_ms = headers::milliseconds(&settler.properties, headers::PUBLISHED_AT);
-                        return Delivery::new(message, redeliveries, Box::new(settler)).published_at(published_at_ms);
+                        let is_replay = headers::get(&settler.properties, headers::REPLAYED_AT).is_some();
+                        let delivery = Delivery::new(message, redeliveries, Box::new(settler));
+                        return delivery.published_at(published_at_ms).replayed(is_replay);
                     }
                     None => std::future::pending().await,
                 }
@@ -228,6 +230,8 @@ impl Subscriber {
     }
 
     async fn open(&self, connection: &OpenConnection, returns: Return) -> Result<Subscription, String> {
+        // Somebody else may have declared the queue again, without its binding.
+        reply(self.topology.bind(&connection.connection).map(Ok)).await??;
         let channel = reply(connection.open_channel()).await?;
         match reply(self.consume(&channel)).await {
             Ok(consumer) => {

@@ -147,7 +147,7 @@ async fn process(
         let mut reader = Reader::open(publisher, topology).await?;
         while let Some((letter, tag)) = reader.next().await? {
             match choose(&letter, reader.left) {
-                Choice::Replay => publisher.publish_unchecked(&letter.message).await?,
+                Choice::Replay => publisher.replay(&letter.message).await?,
                 Choice::Delete => {}
                 Choice::Keep => continue,
                 Choice::End => break,

@@ -21,6 +21,9 @@ pub(super) const REJECTED_AT: &str = "x-symphony-rejected-at-ms";
 /// When it was published, in milliseconds since the Unix epoch. AMQP's own timestamp counts seconds.
 pub(super) const PUBLISHED_AT: &str = "x-symphony-published-at-ms";
 
+/// When a dead letter was published again, in milliseconds since the Unix epoch.
+pub(super) const REPLAYED_AT: &str = "x-symphony-replayed-at-ms";
+
 /// How often RabbitMQ has delivered a message before. Quorum queues alone count.
 pub(super) const DELIVERY_COUNT: &str = "x-delivery-count";
 
@@ -31,7 +34,8 @@ pub(super) const FIRST_DEATH: &str = "x-first-death-reason";
 pub(super) const DEATHS: &str = "x-death";
 
 /// The headers that reach lapin. [`super::sanitize`] removes all others.
-pub(super) const KNOWN: [&str; 6] = [REASON, REJECTED_AT, PUBLISHED_AT, DELIVERY_COUNT, FIRST_DEATH, DEATHS];
+pub(super) const KNOWN: [&str; 7] =
+    [REASON, REJECTED_AT, PUBLISHED_AT, REPLAYED_AT, DELIVERY_COUNT, FIRST_DEATH, DEATHS];
 
 /// Delivery mode of a message that survives a restart of the broker.
 const PERSISTENT: u8 = 2;
@@ -41,8 +45,20 @@ const PERSISTENT: u8 = 2;
 /// # Errors
 /// [`BrokerError::Unfit`] if id or content type are too long for AMQP.
 pub(super) fn for_message(message: &Message) -> Result<BasicProperties, BrokerError> {
+    with_times(message, &[PUBLISHED_AT])
+}
+
+/// As [`for_message`], for a dead letter that is published again.
+pub(super) fn for_replay(message: &Message) -> Result<BasicProperties, BrokerError> {
+    with_times(message, &[PUBLISHED_AT, REPLAYED_AT])
+}
+
+/// Returns the properties of a persistent message that has the present time in these headers.
+fn with_times(message: &Message, names: &[&str]) -> Result<BasicProperties, BrokerError> {
     let mut headers = FieldTable::default();
-    headers.insert(PUBLISHED_AT.into(), AMQPValue::LongLongInt(now_ms()));
+    for name in names {
+        headers.insert((*name).into(), AMQPValue::LongLongInt(now_ms()));
+    }
     Ok(identity(message)?.with_headers(headers).with_delivery_mode(PERSISTENT))
 }
 

@@ -36,13 +36,16 @@ impl Publisher {
     /// See [`crate::broker::Broker::publish`].
     pub(super) async fn publish(&self, message: &Message) -> Result<(), BrokerError> {
         message.check()?;
-        self.publish_unchecked(message).await
+        self.publish_with(message, headers::for_message(message)?).await
     }
 
-    /// Publishes a message without a check of its size. Dead letters may exceed today's limits.
-    pub(super) async fn publish_unchecked(&self, message: &Message) -> Result<(), BrokerError> {
+    /// Publishes a dead letter to the queue again. Its size is not checked, because it may exceed today's limits.
+    pub(super) async fn replay(&self, message: &Message) -> Result<(), BrokerError> {
+        self.publish_with(message, headers::for_replay(message)?).await
+    }
+
+    async fn publish_with(&self, message: &Message, properties: BasicProperties) -> Result<(), BrokerError> {
         let connection = self.link.connection()?;
-        let properties = headers::for_message(message)?;
         let queue = self.topology.queue().clone();
         let id = message.id.clone();
         let body = message.body.clone();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use lapin::{
     Channel, Connection, ErrorKind, Queue,
-    options::QueueDeclareOptions,
+    options::{QueueBindOptions, QueueDeclareOptions},
     types::{AMQPValue, FieldTable, ShortString},
 };
 
@@ -50,12 +50,18 @@ pub(super) const MISSING_REMEDY: &str = "create the queue as docs/servers.md sho
 pub(super) const MISMATCH_REMEDY: &str = "set broker.queue to another name, delete the queue once it is empty, or take \
                                           the permission configure from the account to use the queue as it is";
 
+/// What to do about a binding that cannot be made.
+const BINDING_REMEDY: &str =
+    "create the exchange, and give the account the permissions read for it and write for the queue";
+
 /// The names of the queues.
 #[derive(Clone, Debug)]
 pub(super) struct Topology {
     queue: ShortString,
     dead: ShortString,
     requests: ShortString,
+    /// The exchange to which other programs publish.
+    exchange: Option<ShortString>,
 }
 
 impl Topology {
@@ -65,7 +71,14 @@ impl Topology {
             ShortString::try_new(name).map_err(|error| BrokerError::Configuration(format!("queue name: {error}")))
         };
         let requests = short(format!("{queue}.requests")).or_else(|_| short(format!("{queue}.req")))?;
-        Ok(Self { queue: short(queue.to_owned())?, dead: short(format!("{queue}.dead"))?, requests })
+        Ok(Self { queue: short(queue.to_owned())?, dead: short(format!("{queue}.dead"))?, requests, exchange: None })
+    }
+
+    /// Names the exchange to which the queue is to be bound.
+    pub(super) fn with_exchange(self, exchange: Option<&str>) -> Result<Self, BrokerError> {
+        let exchange = exchange.map(ShortString::try_new).transpose();
+        let exchange = exchange.map_err(|error| BrokerError::Configuration(format!("exchange name: {error}")))?;
+        Ok(Self { exchange, ..self })
     }
 
     /// The queue that messages are published to and consumed from.
@@ -108,7 +121,7 @@ impl Topology {
         [(&self.dead, Self::dead_arguments()), (&self.queue, self.arguments())]
     }
 
-    /// Declares both queues. A queue that the account may not declare is used as it is.
+    /// Declares both queues, and the binding. A queue that the account may not declare is used as it is.
     ///
     /// # Errors
     /// The reason in words, with the remedy if a queue has other arguments, or is missing and may not be declared.
@@ -132,7 +145,29 @@ impl Topology {
                 _ => return Err(explain(&unseen)),
             }
         }
-        Ok(())
+        self.bind(connection).await
+    }
+
+    /// Binds the queue to the exchange, if there is one. RabbitMQ deletes a binding with its queue, and then confirms and
+    /// drops what is published to the exchange.
+    ///
+    /// # Errors
+    /// The reason in words. A missing exchange or permission is only logged, because the queue works without the binding.
+    pub(super) async fn bind(&self, connection: &Connection) -> Result<(), String> {
+        let Some(exchange) = &self.exchange else { return Ok(()) };
+        let bound = async {
+            let channel = connection.create_channel().await?;
+            let options = QueueBindOptions::default();
+            channel.queue_bind(self.queue.clone(), exchange.clone(), "".into(), options, FieldTable::default()).await
+        };
+        match bound.await {
+            Err(error) if matches!(code(&error), Some(ACCESS_REFUSED | NOT_FOUND)) => {
+                let reason = explain(&error);
+                tracing::warn!(%exchange, reason, "cannot bind the queue to broker.exchange; {BINDING_REMEDY}");
+                Ok(())
+            }
+            bound => bound.map_err(|error| explain(&error)),
+        }
     }
 
     /// Returns how many messages the queues hold. Fails with [`NOT_FOUND`] if one is missing.

@@ -112,9 +112,11 @@ impl Claimer {
                 .map(|claimed| {
                     let redeliveries = claimed.redeliveries();
                     let file = self.file.clone();
-                    let ClaimedMessage { claim, message, published_at_ms } = claimed;
+                    let ClaimedMessage { claim, message, published_at_ms, is_replay } = claimed;
                     let settler = EmbeddedSettler { file, claim: Some(claim), _permit: permits.split(1) };
-                    Delivery::new(message, redeliveries, Box::new(settler)).published_at(published_at_ms)
+                    Delivery::new(message, redeliveries, Box::new(settler))
+                        .published_at(published_at_ms)
+                        .replayed(is_replay)
                 })
                 .collect();
             drop(permits);

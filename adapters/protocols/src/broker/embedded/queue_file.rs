@@ -38,7 +38,8 @@ CREATE TABLE IF NOT EXISTS broker_message (
     body         BLOB NOT NULL,
     redeliveries INTEGER NOT NULL DEFAULT 0,
     holder       INTEGER,
-    published_at_ms INTEGER
+    published_at_ms INTEGER,
+    is_replay    INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 CREATE INDEX IF NOT EXISTS broker_message_ready ON broker_message (queue, seq) WHERE holder IS NULL;
 CREATE INDEX IF NOT EXISTS broker_message_held ON broker_message (holder) WHERE holder IS NOT NULL;
@@ -99,6 +100,7 @@ pub(super) struct ClaimedMessage {
     pub(super) claim: Claim,
     pub(super) message: Message,
     pub(super) published_at_ms: Option<i64>,
+    pub(super) is_replay: bool,
 }
 
 impl ClaimedMessage {
@@ -127,7 +129,7 @@ impl QueueFile {
         let unusable = |error| format::unusable(&path, &error);
         let pool = SqlitePoolOptions::new().max_connections(1).connect_with(options).await.map_err(unusable)?;
         sqlx::raw_sql(SCHEMA).execute(&pool).await.map_err(unusable)?;
-        add_missing_column(&pool).await.map_err(unusable)?;
+        add_missing_columns(&pool).await.map_err(unusable)?;
         format::mark(&pool).await.map_err(unusable)?;
         let left = sqlx::query(
             "UPDATE broker_message SET holder = NULL, redeliveries = redeliveries + 1 WHERE holder IS NOT NULL",
@@ -172,10 +174,10 @@ impl QueueFile {
         holder: Holder,
         limit: usize,
     ) -> Result<Vec<ClaimedMessage>, BrokerError> {
-        let claimed = sqlx::query_as::<_, (i64, String, String, Vec<u8>, i64, Option<i64>)>(
+        let claimed = sqlx::query_as::<_, (i64, String, String, Vec<u8>, i64, Option<i64>, bool)>(
             "UPDATE broker_message SET holder = ? WHERE seq IN \
              (SELECT seq FROM broker_message WHERE queue = ? AND holder IS NULL ORDER BY seq LIMIT ?) \
-             RETURNING seq, id, content_type, body, redeliveries, published_at_ms",
+             RETURNING seq, id, content_type, body, redeliveries, published_at_ms, is_replay",
         )
         .bind(holder.0)
         .bind(queue)
@@ -184,11 +186,12 @@ impl QueueFile {
         .await;
         let mut rows = self.recorded(claimed)?;
         rows.sort_unstable_by_key(|row| row.0);
-        let claimed = rows.into_iter().map(|(seq, id, content_type, body, redeliveries, published_at_ms)| {
-            let claim = Claim { seq, holder: holder.0, redeliveries };
-            let message = Message { id, content_type, body: body.into() };
-            ClaimedMessage { claim, message, published_at_ms }
-        });
+        let claimed =
+            rows.into_iter().map(|(seq, id, content_type, body, redeliveries, published_at_ms, is_replay)| {
+                let claim = Claim { seq, holder: holder.0, redeliveries };
+                let message = Message { id, content_type, body: body.into() };
+                ClaimedMessage { claim, message, published_at_ms, is_replay }
+            });
         Ok(claimed.collect())
     }
 
@@ -315,8 +318,8 @@ impl QueueFile {
     async fn try_replay(&self, queue: &str, id: Option<&str>) -> sqlx::Result<u64> {
         let mut transaction = self.pool.begin_with("BEGIN IMMEDIATE").await?;
         sqlx::query(
-            "INSERT INTO broker_message (queue, id, content_type, body, published_at_ms) \
-             SELECT queue, id, content_type, body, ?3 \
+            "INSERT INTO broker_message (queue, id, content_type, body, published_at_ms, is_replay) \
+             SELECT queue, id, content_type, body, ?3, 1 \
              FROM broker_dead WHERE queue = ?1 AND id <> '' AND (?2 IS NULL OR id = ?2) ORDER BY seq",
         )
         .bind(queue)
@@ -406,14 +409,17 @@ impl QueueFile {
     }
 }
 
-/// Adds the time of publication to files of earlier versions.
-async fn add_missing_column(pool: &SqlitePool) -> sqlx::Result<()> {
-    let columns: i64 =
-        sqlx::query_scalar("SELECT count(*) FROM pragma_table_info('broker_message') WHERE name = 'published_at_ms'")
-            .fetch_one(pool)
-            .await?;
-    if columns == 0 {
-        sqlx::raw_sql("ALTER TABLE broker_message ADD COLUMN published_at_ms INTEGER").execute(pool).await?;
+/// Adds the columns that files of earlier versions lack.
+async fn add_missing_columns(pool: &SqlitePool) -> sqlx::Result<()> {
+    let columns: Vec<String> =
+        sqlx::query_scalar("SELECT name FROM pragma_table_info('broker_message')").fetch_all(pool).await?;
+    for (name, statement) in [
+        ("published_at_ms", "ALTER TABLE broker_message ADD COLUMN published_at_ms INTEGER"),
+        ("is_replay", "ALTER TABLE broker_message ADD COLUMN is_replay INTEGER NOT NULL DEFAULT 0"),
+    ] {
+        if !columns.iter().any(|column| column == name) {
+            sqlx::raw_sql(statement).execute(pool).await?;
+        }
     }
     Ok(())
 }
