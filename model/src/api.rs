@@ -4,6 +4,8 @@
 
 #[doc(hidden)]
 pub mod published;
+#[doc(hidden)]
+pub mod receipt;
 
 use serde::{Deserialize, Serialize};
 

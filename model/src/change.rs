@@ -3,7 +3,7 @@
 mod fields;
 mod former_list;
 mod offers;
-pub(crate) mod order;
+pub mod order;
 pub mod product;
 pub mod reading;
 mod state;

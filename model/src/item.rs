@@ -8,6 +8,8 @@ pub mod json;
 pub mod kind;
 #[doc(hidden)]
 pub mod nested;
+#[doc(hidden)]
+pub mod weight;
 
 use std::collections::BTreeMap;
 

@@ -138,13 +138,20 @@ impl<'a> Update<'a> {
         }
     }
 
-    /// Applies the messages about one item in the order in which they were scraped.
-    pub fn apply_messages(&mut self, mut messages: Vec<Arrival>) {
-        order::sort(&mut messages, |message| message.item.scraped_at_ms, self.now_ms);
-        for message in messages {
+    /// Applies the messages about one item in the order in which they were scraped. Returns for each of them, in the given
+    /// order, the time of the newer state if the message is dropped for that.
+    pub fn apply_messages(&mut self, messages: Vec<Arrival>) -> Vec<Option<i64>> {
+        let mut messages: Vec<_> = messages.into_iter().enumerate().collect();
+        order::sort(&mut messages, |(_, message)| message.item.scraped_at_ms, self.now_ms);
+
+        let mut newer_times = BTreeMap::new();
+        for (place, message) in messages {
+            let state = self.states.get(&message.item.id);
+            newer_times.insert(place, state.and_then(|state| state.outdates(&message.item, message.kind, self.now_ms)));
             self.note_move(&message.item);
             self.receive(message);
         }
+        newer_times.into_values().collect()
     }
 
     /// Returns whether a row of a price list says something new. If `fields` are given, the row first gets the other
@@ -231,15 +238,17 @@ impl<'a> Update<'a> {
         self.alerts.truncate(alerts);
     }
 
-    /// Applies the messages about an item of a removed site. They only complete its history.
-    pub fn apply_late_messages(&mut self, messages: Vec<Arrival>) {
+    /// Applies the messages about an item of a removed site. They only complete its history. Returns the same as
+    /// [`Update::apply_messages`].
+    pub fn apply_late_messages(&mut self, messages: Vec<Arrival>) -> Vec<Option<i64>> {
         let id = messages.first().map(|message| message.item.id.clone());
         let alerts = self.alerts.len();
-        self.apply_messages(messages);
+        let newer_times = self.apply_messages(messages);
         self.alerts.truncate(alerts);
         let state = id.and_then(|id| self.states.get_mut(&id));
         let change = state.and_then(|state| state.retire(self.now_ms, self.now_ms));
         change.into_iter().for_each(|change| self.record(change));
+        newer_times
     }
 
     /// Gives the items the names that their sites have got since they were stored.
@@ -376,6 +385,14 @@ mod tests {
             let changes: Vec<_> = update.changes.iter().map(|change| (change.kind, change.at_ms)).collect();
             assert_eq!(changes, [(ChangeKind::Back, NOW_MS)]);
         }
+    }
+
+    #[test]
+    fn only_a_message_that_is_dropped_for_its_age_is_outdated() {
+        let rules = Rules::default();
+        let messages = [("7", 300), ("8", 50), ("10", 100), ("9", 200)];
+        let messages = messages.map(|(price, at_ms)| arrival(lamp(Some(price), at_ms)));
+        assert_eq!(stored(&rules, &[]).apply_messages(messages.into()), [None, Some(100), None, None]);
     }
 
     #[test]

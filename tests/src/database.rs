@@ -10,6 +10,7 @@ mod fence;
 mod files;
 mod guard;
 mod items;
+mod large_items;
 mod lists;
 mod mails;
 mod migrations;
@@ -48,6 +49,7 @@ pub fn cases() -> Vec<Case> {
         races::cases(),
         retention::cases(),
         items::cases(),
+        large_items::cases(),
         changes::cases(),
         prices::cases(),
         alerts::cases(),

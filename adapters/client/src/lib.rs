@@ -19,8 +19,9 @@ use reqwest::{
 };
 use symphony_model::{
     api::{
-        FORMAT, FORMAT_HEADER, FileResponse, IDEMPOTENCY_KEY_HEADER, ItemsRequest, ItemsResponse, LeaderInfo,
-        TERM_HEADER, TraceResponse,
+        FORMAT, FORMAT_HEADER, FileResponse, IDEMPOTENCY_KEY_HEADER, ItemResult, ItemsRequest, ItemsResponse,
+        LeaderInfo, TERM_HEADER, TraceResponse,
+        receipt::{Receipt, Receipts},
     },
     pipeline::PipelineReport,
     run::{RunBatch, RunMessage, RunResponse},
@@ -112,10 +113,12 @@ impl WebClient {
         token_term: u64,
         request: &ItemsRequest,
     ) -> Result<ItemsResponse, ClientError> {
-        self.store_batch(base_url, token_term, request).await
+        let Receipts { term, results } = self.store_batch(base_url, token_term, request).await?;
+        let result = |Receipt { message_id, outcome, .. }| ItemResult { message_id, outcome };
+        Ok(ItemsResponse { term, results: results.into_iter().map(result).collect() })
     }
 
-    /// Works like [`Self::store_items`], for a body with further members.
+    /// Works like [`Self::store_items`], for a body and a response with further members.
     ///
     /// # Errors
     /// Any [`ClientError`].
@@ -125,7 +128,7 @@ impl WebClient {
         base_url: &str,
         token_term: u64,
         request: &(impl serde::Serialize + Sync),
-    ) -> Result<ItemsResponse, ClientError> {
+    ) -> Result<Receipts, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/items"))).timeout(ITEMS_TIMEOUT);
         read(check(send(post.header(TERM_HEADER, token_term).json(request)).await?).await?).await
     }

@@ -26,6 +26,7 @@ pub mod direction;
 pub mod driver;
 pub mod dual_stack;
 pub mod finding;
+pub mod free_pages;
 #[cfg(feature = "ftp")]
 pub mod ftp;
 #[cfg(feature = "ftp")]

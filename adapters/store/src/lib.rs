@@ -15,6 +15,8 @@
 
 mod dialect;
 
+mod heavy;
+
 /// Runs statements: their parameters, their rows, and pages of rows.
 mod query {
     pub(crate) mod cursor;
@@ -88,8 +90,9 @@ mod alerts {
 
 /// Writes items, and remembers their messages.
 mod items {
+    pub(crate) mod batch;
     mod former_prices;
-    pub(crate) mod inbox;
+    mod inbox;
     mod lost_messages;
     pub(crate) mod matching;
     pub(crate) mod messages;
@@ -187,7 +190,8 @@ pub use self::{
     definitions::latest::{DefinitionHead, Revised},
     fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,
-    items::{inbox::check_message, moves::ItemMoves},
+    heavy::{HeavyPermit, with_heavy_permit},
+    items::{batch::MessageBatch, moves::ItemMoves},
     lists::{
         links::FailingLink,
         queue::{FetchedFile, NextList},

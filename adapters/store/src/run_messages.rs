@@ -10,7 +10,7 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::names;
-use crate::items::update;
+use crate::items::update::{self, Step, Steps};
 use crate::mails::outbox;
 use crate::query::value;
 use crate::sites::runs::RunRows;
@@ -119,10 +119,12 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
         if !gone.is_empty() {
             // Alerts depend on the site's row, here and in the check of a product.
             rows.save(write).await?;
-            let mut update = update::read(write, value::keys(gone.iter())?, rules).await?;
-            update.follow_renames(&names);
-            effects.gone += update.leave(site, started_at_ms);
-            update::save(write, update).await?;
+            let mut steps = Steps::new(gone.iter().cloned());
+            while let Some(Step { mut update, .. }) = steps.next(write, rules).await? {
+                update.follow_renames(&names);
+                effects.gone += update.leave(site, started_at_ms);
+                update::save(write, update).await?;
+            }
         }
         rows.start(site, started_at_ms);
 

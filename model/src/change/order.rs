@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Sorts the states of an item by their times. If one of them is wrong, they stay in the order of their arrival.
-pub(crate) fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) {
+pub fn sort<T>(states: &mut [T], at_ms: impl Fn(&T) -> i64, now_ms: i64) {
     if !states.iter().any(|state| is_ahead(at_ms(state), now_ms)) {
         states.sort_by_key(at_ms);
     }

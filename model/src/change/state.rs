@@ -93,12 +93,8 @@ impl ItemState {
     /// never replaces a newer one.
     pub(crate) fn apply(&mut self, item: Item, kind: MessageKind, now_ms: i64) -> Option<Change> {
         let at_ms = item.scraped_at_ms;
-        let Item { id: _, site, url, title, fields, scraped_at_ms: stored_ms } = &self.item;
-        let differs = (site, url, title, fields) != (&item.site, &item.url, &item.title, &item.fields);
-        // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same time
-        // and content as its item.
-        let is_amendment = kind == MessageKind::New && differs && at_ms == *stored_ms;
-        if self.is_confirmed_after(at_ms, now_ms) || !(is_amendment || self.is_before(at_ms, now_ms)) {
+        let differs = self.differs_from(&item);
+        if !self.accepts(at_ms, kind, differs, now_ms) {
             return None;
         }
         let has_returned = !self.is_gone_at(at_ms, now_ms);
@@ -121,6 +117,13 @@ impl ItemState {
         }
         let kind = if is_back { ChangeKind::Back } else { ChangeKind::Changed };
         (is_back || values.differ()).then(|| self.change(kind, at_ms, values, now_ms))
+    }
+
+    /// Returns the time of this state if [`ItemState::apply`] drops a message for being older.
+    pub(crate) fn outdates(&self, item: &Item, kind: MessageKind, now_ms: i64) -> Option<i64> {
+        let seen_at_ms = self.item.scraped_at_ms.max(self.notes.confirmed_at_ms.unwrap_or(i64::MIN));
+        let at_ms = item.scraped_at_ms;
+        (at_ms < seen_at_ms && !self.accepts(at_ms, kind, self.differs_from(item), now_ms)).then_some(seen_at_ms)
     }
 
     /// Marks the item as gone, unless it was seen after `at_ms`.
@@ -184,6 +187,19 @@ impl ItemState {
         }
         let noted = [self.notes.confirmed_at_ms, self.notes.gone_at_ms];
         noted.into_iter().flatten().fold(self.item.scraped_at_ms, i64::max).saturating_add(1)
+    }
+
+    fn differs_from(&self, other: &Item) -> bool {
+        let Item { id: _, site, url, title, fields, scraped_at_ms: _ } = &self.item;
+        (site, url, title, fields) != (&other.site, &other.url, &other.title, &other.fields)
+    }
+
+    /// Returns whether a message of the time `at_ms` replaces or confirms this state.
+    fn accepts(&self, at_ms: i64, kind: MessageKind, differs: bool, now_ms: i64) -> bool {
+        // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same time
+        // and content as its item.
+        let is_amendment = kind == MessageKind::New && differs && at_ms == self.item.scraped_at_ms;
+        !self.is_confirmed_after(at_ms, now_ms) && (is_amendment || self.is_before(at_ms, now_ms))
     }
 
     fn is_confirmed_after(&self, at_ms: i64, now_ms: i64) -> bool {

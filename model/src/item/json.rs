@@ -15,8 +15,16 @@ pub fn parse<'a, T: Deserialize<'a>>(json: &'a [u8]) -> Result<T, String> {
     // Only a failure pays for the path.
     serde_json::from_slice(json).map_err(|error| {
         let traced = serde_path_to_error::deserialize::<_, T>(&mut serde_json::Deserializer::from_slice(json));
-        traced.err().map_or_else(|| error.to_string(), |error| error.to_string())
+        traced.err().map_or_else(|| error.to_string(), |error| with_unit(error.to_string()))
     })
+}
+
+/// Names the unit in an error about a time. Many languages give the time as seconds with a fraction.
+fn with_unit(error: String) -> String {
+    if error.split_once(": ").is_some_and(|(path, _)| path.ends_with("_at_ms")) {
+        return error.replace("expected i64", "expected whole milliseconds since 1970, not seconds");
+    }
+    error
 }
 
 /// Refuses an item if an integer has lost digits. `json` has the item, in its member `member` if that is given.
@@ -92,6 +100,12 @@ mod tests {
             assert!(error.starts_with(path), "{error}");
         }
         read(r#""a""#, r#"{"all": [18446744073709551615, 100000000000000000000, 6.02e23]}"#).unwrap();
+    }
+
+    #[test]
+    fn an_error_about_a_time_names_the_unit() {
+        let error = parse::<Item>(br#"{"scraped_at_ms": 1772442847.162}"#).unwrap_err();
+        assert!(error.starts_with("scraped_at_ms: ") && error.contains("milliseconds"), "{error}");
     }
 
     #[test]

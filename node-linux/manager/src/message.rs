@@ -1,6 +1,9 @@
 //! Tells what a message of the queue is about: a run, or an item.
 
-use symphony_model::{item::Item, run::RunMessage};
+use symphony_model::{
+    item::{Item, weight::Weight},
+    run::RunMessage,
+};
 use symphony_protocols::broker::Message;
 
 /// Returns whether a message has the media type of a run, in any case and with any parameters.
@@ -11,5 +14,7 @@ pub(crate) fn is_about_run(message: &Message) -> bool {
 
 /// Returns the id of the item in a message, if it is one.
 pub(crate) fn item_id(message: &Message) -> Option<String> {
+    // Another program's message can have any size, and takes up to a hundred times that once it is parsed.
+    Weight::from_json(&message.body).check_item().ok()?;
     Some(Item::from_message(&message.content_type, &message.body).ok()?.id)
 }

@@ -197,7 +197,9 @@ impl Notices {
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
             json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})
         });
-        let body = json!({"rule": channel.rule, "text": lines.join("\n"), "alerts": entries.collect::<Vec<_>>()});
+        // `json!` would copy the alerts once more, and a change can take many megabytes.
+        let members = [("rule", json!(channel.rule)), ("text", json!(lines.join("\n"))), ("alerts", entries.collect())];
+        let body = serde_json::Value::from_iter(members);
         let subject = format!("Webhook of the rule \"{}\": {}", channel.rule, many(alerts.len() as u64, "alert"));
         (
             MailText { subject, body: body.to_string() },

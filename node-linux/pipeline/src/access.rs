@@ -23,7 +23,7 @@ use symphony_store::{CredentialKind, DatabaseError, Store};
 use tokio::time::timeout;
 
 use self::session::{COOKIE_PREFIX, Session};
-use crate::problem::read_failed;
+use crate::{heavy_reads, problem::read_failed};
 
 /// The start of a program's token.
 pub const TOKEN_PREFIX: &str = "symphony_";
@@ -66,6 +66,7 @@ struct Gate {
 /// Puts the routes of a server behind the gate.
 pub fn protect(router: Router, config: &Config, database: Store, bearer: Bearer) -> Router {
     let gate = Gate { database, bearer, is_private: config.api.private };
+    let router = router.layer(middleware::from_fn(heavy_reads::one_at_a_time));
     base_path::serve_below(router.layer(middleware::from_fn_with_state(gate, admit)), config.base_path())
 }
 

@@ -8,7 +8,7 @@
 //! - `database`: the wait for the database at the start.
 //! - `wording`: the texts of mails about leaders and files.
 //! - `ftp`: the role `ftp`.
-//! - `cached`, `gauge`, `origin`, `paging`, `problem`: helpers for handlers and metrics.
+//! - `cached`, `gauge`, `heavy_reads`, `origin`, `paging`, `problem`: helpers for handlers and metrics.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
@@ -21,6 +21,7 @@ pub mod export;
 pub mod faults;
 pub mod ftp;
 pub mod gauge;
+mod heavy_reads;
 pub mod items;
 pub mod leader_api;
 pub mod origin;

@@ -91,7 +91,14 @@ pub fn main(version: &'static str) -> ExitCode {
 
 /// Starts the log, the metrics and the runtime, and runs a role until a signal stops it.
 fn run_role(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
-    if matches!(command, RoleCommand::Scraper(_) | RoleCommand::Dev(_) | RoleCommand::Serve(_)) {
+    if matches!(
+        command,
+        RoleCommand::Scraper(_)
+            | RoleCommand::Web(_)
+            | RoleCommand::Manager(_)
+            | RoleCommand::Dev(_)
+            | RoleCommand::Serve(_)
+    ) {
         symphony_service::memory::share_freed_memory();
     }
     dual_stack::widen_defaults(&mut loaded);

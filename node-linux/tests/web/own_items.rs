@@ -38,6 +38,34 @@ async fn a_bad_entry_is_named_and_its_neighbours_are_stored_once() {
 }
 
 #[tokio::test]
+async fn the_publisher_is_told_of_an_outdated_item_and_of_a_time_in_seconds() {
+    let leader = Node::start_leader(1).await;
+    let result = async |id: &str, at_ms: i64| {
+        let (status, answer) = post(&leader, &[entry("sensors", id, at_ms, &json!({"at": at_ms}))]).await;
+        assert_eq!((status, &answer["results"][0]["outcome"]), (200, &json!("stored")));
+        answer["results"][0].clone()
+    };
+    let now_ms = 1_772_442_847_162;
+    assert_eq!(result("a", now_ms).await.as_object().unwrap().len(), 2);
+    assert_eq!(result("a", now_ms - 1).await["outdated"], true);
+
+    for (id, outdated) in [("a", json!(true)), ("new", Value::Null)] {
+        let result = result(id, now_ms / 1000).await;
+        assert_eq!(result["outdated"], outdated);
+        assert!(result["warning"].as_str().unwrap().contains("seconds"), "{result}");
+    }
+}
+
+#[tokio::test]
+async fn an_item_beyond_the_limits_is_refused_alone() {
+    let leader = Node::start_leader(1).await;
+    let fields = [json!({"samples": vec![json!({"t": 1}); 60_000]}), json!({"text": "x".repeat(5 << 20)}), json!({})];
+    let entries: Vec<_> = (1..).zip(&fields).map(|(at_ms, fields)| entry("machines", "m", at_ms, fields)).collect();
+    let (status, problem) = post(&leader, &entries).await;
+    assert_eq!((status, problem["errors"].as_array().unwrap().len(), changes(&leader).await.len()), (422, 2, 1));
+}
+
+#[tokio::test]
 async fn a_number_that_an_earlier_release_has_misread_is_no_change_and_no_conflict() {
     let leader = Node::start_leader(1).await;
     let message = |at_ms, level: f64| [entry("probes", "p", at_ms, &json!({"tank": {"level": level}}))];

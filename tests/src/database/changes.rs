@@ -1,6 +1,6 @@
 //! The history of items, and its feed.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use symphony_adapters::{
@@ -15,15 +15,17 @@ use symphony_model::{
         ChangeQuery,
         reading::{Cause, ItemReading},
     },
+    item::weight::Weight,
     run::{RunMessage, RunResult},
 };
-use symphony_store::Store;
+use symphony_store::{MessageBatch, Store};
 
 use super::{assert_fenced, assert_invalid, incoming, item, leader, message, open_as_leader, promises};
 
 promises![
     every_state_in_a_batch_is_a_change_with_its_old_and_new_values,
     repeated_late_and_equal_states_are_no_changes,
+    a_dropped_message_is_called_outdated_until_a_repetition_is_stored,
     a_correction_is_in_the_history_but_in_no_summary,
     an_item_is_gone_once_and_comes_back,
     a_scraper_that_has_lost_its_state_brings_an_item_back,
@@ -42,6 +44,19 @@ pub(super) fn state(at_ms: i64, fields: Value) -> Incoming {
 /// Returns a message in which item 1 has this price.
 pub(super) fn priced(at_ms: i64, price: &str) -> Incoming {
     state(at_ms, json!({"price": price.parse::<Money>().unwrap()}))
+}
+
+/// Returns messages as a web node passes them to the store.
+pub(super) fn checked(
+    messages: impl IntoIterator<Item = Incoming>,
+    readings: &BTreeMap<String, ItemReading>,
+) -> MessageBatch {
+    let mut batch = MessageBatch::default();
+    for message in messages {
+        let weight = Weight::from_json(&serde_json::to_vec(&message).unwrap());
+        batch.push(message, readings, weight).unwrap();
+    }
+    batch
 }
 
 /// Returns a message about a run of the site of [`item`].
@@ -95,13 +110,31 @@ async fn repeated_late_and_equal_states_are_no_changes(url: String) {
     assert_eq!(kinds(&database).await, [(New, 5)]);
 }
 
+async fn a_dropped_message_is_called_outdated_until_a_repetition_is_stored(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let store = Store::from(database);
+    let outdated = async |messages: &[Incoming]| {
+        let receipts = store.store_batch(&token, checked(messages.to_vec(), &BTreeMap::new()), &Rules::default()).await;
+        receipts.unwrap().iter().map(|receipt| receipt.outdated).collect::<Vec<_>>()
+    };
+    let mut late = priced(1_000, "9 EUR");
+    assert_eq!(outdated(&[priced(3_000, "10 EUR"), priced(2_000, "8 EUR")]).await, [false, false]);
+    assert_eq!(outdated(&[late.clone(), late.clone(), priced(2_000, "8 EUR")]).await, [true, true, false]);
+    assert_eq!(outdated(&[late.clone()]).await, [true]);
+    assert_eq!(store.outdated_messages(&late.item.id).await.unwrap(), [(late.message_id.clone(), 3_000)].into());
+
+    late.item.scraped_at_ms = 4_000;
+    assert_eq!(outdated(&[late.clone()]).await, [false]);
+    assert!(store.outdated_messages(&late.item.id).await.unwrap().is_empty());
+}
+
 async fn a_correction_is_in_the_history_but_in_no_summary(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let batch = [priced(1_000, "10 EUR"), priced(2_000, "8 EUR"), incoming(2)];
     let reading = ItemReading { cause: Some(Cause::Reader), ..ItemReading::default() };
     let readings = batch[1..].iter().map(|message| (message.message_id.clone(), reading)).collect();
     let store = Store::from(database.clone());
-    store.store_read_items(&token, &batch, &readings, &HashMap::new(), &Rules::default()).await.unwrap();
+    store.store_batch(&token, checked(batch, &readings), &Rules::default()).await.unwrap();
     assert_eq!(all(&database).await.iter().filter(|change| change.values.correction).count(), 2);
 
     database.store_run(&token, &run(3_000, &[], Some(RunResult::default()))).await.unwrap();

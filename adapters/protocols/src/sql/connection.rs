@@ -22,7 +22,12 @@ pub struct Answer {
     pub rows_changed: u64,
     /// The rows that were returned.
     pub rows: Vec<AnyRow>,
+    /// Whether further rows were returned, and not kept.
+    pub is_cut: bool,
 }
+
+/// Returns whether a row is kept. It is not asked again after its first refusal.
+type KeepRow<'a> = &'a mut (dyn FnMut(&AnyRow) -> bool + Send);
 
 impl Connection {
     pub(super) fn new(connection: impl AnyConnectionBackend) -> Self {
@@ -30,10 +35,20 @@ impl Connection {
     }
 
     /// Runs a prepared statement.
-    pub async fn query(&mut self, mut query: Query<'_, Any, AnyArguments>) -> sqlx::Result<Answer> {
+    pub async fn query(&mut self, query: Query<'_, Any, AnyArguments>) -> sqlx::Result<Answer> {
+        self.query_while(query, &mut |_| true).await
+    }
+
+    /// Runs a prepared statement, and keeps its first rows. The others are read and dropped one by one, so that the
+    /// statement ends.
+    pub(super) async fn query_while(
+        &mut self,
+        mut query: Query<'_, Any, AnyArguments>,
+        keep: KeepRow<'_>,
+    ) -> sqlx::Result<Answer> {
         let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
         let is_cached = Execute::persistent(&query);
-        self.run(query.sql(), is_cached, arguments).await
+        self.run(query.sql(), is_cached, arguments, keep).await
     }
 
     /// Returns the rows of a query one by one.
@@ -43,7 +58,7 @@ impl Connection {
 
     /// Runs statements without parameters. They leave no prepared statement on the server.
     pub async fn script(&mut self, statements: &'static str) -> sqlx::Result<Answer> {
-        self.run(statements.into_sql_str(), false, None).await
+        self.run(statements.into_sql_str(), false, None, &mut |_| true).await
     }
 
     /// Begins a transaction that the driver knows of, so that it runs each migration in a savepoint.
@@ -72,13 +87,20 @@ impl Connection {
         }
     }
 
-    async fn run(&mut self, sql: SqlStr, is_cached: bool, arguments: Option<AnyArguments>) -> sqlx::Result<Answer> {
+    async fn run(
+        &mut self,
+        sql: SqlStr,
+        is_cached: bool,
+        arguments: Option<AnyArguments>,
+        keep: KeepRow<'_>,
+    ) -> sqlx::Result<Answer> {
         let mut answer = Answer::default();
         let mut parts = self.0.fetch_many(sql, is_cached, arguments);
         while let Some(part) = parts.try_next().await? {
             match part {
                 Either::Left(done) => answer.rows_changed += done.rows_affected(),
-                Either::Right(row) => answer.rows.push(row),
+                Either::Right(row) if !answer.is_cut && keep(&row) => answer.rows.push(row),
+                Either::Right(_) => answer.is_cut = true,
             }
         }
         Ok(answer)

@@ -6,7 +6,11 @@
 use std::{future::Future, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
-use sqlx::{Any, any::AnyArguments, query::Query};
+use sqlx::{
+    Any,
+    any::{AnyArguments, AnyRow},
+    query::Query,
+};
 use tokio::{sync::OwnedMutexGuard, time::timeout};
 
 use super::{Database, DatabaseError, Incidents, connection::Answer, pool::Pooled};
@@ -80,9 +84,18 @@ impl Session {
         &'a mut self,
         query: Query<'a, Any, AnyArguments>,
     ) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
-        Box::pin(async {
+        self.query_while(query, |_| true)
+    }
+
+    /// Runs a prepared statement, and keeps the rows before the first that `keep` refuses.
+    pub fn query_while<'a>(
+        &'a mut self,
+        query: Query<'a, Any, AnyArguments>,
+        mut keep: impl FnMut(&AnyRow) -> bool + Send + 'a,
+    ) -> BoxFuture<'a, Result<Answer, DatabaseError>> {
+        Box::pin(async move {
             self.in_flight = true;
-            let answer = answer(self.connection.connection()?.query(query), &self.incidents).await?;
+            let answer = answer(self.connection.connection()?.query_while(query, &mut keep), &self.incidents).await?;
             self.in_flight = false;
             Ok(answer)
         })

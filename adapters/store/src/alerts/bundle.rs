@@ -6,14 +6,17 @@ use serde::Deserialize;
 use symphony_model::{
     alert::{Alert, Channel, Envelope},
     change::{Change, ChangeKind, ChangeSummary},
+    item::weight::Weight,
     records::{MailText, Token},
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::told;
 use crate::changes::history::{self, EXAMPLES_MAX};
+use crate::heavy;
 use crate::mails::outbox;
 use crate::query::row;
+use crate::query::session::FirstRows;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
@@ -107,20 +110,28 @@ impl Store {
         usual: &[String],
         word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
     ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
+        heavy::with_heavy_permit(|| Box::pin(self.bundle_step(token, channel_hashes, usual, &word))).await
+    }
+
+    async fn bundle_step(
+        &self,
+        token: &Token,
+        channel_hashes: &[String],
+        usual: &[String],
+        word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
+    ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
         let mut write = self.write(token).await?;
         let step = Waiting::read(&mut write, channel_hashes).await?;
-        let ids: Vec<_> = step.iter().flatten().flat_map(Waiting::taken).map(|(_, id)| id).collect();
-        let changes = history::with_ids(&mut write, &ids).await?;
-        let changes: HashMap<_, _> = changes.into_iter().map(|change| (change.id, change)).collect();
         let mut bundled = Vec::new();
         let mut taken = Vec::new();
         let mut alerts = 0;
         for waiting in step {
-            let Some(waiting) = waiting else {
+            let Some(mut waiting) = waiting else {
                 bundled.push(None);
                 continue;
             };
-            let (bundles, count) = waiting.bundles(&mut write, &changes, usual).await?;
+            let changes = waiting.fitting_changes(&mut write).await?;
+            let (bundles, count) = waiting.bundles(&mut write, changes, usual).await?;
             taken.extend(waiting.taken());
             for (place, (channel, bundle)) in bundles.into_iter().enumerate() {
                 let key = if place == 0 { waiting.key.clone() } else { format!("{}-{place}", waiting.key) };
@@ -143,7 +154,7 @@ struct Waiting<'a> {
     channel: Channel,
     /// The key of their mail.
     key: String,
-    /// Up to [`FEW`], in the order of their changes.
+    /// Up to [`FEW`], and fewer if their changes are large. They are in the order of their changes.
     alerts: Vec<AlertRow>,
     /// The id of the change after these, if more alerts wait.
     next: Option<i64>,
@@ -193,12 +204,26 @@ impl<'a> Waiting<'a> {
         self.alerts.iter().filter(|_| !self.is_long_mail()).map(|alert| (self.hash, alert.change_id))
     }
 
+    /// Returns the changes of the alerts that are [taken](Self::taken). Alerts whose changes do not fit count as further ones.
+    async fn fitting_changes(&mut self, write: &mut Write) -> Result<HashMap<i64, Change>, DatabaseError> {
+        let ids: Vec<_> = self.taken().map(|(_, id)| id).collect();
+        let FirstRows { mut rows, is_cut, .. } = history::with_ids(write, &ids, Weight::PAGE_MAX).await?;
+        if let Some(last) = rows.last().filter(|_| is_cut) {
+            let left = self.alerts.split_off(self.alerts.partition_point(|alert| alert.change_id <= last.id));
+            self.next = left.first().map(|alert| alert.change_id);
+        }
+        if self.is_long_mail() {
+            rows.clear();
+        }
+        Ok(rows.into_iter().map(|change| (change.id, change)).collect())
+    }
+
     /// Returns the bundles with their recipients, and the number of the alerts. `changes` has those that are
     /// [taken](Self::taken).
     async fn bundles(
         &self,
         write: &mut Write,
-        changes: &HashMap<i64, Change>,
+        mut changes: HashMap<i64, Change>,
         usual: &[String],
     ) -> Result<(Vec<(Channel, Bundle)>, u64), DatabaseError> {
         if let Some(next) = self.next {
@@ -211,8 +236,8 @@ impl<'a> Waiting<'a> {
             write.session.run(hurry, &[&self.hash, &next]).await?;
         }
         let alerts = self.alerts.iter().filter_map(|alert| {
-            let change = alert.offer_change.as_ref().or(changes.get(&alert.change_id))?;
-            Some((change.clone(), &alert.events))
+            let change = alert.offer_change.clone().or_else(|| changes.remove(&alert.change_id))?;
+            Some((change, &alert.events))
         });
         let bundles = if self.channel.webhook.is_some() {
             let alerts = alerts.map(|(change, events)| Ok(Alert { events: row::parse(events)?, change }));
@@ -232,7 +257,7 @@ async fn long_mail(write: &mut Write, channel_hash: &str, known: i64) -> Result<
     let rows: Vec<ExampleRow> =
         write.session.run(EXAMPLES, &[&channel_hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;
     let ids: Vec<_> = rows.iter().filter(|row| row.offer_change.is_none()).map(|row| row.id).collect();
-    let mut first = history::with_ids(write, &ids).await?;
+    let mut first = history::with_ids(write, &ids, Weight::PAGE_MAX).await?.rows;
     first.extend(rows.iter().filter_map(|row| row.offer_change.clone()));
     let summary = ChangeSummary { counts: rows.iter().map(|row| (row.kind, row.total)).collect(), first };
     let delete = "DELETE FROM alerts WHERE channel_hash = $1 AND held_for = '' AND change_id <= $2";

@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 use symphony_model::{
     alert::{Channel, new_low},
     change::{Change, ChangeQuery},
+    item::weight::Weight,
     update::Raised,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -78,9 +79,17 @@ pub(crate) async fn drop_repeats(
         let Some(change) = changes.get(place).filter(|change| change.values.old_price.is_some()) else { continue };
 
         let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
-        let earlier =
-            history::between(&mut write.session, &query, 0, change.id - 1, First::Latest, HISTORY_MAX).await?;
-        new_low::drop_repeats(&mut alert.events, alert.target.as_ref(), change, earlier.iter());
+        let earlier = history::between(
+            &mut write.session,
+            &query,
+            0,
+            change.id - 1,
+            First::Latest,
+            HISTORY_MAX,
+            Weight::PAGE_MAX,
+        )
+        .await?;
+        new_low::drop_repeats(&mut alert.events, alert.target.as_ref(), change, earlier.rows.iter());
     }
     alerts.retain(|alert| !alert.events.is_empty());
     Ok(())

@@ -4,11 +4,14 @@
 //! them, and an id is all that a cursor needs. They have gaps only where the database was restored.
 
 use serde::Deserialize;
-use symphony_model::change::{Change, ChangeKind, ChangeQuery, ChangedValues};
+use symphony_model::{
+    change::{Change, ChangeKind, ChangeQuery, ChangedValues},
+    item::weight::Weight,
+};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::packed;
-use crate::query::session::{Rows, Session};
+use crate::query::session::{FirstRows, Session};
 use crate::query::value::{self, Values};
 use crate::write::Write;
 
@@ -116,16 +119,17 @@ pub(crate) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), 
     write.session.run(ADVANCE, &[&last.id]).await.map(drop)
 }
 
-/// Returns the changes with these ids, the oldest first.
-pub(crate) async fn with_ids(write: &mut Write, ids: &[i64]) -> Result<Vec<Change>, DatabaseError> {
-    changes(write.session.run(WITH_IDS, &[&value::keys(ids.iter())?]).await?)
+/// Returns the changes with these ids, the oldest first, as many as fit into the weight `max`.
+pub(crate) async fn with_ids(write: &mut Write, ids: &[i64], max: Weight) -> Result<FirstRows<Change>, DatabaseError> {
+    let values = Values::new(&[&value::keys(ids.iter())?])?;
+    read(&mut write.session, WITH_IDS.to_owned(), values, max).await
 }
 
 pub(crate) async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseError> {
     Ok(session.run("SELECT deleted, last FROM change_ids", &[]).await?.first()?.unwrap_or_default())
 }
 
-/// Returns changes of a selection whose ids are above `after` and at most `last`.
+/// Returns changes of a selection whose ids are above `after` and at most `last`, as many as fit into the weight `max`.
 pub(crate) async fn between(
     session: &mut Session,
     ChangeQuery { site, kind, item, .. }: &ChangeQuery,
@@ -133,7 +137,8 @@ pub(crate) async fn between(
     last: i64,
     first: First,
     limit: u32,
-) -> Result<Vec<Change>, DatabaseError> {
+    max: Weight,
+) -> Result<FirstRows<Change>, DatabaseError> {
     let select = match (item, site, kind) {
         (Some(_), ..) => OF_ITEM,
         (None, Some(_), Some(_)) => OF_SITE_AND_KIND,
@@ -146,10 +151,16 @@ pub(crate) async fn between(
     let site = site.as_deref().unwrap_or_default();
     let kind = kind.map(ChangeKind::name).unwrap_or_default();
     let values = Values::new(&[&after, &last, &limit, &site, &kind, &item.as_deref()])?;
-    changes(session.run_composed(select, values).await?)
+    read(session, select, values, max).await
 }
 
-pub(crate) fn changes(rows: Rows) -> Result<Vec<Change>, DatabaseError> {
+/// Runs a query for the columns of `changes`.
+pub(crate) async fn read(
+    session: &mut Session,
+    select: String,
+    values: Values,
+    max: Weight,
+) -> Result<FirstRows<Change>, DatabaseError> {
     let change = |ChangeRow { id, kind, item_id, site, at_ms, stored_at_ms, detail: values }| Change {
         id,
         kind,
@@ -159,5 +170,5 @@ pub(crate) fn changes(rows: Rows) -> Result<Vec<Change>, DatabaseError> {
         stored_at_ms,
         values,
     };
-    Ok(rows.all()?.into_iter().map(change).collect())
+    Ok(session.read_within(select, values, max).await?.map(change))
 }

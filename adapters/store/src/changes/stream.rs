@@ -3,12 +3,14 @@
 use serde::Deserialize;
 use symphony_model::{
     change::{Change, ChangeFeed, ChangeQuery},
+    item::weight::Weight,
     records::{Page, Token},
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, Bounds, First};
 use crate::query::cursor;
+use crate::query::session::FirstRows;
 use crate::store::Store;
 
 /// Looks at as many of the oldest changes as one transaction may delete. Those from the time `$1` on are young.
@@ -59,12 +61,13 @@ impl Store {
         if found.map_or(after > deleted, |found| mark.is_some_and(|mark| mark != found)) {
             return Ok(None);
         }
-        let mut rows = history::between(&mut session, query, after, last, First::Oldest, limit + 1).await?;
+        let FirstRows { mut rows, is_cut, .. } =
+            history::between(&mut session, query, after, last, First::Oldest, limit + 1, Weight::PAGE_MAX).await?;
         // Retention may have run meanwhile.
         if after > last || after < history::bounds(&mut session).await?.deleted {
             return Ok(None);
         }
-        let more = rows.len() > limit as usize;
+        let more = is_cut || rows.len() > limit as usize;
         rows.truncate(limit as usize);
         let next = rows.last().filter(|_| more).map_or(last, |change| change.id);
         // A cursor that does not move keeps its mark, because retention may have deleted its change.
@@ -80,10 +83,13 @@ impl Store {
     pub async fn latest_changes(&self, query: &ChangeQuery) -> Result<Page<Change>, DatabaseError> {
         let limit = cursor::limit(query.limit)?;
         let last = query.cursor.as_deref().map_or(Ok(i64::MAX), parse_cursor)?;
-        let mut rows = history::between(&mut self.session().await?, query, 0, last, First::Latest, limit + 1).await?;
-        let next = rows.get(limit as usize).map(|change| change.id.to_string());
+        let mut session = self.session().await?;
+        let FirstRows { mut rows, is_cut, .. } =
+            history::between(&mut session, query, 0, last, First::Latest, limit + 1, Weight::PAGE_MAX).await?;
+        let after_cut = rows.last().filter(|_| is_cut).map(|change| change.id - 1);
+        let next = rows.get(limit as usize).map(|change| change.id).or(after_cut);
         rows.truncate(limit as usize);
-        Ok(Page { rows, next })
+        Ok(Page { rows, next: next.map(|id| id.to_string()) })
     }
 
     /// Deletes some of the oldest changes if they were stored before `before_ms`, and no alert waits for them. Returns

@@ -10,8 +10,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::changes::history;
 use crate::definitions::{names, rows};
 use crate::items::matching;
-use crate::items::update;
-use crate::query::value;
+use crate::items::update::{self, Step, Steps};
 use crate::store::Store;
 use crate::write::Write;
 
@@ -96,8 +95,12 @@ async fn retire(
     at_ms: Option<i64>,
 ) -> Result<u64, DatabaseError> {
     let rules = Rules::default();
-    let mut update = update::read(write, value::keys(ids.iter())?, &rules).await?;
-    update.follow_renames(names);
-    let count = update.retire(names.present(site), at_ms);
-    update::save(write, update).await.map(|()| count)
+    let mut count = 0;
+    let mut steps = Steps::new(ids.iter().cloned());
+    while let Some(Step { mut update, .. }) = steps.next(write, &rules).await? {
+        update.follow_renames(names);
+        count += update.retire(names.present(site), at_ms);
+        update::save(write, update).await?;
+    }
+    Ok(count)
 }

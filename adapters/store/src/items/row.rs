@@ -10,13 +10,14 @@ use serde_json::Value;
 use symphony_model::{
     change::{Dirty, ItemState, LastKnown, Notes, product},
     gtin,
-    item::{Fingerprint, Item, Money},
+    item::{Fingerprint, Item, Money, weight::Weight},
     stock::Stock,
     text,
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::query::value::{self, batch_row};
+use crate::query::session::FirstRows;
+use crate::query::value::{self, Values, batch_row};
 use crate::write::Write;
 
 /// Characters of a title that decide its place in a sorted list.
@@ -138,9 +139,10 @@ batch_row! {
     }
 }
 
-/// Returns the items with the [`value::keys`] `ids`.
-pub(crate) async fn read(write: &mut Write, ids: &str) -> Result<Vec<ItemState>, DatabaseError> {
-    Ok(write.session.run(SELECT, &[&ids]).await?.all()?.into_iter().map(state).collect())
+/// Returns the items with the [`value::keys`] `ids`, as many as fit into the weight `max`.
+pub(crate) async fn read(write: &mut Write, ids: &str, max: Weight) -> Result<FirstRows<ItemState>, DatabaseError> {
+    let values = Values::new(&[&ids])?;
+    Ok(write.session.read_within(SELECT.to_owned(), values, max).await?.map(state))
 }
 
 /// The [`value::rows`] of the items that have changed, by their statements.

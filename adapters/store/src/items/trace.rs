@@ -1,5 +1,8 @@
 //! The trace of an item: its messages, the files that contain it, and the mails about them.
 
+use std::collections::HashMap;
+
+use serde::Deserialize;
 use symphony_model::records::{Trace, TracedMessage};
 use symphony_protocols::sql::DatabaseError;
 
@@ -8,6 +11,11 @@ use crate::store::Store;
 const MESSAGES: &str = "
     SELECT message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, price FROM inbox
     WHERE item_id = $1 ORDER BY stored_at_ms DESC, message_id LIMIT 20";
+
+const OUTDATED: &str = "
+    SELECT * FROM (
+        SELECT message_id, newer_at_ms FROM inbox WHERE item_id = $1 ORDER BY stored_at_ms DESC, message_id LIMIT 20
+    ) AS latest WHERE newer_at_ms IS NOT NULL";
 
 /// After retention has deleted the messages, the item still holds the times of the last one.
 const LAST_MESSAGE: &str = "SELECT '' AS message_id, scraped_at_ms, stored_at_ms, term FROM items WHERE id = $1";
@@ -22,6 +30,17 @@ const FILES: &str = "
     WHERE position(convert_to($1, 'UTF8') in content) > 0 ORDER BY recent.stored_at_ms, recent.path LIMIT 2";
 
 impl Store {
+    /// Returns the messages of a [trace](Store::trace) that were dropped for their age, each with the time of the newer state.
+    pub async fn outdated_messages(&self, item_id: &str) -> Result<HashMap<String, i64>, DatabaseError> {
+        #[derive(Deserialize)]
+        struct OutdatedRow {
+            message_id: String,
+            newer_at_ms: i64,
+        }
+        let rows: Vec<OutdatedRow> = self.read(OUTDATED, &[&item_id]).await?.all()?;
+        Ok(rows.into_iter().map(|row| (row.message_id, row.newer_at_ms)).collect())
+    }
+
     /// Returns the latest messages, the files and the mails of an item; none if the item is unknown.
     pub async fn trace(&self, item_id: &str) -> Result<Option<Trace>, DatabaseError> {
         let mut session = self.session().await?;

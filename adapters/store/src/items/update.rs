@@ -1,8 +1,10 @@
 //! Reads the inputs of an [`Update`], and writes its results.
 
+use std::collections::VecDeque;
+
 use futures_util::future::join;
 use serde::Deserialize;
-use symphony_model::{alert::Rules, records::Token, update::Update};
+use symphony_model::{alert::Rules, change::ItemState, item::weight::Weight, records::Token, update::Update};
 use symphony_protocols::{sql::DatabaseError, task};
 use tokio::sync::oneshot;
 
@@ -37,23 +39,78 @@ impl Store {
         if rows.is_empty() {
             return Ok(0);
         }
-        let ids = value::keys(rows.iter().map(|row| &row.id))?;
         let rules = Rules::default();
         let mut write = self.write(token).await?;
-        let outdated = || rows.iter().filter(|row| row.has_old_notes);
-        let latest: Vec<_> = outdated().filter_map(|row| row.change_id).collect();
-        let latest = history::with_ids(&mut write, &latest).await?;
-        let mut update = read(&mut write, ids, &rules).await?;
-        update.catch_up(outdated().map(|row| row.id.as_str()), &latest);
-        save(&mut write, update).await?;
+        let mut steps = Steps::new(rows.iter().map(|row| row.id.clone()));
+        while let Some(Step { mut update, .. }) = steps.next(&mut write, &rules).await? {
+            let outdated: Vec<_> =
+                rows.iter().filter(|row| row.has_old_notes && update.states.contains_key(&row.id)).collect();
+            let latest: Vec<_> = outdated.iter().filter_map(|row| row.change_id).collect();
+            let latest = history::with_ids(&mut write, &latest, Weight::UNLIMITED).await?.rows;
+            update.catch_up(outdated.iter().map(|row| row.id.as_str()), &latest);
+            save(&mut write, update).await?;
+        }
         write.finish(matching::REGROUP, &[]).await.map(|_| rows.len())
+    }
+}
+
+/// Items that a transaction changes a few at a time, because their stored states may be large.
+pub(crate) struct Steps {
+    ids: VecDeque<String>,
+    /// Items that the next step asks for.
+    len: usize,
+}
+
+/// Some items of [`Steps`]. Save the update before the next step.
+pub(crate) struct Step<'a> {
+    /// Also those of items that are not stored.
+    pub(crate) ids: Vec<String>,
+    pub(crate) update: Update<'a>,
+}
+
+impl Steps {
+    pub(crate) fn new(ids: impl Iterator<Item = String>) -> Self {
+        Self { ids: ids.collect(), len: usize::MAX }
+    }
+
+    /// Works like [`read`] for as many of the remaining items as fit into [`Weight::STEP_MAX`].
+    pub(crate) async fn next<'a>(
+        &mut self,
+        write: &mut Write,
+        rules: &'a Rules,
+    ) -> Result<Option<Step<'a>>, DatabaseError> {
+        if self.ids.is_empty() {
+            return Ok(None);
+        }
+        let last_id = history::lock(write).await?;
+        let mut ids: Vec<_> = self.ids.drain(..self.len.min(self.ids.len())).collect();
+        let found = row::read(write, &value::keys(ids.iter())?, Weight::STEP_MAX).await?;
+        self.len = found.len_next;
+        if found.is_cut {
+            // An item that was not read may be stored all the same.
+            let is_read = |id: &String| found.rows.iter().any(|state| state.item.id == value::text(id));
+            self.ids.extend(ids.extract_if(.., |id| !is_read(id)));
+        }
+
+        let update = with_watches(write, &value::keys(ids.iter())?, found.rows, rules, last_id).await?;
+        Ok(Some(Step { ids, update }))
     }
 }
 
 /// Reads the items with the [`value::keys`] `ids`. No other transaction changes any item until this one ends.
 pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -> Result<Update<'a>, DatabaseError> {
     let last_id = history::lock(write).await?;
-    let states = row::read(write, &ids).await?;
+    let states = row::read(write, &ids, Weight::UNLIMITED).await?.rows;
+    with_watches(write, &ids, states, rules, last_id).await
+}
+
+async fn with_watches<'a>(
+    write: &mut Write,
+    ids: &str,
+    states: Vec<ItemState>,
+    rules: &'a Rules,
+    last_id: i64,
+) -> Result<Update<'a>, DatabaseError> {
     let watches =
         if states.is_empty() { Vec::new() } else { write.session.run(watches::OF_ITEMS, &[&ids]).await?.all()? };
     Ok(Update::new(states, &watches, rules, last_id, write.now_ms))

@@ -9,6 +9,7 @@ use sqlx::{
     Column as _, Row as _, ValueRef as _,
     any::{AnyRow, AnyTypeInfoKind},
 };
+use symphony_model::item::weight::Weight;
 use symphony_protocols::sql::DatabaseError;
 
 /// Reads all columns by their names.
@@ -26,6 +27,16 @@ pub(crate) fn single<T: DeserializeOwned>(row: &AnyRow) -> Result<T, DatabaseErr
 /// Reads JSON that was fetched as text.
 pub(crate) fn parse<T: DeserializeOwned>(json: &str) -> Result<T, DatabaseError> {
     serde_json::from_str(json).map_err(|error| DatabaseError::Unavailable(format!("stored JSON: {error}")))
+}
+
+/// Returns the weight of all texts of a row. Those that begin like an object count as JSON.
+pub(crate) fn weight(row: &AnyRow) -> Weight {
+    let weigh = |place| match cell(row, place) {
+        Ok(Cell::Text(json)) if json.starts_with('{') => Weight::from_json(json.as_bytes()),
+        Ok(Cell::Text(text)) => Weight { bytes: text.len(), values: 0 },
+        Ok(Cell::Null | Cell::Number(_)) | Err(_) => Weight::default(),
+    };
+    (0..row.len()).map(weigh).sum()
 }
 
 /// Describes a value that only a change by hand can cause. The first column names its row.

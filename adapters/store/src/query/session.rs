@@ -4,10 +4,12 @@ use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
-use sqlx::AssertSqlSafe;
+use sqlx::{AssertSqlSafe, any::AnyRow};
+use symphony_model::item::weight::Weight;
 use symphony_protocols::sql::{self, Answer, DatabaseError};
 
 use crate::dialect::Dialect;
+use crate::heavy;
 use crate::query::row;
 use crate::query::value::{Parameter, Values};
 
@@ -22,6 +24,15 @@ pub(crate) struct Session {
 
 /// The result of a statement.
 pub(crate) struct Rows(Answer);
+
+/// The first rows of a query: as many as fit into a weight, and at least one if there is any.
+pub(crate) struct FirstRows<T> {
+    pub(crate) rows: Vec<T>,
+    /// Whether the query has further rows.
+    pub(crate) is_cut: bool,
+    /// How many such rows the next query should ask for. They take half of the weight, so that it is rarely cut.
+    pub(crate) len_next: usize,
+}
 
 impl Session {
     /// Runs a statement. The future is boxed, or the compiler would generate its code again for each caller.
@@ -38,6 +49,38 @@ impl Session {
     pub(crate) async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
         let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement)), values.0);
         self.connection.query(query).await.map(Rows)
+    }
+
+    /// Works like [`Session::run_composed`] for a query that reads items or changes, whose size only their publisher
+    /// decides. Rows beyond the weight `max` are neither kept nor parsed.
+    pub(crate) async fn read_within<T: DeserializeOwned>(
+        &mut self,
+        statement: String,
+        values: Values,
+        max: Weight,
+    ) -> Result<FirstRows<T>, DatabaseError> {
+        let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement)), values.0);
+        let mut count = 0_usize;
+        let mut weight = Weight::default();
+        let fits = |found: &AnyRow| {
+            count += 1;
+            weight += row::weight(found);
+            count == 1 || !weight.exceeds(max)
+        };
+        let answer = self.connection.query_while(query, fits).await?;
+        if weight.exceeds(Weight::STEP_MAX) {
+            heavy::admit().await;
+        }
+
+        let half_of = |max: usize, used: usize| (max / 2).saturating_mul(count).checked_div(used).unwrap_or(usize::MAX);
+        let len_next = half_of(max.bytes, weight.bytes).min(half_of(max.values, weight.values)).max(1);
+        Ok(FirstRows { is_cut: answer.is_cut, len_next, rows: Rows(answer).all()? })
+    }
+}
+
+impl<T> FirstRows<T> {
+    pub(crate) fn map<U>(self, convert: impl FnMut(T) -> U) -> FirstRows<U> {
+        FirstRows { rows: self.rows.into_iter().map(convert).collect(), is_cut: self.is_cut, len_next: self.len_next }
     }
 }
 

@@ -138,14 +138,14 @@ pub(crate) fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String
 }
 
 /// Returns an item as it is after it was stored.
-pub(crate) fn storable(item: &Item) -> Result<Item, DatabaseError> {
-    let Item { id, site, url, title, fields, scraped_at_ms: _ } = item;
-    let mut texts = [id, site, url, title].into_iter().chain(fields.keys());
-    if !texts.any(|text| text.contains('\0')) && !fields.values().any(has_nul) {
-        return Ok(item.clone());
+pub(crate) fn storable(item: Item) -> Result<Item, DatabaseError> {
+    let Item { id, site, url, title, fields, scraped_at_ms: _ } = &item;
+    let has_nul_in_text = [id, site, url, title].into_iter().chain(fields.keys()).any(|text| text.contains('\0'));
+    if !has_nul_in_text && !fields.values().any(has_nul) {
+        return Ok(item);
     }
     tracing::warn!(?site, item = ?id, "an item has the character U+0000, which is stored as U+FFFD");
-    let [item] = serde_json::from_str(&rows(&[item])?).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
+    let [item] = serde_json::from_str(&rows(&[&item])?).map_err(|error| DatabaseError::Invalid(error.to_string()))?;
     Ok(item)
 }
 

@@ -71,7 +71,8 @@ const FILES: &[Files] = &[
     files!("0032_watchlist"),
     files!("0033_item_moves"),
     files!("0034_told_news"),
-    files!("0035_ended_runs"),
+    files!("0035_outdated"),
+    files!("0036_ended_runs"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -43,6 +43,6 @@ impl Store {
         let falls = self.dialect.for_each(&hours, "price_change, id", &of_hour(limit));
         let select =
             format!("{} WHERE id IN (SELECT id FROM ({falls}) AS falls {first}) {first}", row::select(Order::ID));
-        row::items(self.session().await?.run_composed(select, values).await?)
+        row::items(&mut self.session().await?, select, values).await
     }
 }

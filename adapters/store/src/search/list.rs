@@ -7,10 +7,13 @@
 //! The indexes of the orders begin with the site, and present and gone items have one each. So a list is merged from
 //! ranges of these indexes: one or two for each of its sites.
 
-use symphony_model::listing::{ItemSelection, ListedItem};
+use symphony_model::{
+    item::weight::Weight,
+    listing::{ItemSelection, ListedItem},
+};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::query::session::Session;
+use crate::query::session::{FirstRows, Session};
 use crate::query::value::Values;
 use crate::search::filter::Filter;
 use crate::search::index::{self, Estimate, Term, matching};
@@ -51,8 +54,8 @@ pub(crate) struct Found {
     pub(crate) rows: Vec<(ListedItem, Position)>,
     /// The position in [`ItemList::order`] after which the list continues.
     pub(crate) next: Option<Position>,
-    /// Bytes of the largest item.
-    pub(crate) size_max: usize,
+    /// See [`FirstRows::len_next`].
+    pub(crate) len_next: usize,
 }
 
 /// The ranges of indexes that hold a list: one for each combination of a site and a state.
@@ -69,8 +72,13 @@ impl<'a> ItemList<'a> {
         Ok(Self { store, filter: Filter::new(selection)?, hides_gone: selection.hide_gone, sort: order, order })
     }
 
-    /// Returns up to `limit` items after a position.
-    pub(crate) async fn page(&self, after: Option<&Position>, limit: usize) -> Result<Found, DatabaseError> {
+    /// Returns up to `limit` items after a position, as many as fit into the weight `max`.
+    pub(crate) async fn page(
+        &self,
+        after: Option<&Position>,
+        limit: usize,
+        max: Weight,
+    ) -> Result<Found, DatabaseError> {
         let mut session = self.store.session().await?;
         let Estimate { matches, common } = Estimate::new(&mut session, &self.filter, MATCHES_MAX + 1).await?;
         let mut values = Values::default();
@@ -80,7 +88,7 @@ impl<'a> ItemList<'a> {
         } else {
             let ranges = self.ranges(&mut session).await?;
             if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
-                return Ok(Found { rows: Vec::new(), next: None, size_max: 0 });
+                return Ok(Found { rows: Vec::new(), next: None, len_next: limit });
             }
             let mut conditions = matching(&mut values, self.store.dialect, &self.filter)?;
             if self.order == Order::ID {
@@ -101,10 +109,9 @@ impl<'a> ItemList<'a> {
         let select = row::select(self.sort);
         let by = self.order.by();
         let first = format!("SELECT id FROM ({candidates}) AS candidates {by} LIMIT {limit} + 1");
-        let rows: Vec<ListedRow> =
-            session.run_composed(format!("{select} WHERE id IN ({first}) {by}"), values).await?.all()?;
-        let has_more = rows.len() > limit;
-        let size_max = row::size_max(&rows);
+        let FirstRows::<ListedRow> { rows, is_cut, len_next } =
+            session.read_within(format!("{select} WHERE id IN ({first}) {by}"), values, max).await?;
+        let has_more = is_cut || rows.len() > limit;
         let mut rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
         let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
         // A full page from a single range lies within its window.
@@ -116,7 +123,7 @@ impl<'a> ItemList<'a> {
             rows.retain(|(_, position)| self.order.compare(position, &end).is_le());
             next = Some(end);
         }
-        Ok(Found { rows, next, size_max })
+        Ok(Found { rows, next, len_next })
     }
 
     /// Returns the query for the keys of all matches.

@@ -2,14 +2,15 @@
 
 use serde::Deserialize;
 use symphony_model::{
-    item::{Item, Money, kind::ItemKind},
+    item::{Item, Money, kind::ItemKind, weight::Weight},
     listing::ListedItem,
     records::StoredItem,
     stock::Stock,
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::query::session::Rows;
+use crate::query::session::Session;
+use crate::query::value::Values;
 use crate::search::order::{Order, Position};
 
 #[derive(Deserialize)]
@@ -60,12 +61,12 @@ pub(crate) fn read(row: ListedRow) -> Result<(ListedItem, Position), DatabaseErr
     Ok((listed, position))
 }
 
-/// Returns the items without their positions.
-pub(crate) fn items(rows: Rows) -> Result<Vec<ListedItem>, DatabaseError> {
-    rows.all()?.into_iter().map(|row| Ok(read(row)?.0)).collect()
-}
-
-/// Returns the bytes of text in the largest row.
-pub(crate) fn size_max(rows: &[ListedRow]) -> usize {
-    rows.iter().map(|row| row.id.len() + row.url.len() + row.title.len() + row.fields.len()).max().unwrap_or(0)
+/// Runs a query that begins with [`select`], and returns as many of its items as fit on a page.
+pub(crate) async fn items(
+    session: &mut Session,
+    select: String,
+    values: Values,
+) -> Result<Vec<ListedItem>, DatabaseError> {
+    let found = session.read_within(select, values, Weight::PAGE_MAX).await?;
+    found.rows.into_iter().map(|row| Ok(read(row)?.0)).collect()
 }

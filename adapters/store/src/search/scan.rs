@@ -4,11 +4,15 @@
 //! would keep the database from cleaning up. It first looks ahead and notes the positions. If that reaches the end of
 //! the list, the items are returned in the list's order.
 
-use std::{collections::HashMap, vec};
+use std::collections::{HashMap, VecDeque};
 
-use symphony_model::listing::{ItemSelection, ListedItem};
+use symphony_model::{
+    item::weight::Weight,
+    listing::{ItemSelection, ListedItem},
+};
 use symphony_protocols::sql::DatabaseError;
 
+use crate::query::session::FirstRows;
 use crate::query::value::{self, Values};
 use crate::search::list::{Found, ItemList};
 use crate::search::order::{Order, Position};
@@ -18,12 +22,9 @@ use crate::store::Store;
 /// Most items of a list that a scan sorts. It holds their positions in memory.
 const SORTED_MAX: usize = 50_000;
 
-/// Bytes of items that a batch should have.
-const BATCH_SIZE: usize = 1024 * 1024;
-
-/// Most and fewest items in a batch.
+/// Items in the first batch, and most items in a batch. [`Weight::STEP_MAX`] limits it, too.
+const BATCH_LEN_FIRST: usize = 10;
 const BATCH_LEN_MAX: usize = 1_000;
-const BATCH_LEN_MIN: usize = 10;
 
 /// The items of a list that are not read yet.
 pub struct ItemScan<'a> {
@@ -31,12 +32,10 @@ pub struct ItemScan<'a> {
     list: ItemList<'a>,
     rest: Rest,
     batch_len: usize,
-    /// Bytes of the largest item so far.
-    size_max: usize,
 }
 
 enum Rest {
-    Sorted(vec::IntoIter<Position>),
+    Sorted(VecDeque<Position>),
     After(Option<Position>),
     Nothing,
 }
@@ -53,7 +52,7 @@ impl Store {
     ) -> Result<ItemScan<'_>, DatabaseError> {
         let mut list = ItemList::new(self, selection)?;
         list.order = Order::ID;
-        let mut scan = ItemScan { store: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_MIN, size_max: 0 };
+        let mut scan = ItemScan { store: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_FIRST };
         let mut positions = Vec::new();
         while let Some(rows) = scan.read().await? {
             for (item, position) in rows {
@@ -65,7 +64,7 @@ impl Store {
             }
         }
         positions.sort_unstable_by(|one, other| scan.list.sort.compare(one, other));
-        Ok(ItemScan { rest: Rest::Sorted(positions.into_iter()), batch_len: BATCH_LEN_MIN, ..scan })
+        Ok(ItemScan { rest: Rest::Sorted(positions.into()), batch_len: BATCH_LEN_FIRST, ..scan })
     }
 }
 
@@ -76,42 +75,40 @@ impl ItemScan<'_> {
     }
 
     async fn read(&mut self) -> Result<Option<Vec<(ListedItem, Position)>>, DatabaseError> {
-        let (rows, size_max) = match &mut self.rest {
+        let (rows, len_next) = match &mut self.rest {
             Rest::Nothing => return Ok(None),
-            Rest::Sorted(positions) if positions.len() == 0 => return Ok(None),
+            Rest::Sorted(positions) if positions.is_empty() => return Ok(None),
             Rest::Sorted(positions) => {
-                let ids: Vec<_> = positions.take(self.batch_len).map(|position| position.id).collect();
-                by_ids(self.store, &ids).await?
+                let ids: Vec<_> = positions.iter().take(self.batch_len).map(|position| position.id.clone()).collect();
+                let found = by_ids(self.store, &ids, Weight::STEP_MAX).await?;
+                if found.is_cut {
+                    // These rows need not be the first ones of the list. The next batch asks for fewer.
+                    (Vec::new(), found.len_next.min(ids.len() / 2))
+                } else {
+                    positions.drain(..ids.len());
+                    (found.rows.into_iter().map(row::read).collect::<Result<_, _>>()?, found.len_next)
+                }
             }
             Rest::After(after) => {
-                let Found { rows, next, size_max } = self.list.page(after.as_ref(), self.batch_len).await?;
+                let Found { rows, next, len_next } =
+                    self.list.page(after.as_ref(), self.batch_len, Weight::STEP_MAX).await?;
                 self.rest = next.map_or(Rest::Nothing, |next| Rest::After(Some(next)));
-                (rows, size_max)
+                (rows, len_next)
             }
         };
-        self.size_max = self.size_max.max(size_max);
-        // A sorted list may have its large items side by side. In the order of the ids, which are hashes, sizes are mixed.
-        let size_max = if matches!(self.rest, Rest::Sorted(_)) { self.size_max } else { size_max };
-        if let Some(len) = BATCH_SIZE.checked_div(size_max) {
-            self.batch_len = len.min(2 * self.batch_len).clamp(BATCH_LEN_MIN, BATCH_LEN_MAX);
-        }
+        self.batch_len = len_next.min(2 * self.batch_len).clamp(1, BATCH_LEN_MAX);
         Ok(Some(rows))
     }
 }
 
-/// Returns items in the order of their ids in `ids`, and the size of the largest.
-pub(crate) async fn by_ids(
-    store: &Store,
-    ids: &[String],
-) -> Result<(Vec<(ListedItem, Position)>, usize), DatabaseError> {
+/// Returns the rows of items in the order of their ids in `ids`. If they exceed the weight `max`, any of them may be missing.
+pub(crate) async fn by_ids(store: &Store, ids: &[String], max: Weight) -> Result<FirstRows<ListedRow>, DatabaseError> {
     let select = format!(
         "{} WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
         row::select(Order::ID)
     );
     let values = Values::new(&[&value::keys(ids.iter())?])?;
-    let rows: Vec<ListedRow> = store.session().await?.run_composed(select, values).await?.all()?;
-    let size_max = row::size_max(&rows);
-    let mut rows: HashMap<_, _> = rows.into_iter().map(|found| (found.id.clone(), found)).collect();
-    let rows = ids.iter().filter_map(|id| rows.remove(id)).map(row::read);
-    Ok((rows.collect::<Result<_, _>>()?, size_max))
+    let found: FirstRows<ListedRow> = store.session().await?.read_within(select, values, max).await?;
+    let mut by_id: HashMap<_, _> = found.rows.into_iter().map(|row| (row.id.clone(), row)).collect();
+    Ok(FirstRows { rows: ids.iter().filter_map(|id| by_id.remove(id)).collect(), ..found })
 }

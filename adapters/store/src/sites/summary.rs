@@ -4,6 +4,7 @@ use serde::Deserialize;
 use symphony_model::{
     alert::Envelope,
     change::{ChangeKind, ChangeSummary},
+    item::weight::Weight,
     records::{MailText, Token},
     run::{RunResult, SiteRuns},
 };
@@ -12,6 +13,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::changes::history::{self, EXAMPLES_MAX};
 use crate::mails::outbox;
 use crate::query::value;
+use crate::query::value::Values;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -105,8 +107,9 @@ impl Store {
                     *count =
                         session.run(COUNT_REPORTED, &[&site, &kind, &after, &last]).await?.value()?.unwrap_or_default();
                 }
-                let first = session.run(FIRST_REPORTED, &[&site, &kind, &after, &last, &EXAMPLES_MAX]).await?;
-                changes.first.extend(history::changes(first)?);
+                let values = Values::new(&[&site, &kind, &after, &last, &EXAMPLES_MAX])?;
+                let first = history::read(&mut session, FIRST_REPORTED.to_owned(), values, Weight::PAGE_MAX).await?;
+                changes.first.extend(first.rows);
             }
             changes.counts.retain(|_, count| *count > 0);
             summaries.push(RunSummary { site, result, changes, after, last, run });

@@ -3,7 +3,7 @@
 use symphony_model::{
     alert::Rules,
     change::{Change, ChangeQuery},
-    item::Item,
+    item::{Item, weight::Weight},
     watchlist::{Check, Product, StoredFacts, TrackedSite, strangers},
 };
 use symphony_protocols::sql::DatabaseError;
@@ -108,7 +108,9 @@ pub(super) async fn items(session: &mut Session, name: &str) -> Result<Vec<Item>
 /// Returns the changes of a product with ids above `after`, the oldest first.
 pub(super) async fn changes(session: &mut Session, name: &str, after: i64) -> Result<Vec<Change>, DatabaseError> {
     let query = ChangeQuery { site: Some(name.to_owned()), ..ChangeQuery::default() };
-    let mut changes = history::between(session, &query, after, i64::MAX, First::Latest, CHANGES_MAX).await?;
+    // A replay needs all of them. The scraper limits the items of a product.
+    let max = Weight::UNLIMITED;
+    let mut changes = history::between(session, &query, after, i64::MAX, First::Latest, CHANGES_MAX, max).await?.rows;
     changes.reverse();
     Ok(changes)
 }

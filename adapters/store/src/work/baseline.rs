@@ -2,14 +2,14 @@
 
 use serde::Deserialize;
 use symphony_model::{
-    item::Item,
+    item::{Item, weight::Weight},
     records::Token,
     run::SiteRuns,
     work::{BaselineCursor, BaselinePage, SiteRef},
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::query::value;
+use crate::query::value::{self, Values};
 use crate::sites::runs;
 use crate::store::Store;
 
@@ -56,6 +56,13 @@ impl Store {
     /// Returns the items with these ids, in the order of the ids.
     pub async fn items_with_ids(&self, ids: &[String]) -> Result<Vec<Item>, DatabaseError> {
         self.read(ITEMS, &[&value::keys(ids.iter())?]).await?.all()
+    }
+
+    /// Works like [`Store::items_with_ids`], but returns only as many as fit on a page, and whether any are left out.
+    pub async fn first_items_with_ids(&self, ids: &[String]) -> Result<(Vec<Item>, bool), DatabaseError> {
+        let values = Values::new(&[&value::keys(ids.iter())?])?;
+        let found = self.session().await?.read_within(ITEMS.to_owned(), values, Weight::PAGE_MAX).await?;
+        Ok((found.rows, found.is_cut))
     }
 
     /// Returns the notes about the site with this id.

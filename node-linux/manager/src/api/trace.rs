@@ -1,12 +1,14 @@
 //! `GET /v1/trace?item=…`: the steps of an item, from the database and the dead letters.
 
+use std::collections::HashMap;
+
 use axum::{
     Json,
     extract::{Query, State},
 };
 use serde::Deserialize;
 use symphony_model::{
-    api::{TraceResponse, TraceStep, TraceStepKind},
+    api::{TraceResponse, TraceStep, TraceStepKind, receipt::time_warning},
     records::{Trace, TracedFile, TracedMessage},
 };
 use symphony_protocols::http::Problem;
@@ -45,8 +47,9 @@ async fn trace(
     Query(TraceQuery { item }): Query<TraceQuery>,
 ) -> Result<Json<TraceResponse>, Problem> {
     let stored = database.trace(&item).await.map_err(unavailable)?;
+    let outdated = database.outdated_messages(&item).await.map_err(unavailable)?;
     let dead = letters.for_item(&item).await.map_err(unavailable)?;
-    let mut steps = stored.map(steps).unwrap_or_default();
+    let mut steps = stored.map(|trace| steps(trace, &outdated)).unwrap_or_default();
     steps.extend(dead.into_iter().map(|letter| {
         let detail = format!("message {}: {}", letter.message_id, letter.reason);
         TraceStep { step: TraceStepKind::Dead, at_ms: letter.rejected_at_ms, detail }
@@ -59,12 +62,12 @@ async fn trace(
     Ok(Json(trace))
 }
 
-fn steps(trace: Trace) -> Vec<TraceStep> {
-    let messages = trace.messages.into_iter().flat_map(message_steps);
+fn steps(trace: Trace, outdated: &HashMap<String, i64>) -> Vec<TraceStep> {
+    let messages = trace.messages.into_iter().flat_map(|message| message_steps(message, outdated));
     messages.chain(trace.files.into_iter().flat_map(file_steps)).collect()
 }
 
-fn message_steps(message: TracedMessage) -> Vec<TraceStep> {
+fn message_steps(message: TracedMessage, outdated: &HashMap<String, i64>) -> Vec<TraceStep> {
     let TracedMessage { message_id, scraped_at_ms, queued_at_ms, delivered_at_ms, stored_at_ms, term, .. } = message;
     let times = [
         (TraceStepKind::Scraped, scraped_at_ms),
@@ -77,7 +80,9 @@ fn message_steps(message: TracedMessage) -> Vec<TraceStep> {
         .filter(|(_, at_ms)| at_ms.is_some())
         .map(|(step, at_ms)| TraceStep { step, at_ms, detail: by.clone() })
         .collect();
-    let detail = format!("{by}, in term {term}");
+    // Released clients know no other kind of step, so the detail tells that an item was dropped.
+    let warning = scraped_at_ms.and_then(|at_ms| time_warning(at_ms, outdated.get(&message_id).copied()));
+    let detail = format!("{by}, in term {term}{}", warning.map(|warning| format!(": {warning}")).unwrap_or_default());
     steps.push(TraceStep { step: TraceStepKind::Stored, at_ms: Some(stored_at_ms), detail });
     steps
 }

@@ -1,13 +1,13 @@
 //! Collects the messages of the queue into batches.
 
 use futures_util::FutureExt as _;
-use symphony_model::{api::ItemsRequest, run::RunMessage};
+use symphony_model::{api::ItemsRequest, item::weight::Weight, run::RunMessage};
 use symphony_protocols::broker::{Consumer, Delivery};
 
 use super::entry::{Content, Entry};
 
-/// Size of the message bodies at which a batch is full, in bytes. The last message may exceed it.
-const BATCH_SIZE_MAX: usize = 1024 * 1024;
+/// Weight of the message bodies above which a batch is full. The last message may exceed it.
+const BATCH_WEIGHT_MAX: Weight = Weight { bytes: 1024 * 1024, values: Weight::STEP_MAX.values };
 
 /// Consecutive messages of the queue.
 #[derive(Default)]
@@ -15,8 +15,8 @@ pub(super) struct Batch {
     pub(super) items: Vec<Entry>,
     /// The last message, unless it is an item.
     pub(super) end: Option<BatchEnd>,
-    /// Bytes of all bodies.
-    size: usize,
+    /// Of all bodies.
+    weight: Weight,
 }
 
 /// A message that ends a batch.
@@ -65,7 +65,10 @@ impl Reader {
 
     /// Reads until the batch takes no more.
     pub(super) async fn fill(&mut self) {
-        while self.batch.end.is_none() && self.batch.items.len() < self.len_max && self.batch.size < BATCH_SIZE_MAX {
+        while self.batch.end.is_none()
+            && self.batch.items.len() < self.len_max
+            && !self.batch.weight.exceeds(BATCH_WEIGHT_MAX)
+        {
             self.read_one().await;
         }
     }
@@ -81,7 +84,7 @@ impl Reader {
 
     async fn read_one(&mut self) {
         let delivery = self.consumer.next().await;
-        self.batch.size += delivery.message.body.len();
+        self.batch.weight += Weight::from_json(&delivery.message.body);
         match Content::parse(&delivery.message) {
             Ok(Content::Item(item, reading)) => self.batch.items.push(Entry { reading, ..Entry::new(delivery, item) }),
             Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run))),

@@ -1,6 +1,7 @@
 //! An item or a message about a run on its way from the queue to the leader, with the delivery that brought it.
 
 use serde::Deserialize;
+use serde_json::value::{RawValue, to_raw_value};
 use symphony_model::{
     change::reading::ItemReading,
     item::{Item, json::check_integers},
@@ -16,7 +17,7 @@ use tokio::time::Instant;
 use crate::message::is_about_run;
 
 /// An unacknowledged message and its content.
-pub(super) struct Entry<T = Item> {
+pub(super) struct Entry<T = ItemText> {
     pub(super) delivery: Delivery,
     pub(super) content: T,
     pub(super) reading: ItemReading,
@@ -25,9 +26,18 @@ pub(super) struct Entry<T = Item> {
     pub(super) delivered_at_ms: i64,
 }
 
+/// A valid item as JSON. Parsed, the items that a manager holds could take a hundred times the memory.
+pub(super) struct ItemText {
+    pub(super) id: String,
+    pub(super) site: String,
+    pub(super) scraped_at_ms: i64,
+    pub(super) json: Box<RawValue>,
+}
+
 /// The content of a message.
+#[allow(clippy::large_enum_variant, reason = "it is taken apart at once")]
 pub(super) enum Content {
-    Item(Item, ItemReading),
+    Item(ItemText, ItemReading),
     Run(RunMessage),
 }
 
@@ -66,10 +76,16 @@ impl Content {
         if let Ok(mut item) = serde_json::from_slice::<Parsed<Item>>(json) {
             check_integers(&item.value, json, None)?;
             let reading = if item.unknown.remove("reading") { reading(json) } else { ItemReading::default() };
-            return Ok(Self::Item(item.accept("message in the queue"), reading));
+            return Self::from_item(item.accept("message in the queue"), reading);
         }
         // This explains why it is no item of this version.
-        Item::from_message(&message.content_type, &message.body).map(|item| Self::Item(item, ItemReading::default()))
+        Self::from_item(Item::from_message(&message.content_type, &message.body)?, ItemReading::default())
+    }
+
+    fn from_item(item: Item, reading: ItemReading) -> Result<Self, String> {
+        let json = to_raw_value(&item).map_err(|error| format!("not an item: {error}"))?;
+        let Item { id, site, scraped_at_ms, .. } = item;
+        Ok(Self::Item(ItemText { id, site, scraped_at_ms, json }, reading))
     }
 }
 

@@ -10,11 +10,13 @@ use std::{
 };
 
 use futures_util::{StreamExt as _, stream};
+use serde::Serialize;
+use serde_json::value::RawValue;
 use symphony_client::WebClient;
 use symphony_model::{
-    api::{ItemResult, ItemsResponse},
-    change::reading::ItemBatch,
-    records::{Incoming, Leader, Outcome},
+    api::receipt::{Receipt, Receipts, is_in_seconds},
+    change::reading::ItemReading,
+    records::{Leader, Outcome},
     run::{RunBatch, RunMessage},
 };
 use symphony_protocols::{
@@ -83,15 +85,32 @@ pub(super) enum Uploaded {
 
 /// Content of one request.
 pub(super) enum Request<'a> {
-    Items(ItemBatch),
+    Items(TextBatch<'a>),
     Run(&'a RunMessage),
     Runs(RunBatch),
+}
+
+/// An [`ItemBatch`](symphony_model::change::reading::ItemBatch) whose items are JSON already.
+#[derive(Serialize)]
+pub(super) struct TextBatch<'a> {
+    items: Vec<TextEntry<'a>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    readings: BTreeMap<&'a str, ItemReading>,
+}
+
+#[derive(Clone, Copy, Serialize)]
+struct TextEntry<'a> {
+    message_id: &'a str,
+    item: &'a RawValue,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    queued_at_ms: Option<i64>,
+    delivered_at_ms: i64,
 }
 
 /// Outcome of one request, after all its attempts.
 pub(super) enum Response {
     /// The leader stored the content, or knows it. There is a result for each item.
-    Results(Vec<ItemResult>),
+    Results(Vec<Receipt>),
     /// The leader of this term has no route for messages about runs.
     Unsupported { term: u64 },
     /// The leader refuses the content.
@@ -249,7 +268,7 @@ impl Uploader {
         }
     }
 
-    async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<ItemResult>, ClientError> {
+    async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<Receipt>, ClientError> {
         let url = &leader.url;
         let term = leader.token.term;
         match request {
@@ -260,13 +279,13 @@ impl Uploader {
     }
 
     /// Sends a batch. A leader of release 0.1 refuses unknown members, so it gets the items without their readings.
-    async fn send_items(&self, url: &str, term: u64, batch: &ItemBatch) -> Result<ItemsResponse, ClientError> {
+    async fn send_items(&self, url: &str, term: u64, batch: &TextBatch<'_>) -> Result<Receipts, ClientError> {
         match self.client.store_batch(url, term, batch).await {
             // That release tells the reason only in words.
             Err(ClientError::Refused { status: 422, problem })
                 if problem.detail.as_ref().is_some_and(|detail| detail.contains("unknown field `readings`")) =>
             {
-                let plain = ItemBatch { items: batch.items.clone(), readings: BTreeMap::new() };
+                let plain = TextBatch { items: batch.items.clone(), readings: BTreeMap::new() };
                 self.client.store_batch(url, term, &plain).await
             }
             result => result,
@@ -284,31 +303,29 @@ impl Uploader {
     }
 
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
-    pub(super) async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<ItemResult>) {
+    pub(super) async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<Receipt>) {
         stream::iter(entries.into_iter().zip(results))
             .for_each_concurrent(None, |(entry, result)| async move {
-                match result.outcome {
-                    Outcome::Stored | Outcome::Duplicate => acknowledge::ack(entry.delivery).await,
-                    Outcome::Conflict => {
-                        let reason = "409: another item was stored under this message id";
-                        acknowledge::reject(entry.delivery, reason, &self.dead_letters).await;
-                    }
+                match rejection(&entry, result) {
+                    None => acknowledge::ack(entry.delivery).await,
+                    Some(reason) => acknowledge::reject(entry.delivery, &reason, &self.dead_letters).await,
                 }
             })
             .await;
     }
 }
 
-impl Request<'_> {
-    pub(super) fn from_entries(entries: &[Entry]) -> Self {
-        let incoming = |entry: &Entry| Incoming {
+impl<'a> Request<'a> {
+    pub(super) fn from_entries(entries: &'a [Entry]) -> Self {
+        let text = |entry: &'a Entry| TextEntry {
+            message_id: entry.message_id(),
+            item: &entry.content.json,
             queued_at_ms: entry.delivery.published_at_ms,
-            delivered_at_ms: Some(entry.delivered_at_ms),
-            ..Incoming::new(entry.message_id(), entry.content.clone())
+            delivered_at_ms: entry.delivered_at_ms,
         };
         let told = entries.iter().filter(|entry| !entry.reading.is_plain());
-        let readings = told.map(|entry| (entry.message_id().to_owned(), entry.reading)).collect();
-        Self::Items(ItemBatch { items: entries.iter().map(incoming).collect(), readings })
+        let readings = told.map(|entry| (entry.message_id(), entry.reading)).collect();
+        Self::Items(TextBatch { items: entries.iter().map(text).collect(), readings })
     }
 
     /// Returns what the log calls the content.
@@ -328,9 +345,21 @@ impl Request<'_> {
     }
 }
 
+/// Returns the reason for a dead letter, if the leader's receipt calls for one.
+///
+/// It is normal that a newer state overtakes a message. But an operator who replays a dead letter expects to find it stored,
+/// and a publisher that sends seconds would lose every message. The queue gives neither of them another answer.
+fn rejection(entry: &Entry, receipt: Receipt) -> Option<String> {
+    let must_tell = entry.delivery.is_replay || is_in_seconds(entry.content.scraped_at_ms);
+    match receipt.outcome {
+        Outcome::Conflict => Some("409: another item was stored under this message id".to_owned()),
+        Outcome::Stored | Outcome::Duplicate => receipt.warning.filter(|_| receipt.outdated && must_tell),
+    }
+}
+
 /// Returns the results if there is one for each item, in order.
-fn results_of(request: &ItemBatch, results: Vec<ItemResult>) -> Result<Vec<ItemResult>, ClientError> {
-    let ids = request.items.iter().map(|incoming| incoming.message_id.as_str());
+fn results_of(request: &TextBatch<'_>, results: Vec<Receipt>) -> Result<Vec<Receipt>, ClientError> {
+    let ids = request.items.iter().map(|entry| entry.message_id);
     if ids.eq(results.iter().map(|result| result.message_id.as_str())) {
         Ok(results)
     } else {

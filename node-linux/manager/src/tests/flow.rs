@@ -72,6 +72,39 @@ async fn a_real_queue_arrives_whole_and_once_although_leader_and_manager_change(
 }
 
 #[tokio::test]
+async fn an_outdated_message_is_traced_and_is_a_dead_letter_if_it_was_replayed_or_counts_seconds() {
+    const NOW_MS: i64 = 1_772_442_847_162;
+    let reading = |id: &str, at_ms: i64| {
+        let item =
+            serde_json::json!({"id": "a", "site": "s", "url": "", "title": id, "fields": {}, "scraped_at_ms": at_ms});
+        raw_message(id, item.to_string())
+    };
+    let queue = TempDir::new().unwrap();
+    let broker = broker::open(&format!("sqlite:{}", queue.path().join("queue.db").display()), "items").await.unwrap();
+    let stop = CancellationToken::new();
+    let running = RunningManager::start(With { broker: Some(Arc::clone(&broker)), ..With::default() }).await;
+    web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;
+    broker.publish(&reading("latest", NOW_MS)).await.unwrap();
+    eventually(async || running.database.counts().await.unwrap().items == 1).await;
+
+    broker.bury(&reading("replayed", NOW_MS - 1), "the disk was full").await.unwrap();
+    broker.publish(&reading("overtaken", NOW_MS - 2)).await.unwrap();
+    broker.replay(None).await.unwrap();
+    broker.publish(&reading("seconds", NOW_MS / 1000)).await.unwrap();
+    eventually(async || broker.depth().await.unwrap() == Depth { ready: 0, dead: 2 }).await;
+    let mut dead: Vec<_> = broker.dead_letters(None, 9).await.unwrap().into_iter().map(|it| it.message.id).collect();
+    dead.sort();
+    assert_eq!(dead, ["replayed", "seconds"]);
+
+    let steps = testing::client().trace(&running.url, "a").await.unwrap().steps;
+    let is_dropped = |id| steps.iter().any(|step| step.detail.contains(id) && step.detail.contains("dropped"));
+    assert_eq!(["latest", "overtaken"].map(is_dropped), [false, true]);
+    running.stop().await;
+    broker.close().await;
+    stop.cancel();
+}
+
+#[tokio::test]
 async fn a_file_waits_for_a_leader_that_takes_it() {
     let stop = CancellationToken::new();
     let (ftp_root, ftp) = ftp_server(&stop).await;
@@ -83,6 +116,29 @@ async fn a_file_waits_for_a_leader_that_takes_it() {
     eventually(async || other.set(|script| script.misdirected_files) >= 2).await;
     web_node(&running.folder, 2, Vec::new(), &stop).await;
     eventually(async || running.database.counts().await.unwrap().files == 1).await;
+    running.stop().await;
+    stop.cancel();
+}
+
+#[tokio::test]
+async fn files_keep_their_order_through_an_outage_of_the_leader() {
+    let stop = CancellationToken::new();
+    let (ftp_root, ftp) = ftp_server(&stop).await;
+    for name in ["list-1.csv", "list-2.csv"] {
+        std::fs::write(ftp_root.path().join(name), name).unwrap();
+    }
+    let web = StandIn::start(1, []).await;
+    web.set(|script| script.otherwise = Mood::NotLeader(None));
+    let running = RunningManager::start(With { ftp: Some(ftp), fence: Some(web.leader(1)), ..With::default() }).await;
+    eventually(async || web.set(|script| script.misdirected_files) >= 4).await;
+
+    // This file has never failed, which must not put it before the others.
+    std::fs::write(ftp_root.path().join("list-3.csv"), "3").unwrap();
+    let refused = web.set(|script| script.misdirected_files);
+    eventually(async || web.set(|script| script.misdirected_files) >= refused + 2).await;
+    web.set(|script| script.otherwise = Mood::Store);
+    eventually(async || web.set(|script| script.files.len()) == 3).await;
+    assert_eq!(web.set(|script| script.files.clone()), ["/list-1.csv", "/list-2.csv", "/list-3.csv"]);
     running.stop().await;
     stop.cancel();
 }

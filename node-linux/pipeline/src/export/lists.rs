@@ -18,7 +18,7 @@ use symphony_model::{
     stock::Stock,
     table::{Cell, FieldColumns},
 };
-use symphony_store::{DatabaseError, Store};
+use symphony_store::{DatabaseError, Store, with_heavy_permit};
 
 use super::{
     ExportFormat,
@@ -29,7 +29,7 @@ use super::{
 const FIELD_COLUMNS_MAX: usize = 200;
 
 /// Rows of changes and files that are read at once.
-const PAGE_LEN: Option<u32> = Some(200);
+const PAGE_LEN: u32 = 200;
 
 /// A selection of rows.
 pub trait List: Send + Sync + 'static {
@@ -122,7 +122,10 @@ impl List for ChangeSelection {
     fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let headings = "id at kind site item_id title url old_price old_price_currency price price_currency \
                         price_change_percent old_stock stock old_title old_url fields reading";
-        let page = async |cursor| database.latest_changes(&self.query(cursor, PAGE_LEN)).await;
+        let page = async |cursor, limit| {
+            let query = self.query(cursor, Some(limit));
+            with_heavy_permit(|| database.latest_changes(&query)).await
+        };
         let rows = all_pages(output.client(), page);
         format.write(output, &words(headings), rows, |Change { id, kind, item_id, site, at_ms, values, .. }| {
             let mut cells = vec![number(id), Cell::Time(at_ms)];
@@ -176,8 +179,8 @@ impl List for FileSelection {
     const NAME: &str = "files";
 
     fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
-        let rows = all_pages(output.client(), async |cursor| {
-            let Page { rows, next } = database.files(self.reports, cursor.as_deref(), PAGE_LEN).await?;
+        let rows = all_pages(output.client(), async |cursor, limit| {
+            let Page { rows, next } = database.files(self.reports, cursor.as_deref(), Some(limit)).await?;
             Ok(Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next })
         });
         format.write(output, &words("path size content_type modified_at stored_at sha256"), rows, |file: StoredFile| {
@@ -231,13 +234,16 @@ impl List for ComparisonSelection {
 /// Returns the rows of the first page and of all following ones.
 fn all_pages<T>(
     client: Client,
-    page: impl AsyncFn(Option<String>) -> Result<Page<T>, DatabaseError>,
+    page: impl AsyncFn(Option<String>, u32) -> Result<Page<T>, DatabaseError>,
 ) -> impl Iterator<Item = io::Result<T>> {
     let mut cursor = Some(None);
+    let mut limit = PAGE_LEN;
     rows_of(iter::from_fn(move || {
-        let read = client.wait_for(page(cursor.take()?));
+        let read = client.wait_for(page(cursor.take()?, limit));
         Some(read.map(|Page { rows, next }| {
             cursor = next.map(Some);
+            // A page of large rows is short, and the database has sent the others in vain.
+            limit = u32::try_from(2 * rows.len()).unwrap_or(PAGE_LEN).clamp(1, PAGE_LEN);
             rows
         }))
     }))

@@ -83,7 +83,7 @@ fn misdirected(leadership: &Leadership, detail: &str) -> Problem {
 
 /// Reads the rest of a body, up to the route's limit. If the connection were closed first, the client could miss the
 /// response.
-async fn discard_body(request: Request) {
+pub(super) async fn discard_body(request: Request) {
     let mut body = request.into_limited_body().into_data_stream();
     while let Some(Ok(_)) = body.next().await {}
 }

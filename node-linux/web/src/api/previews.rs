@@ -1,5 +1,7 @@
 //! Shows what a feed or a rule would do, before it is saved.
 
+use std::collections::HashMap;
+
 use axum::{Json, extract::State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -11,6 +13,7 @@ use symphony_model::{
     change::{Change, ChangeQuery},
     definition::{Kind, SettingsRequest},
     feed::{FeedMemory, FeedSettings, LastList, ListReport},
+    item::weight::Weight,
 };
 use symphony_notify::dry_run;
 use symphony_pipeline::problem::read_failed;
@@ -25,13 +28,13 @@ use symphony_store::DatabaseError;
 use super::{files::UPLOADS, uploads};
 use crate::WebState;
 
-/// The latest changes that a rule is tried on.
+/// The latest changes that a rule is tried on. They are fewer if they or their items are large.
 const TRIED_MAX: usize = 1000;
 
 /// Most changes in the response.
 const SHOWN_MAX: usize = 50;
 
-/// Changes and items that are read at once.
+/// Changes that are read at once.
 const PAGE_LEN: u32 = 100;
 
 /// The keys that say where lists come from, and where alerts go. A preview needs neither.
@@ -135,9 +138,10 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
     web.definitions.current().await?.follow_renames(&mut rule);
     let mut query = ChangeQuery { site: rule.site.clone(), limit: Some(PAGE_LEN), ..ChangeQuery::default() };
     let mut changes = Vec::new();
-    let mut items = std::collections::HashMap::new();
-    while changes.len() < TRIED_MAX {
+    let mut weight = Weight::default();
+    while changes.len() < TRIED_MAX && !weight.exceeds(Weight::PAGE_MAX) {
         let page = web.database.latest_changes(&query).await?;
+        weight += Weight::from_json(&serde_json::to_vec(&page.rows).unwrap_or_default());
         changes.extend(page.rows);
         query.cursor = page.next;
         if query.cursor.is_none() {
@@ -145,9 +149,14 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
         }
     }
     changes.reverse();
-    for ids in dry_run::needed_items(&rule, &changes).chunks(PAGE_LEN as usize) {
-        items.extend(web.database.items_with_ids(ids).await?.into_iter().map(|item| (item.id.clone(), item)));
+
+    let needed = dry_run::needed_items(&rule, &changes);
+    let (items, is_cut) = web.database.first_items_with_ids(&needed).await?;
+    let items: HashMap<_, _> = items.into_iter().map(|item| (item.id.clone(), item)).collect();
+    if is_cut {
+        changes.retain(|change| items.contains_key(&change.item_id) || !needed.contains(&change.item_id));
     }
+
     let alerts = dry_run::alerts(&rule, &changes, &items);
     let tried = changes.len();
     let reported = alerts.len();

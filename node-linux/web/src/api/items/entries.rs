@@ -1,18 +1,20 @@
-//! Reads the entries of `POST /v1/items`. Only a batch with a doubtful entry is read again, one entry at a time.
+//! Reads the entries of `POST /v1/items`, one at a time.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt};
 
 use axum::{
-    body::Bytes,
     extract::{FromRequest, Request},
     http::StatusCode,
 };
-use serde::{Deserialize, de::IgnoredAny};
+use serde::{
+    Deserialize, Deserializer,
+    de::{SeqAccess, Visitor},
+};
 use serde_json::value::RawValue;
 use symphony_model::{
     api::ItemsRequest,
-    change::reading::{ItemBatch, ItemReading},
-    item::json,
+    change::reading::ItemReading,
+    item::{json, weight::Weight},
     records::Incoming,
 };
 use symphony_protocols::http::Problem;
@@ -20,72 +22,130 @@ use symphony_service::format::{
     request::{JsonBody, without_value},
     unknown::{self, Parsed},
 };
-use symphony_store::check_message;
+use symphony_store::MessageBatch;
 
-/// The body of a request, and the result of reading it as a whole.
+use super::admission::{self, Share};
+use crate::api::authority::discard_body;
+
+/// Most fields of an item. Each takes far more memory than a value within a field. A message of the queue has fewer.
+const FIELDS_MAX: usize = 50_000;
+
+/// The body of a request, whose entries are not parsed yet.
 pub(super) struct PostedBatch {
-    body: Bytes,
-    whole: Result<ItemBatch, Problem>,
+    entries: Vec<(Box<RawValue>, Weight)>,
+    readings: BTreeMap<String, ItemReading>,
+    shares: [Share; 2],
 }
 
 /// The entries that can be stored, and an error for each of the others.
 pub(super) struct Entries {
-    pub(super) good: ItemBatch,
-    pub(super) errors: Vec<String>,
+    pub(super) good: MessageBatch,
+    pub(super) errors: Vec<EntryError>,
+    /// Keep these until the entries are stored.
+    pub(super) shares: [Share; 2],
 }
 
-/// An [`ItemBatch`] whose entries are not read.
+/// Why an entry cannot be stored.
+pub(super) enum EntryError {
+    /// It does not have the form of an entry.
+    Unreadable(String),
+    /// Its content is refused.
+    Invalid(String),
+}
+
+/// An [`ItemBatch`](symphony_model::change::reading::ItemBatch) as text.
 #[derive(Deserialize)]
-struct Outline<T> {
-    items: Vec<T>,
-    #[serde(default)]
-    readings: BTreeMap<String, ItemReading>,
+struct Outline {
+    items: RawEntries,
+    readings: Option<Box<RawValue>>,
+}
+
+/// A request has room for millions of short entries. Those beyond the limit are only counted.
+#[derive(Default)]
+struct RawEntries {
+    first: Vec<Box<RawValue>>,
+    count: usize,
 }
 
 impl<S: Send + Sync> FromRequest<S> for PostedBatch {
     type Rejection = Problem;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        let (head, body) = request.into_parts();
-        let body = Bytes::from_request(Request::from_parts(head.clone(), body), state).await;
-        let body = body.map_err(|rejection| Problem::new(rejection.status()).with_detail(rejection.body_text()))?;
-        match JsonBody::from_request(Request::from_parts(head, body.clone().into()), state).await {
-            Err(problem) if problem.status == StatusCode::UNSUPPORTED_MEDIA_TYPE.as_u16() => Err(problem),
-            whole => Ok(Self { body, whole: whole.map(|JsonBody(batch)| batch) }),
-        }
+        let body_share = match admission::for_body(request.headers()).await {
+            Ok(share) => share,
+            Err(problem) => {
+                discard_body(request).await;
+                return Err(problem);
+            }
+        };
+        let JsonBody(Outline { items, readings }) = JsonBody::from_request(request, state).await?;
+        check_count(items.count)?;
+        let readings = readings.map(|readings| read_readings(&readings)).transpose()?.unwrap_or_default();
+
+        let with_weight = |entry: Box<RawValue>| {
+            let weight = Weight::from_json(entry.get().as_bytes());
+            (entry, weight)
+        };
+        let entries: Vec<_> = items.first.into_iter().map(with_weight).collect();
+        // An entry beyond the limit is never parsed, so its refusal need not wait.
+        let weights = entries.iter().map(|(_, weight)| *weight).filter(|weight| !weight.exceeds(Weight::ITEM_MAX));
+        let entries_share = admission::for_entries(weights.sum()).await?;
+        Ok(Self { entries, readings, shares: [body_share, entries_share] })
     }
 }
 
 impl PostedBatch {
-    /// Returns all entries, or the first error.
-    pub(super) fn read_all(self) -> Result<ItemBatch, Problem> {
-        let Entries { good, errors } = Self { whole: Ok(self.whole?), ..self }.read_each()?;
-        errors.first().map_or(Ok(good), |error| Err(Problem::content(StatusCode::UNPROCESSABLE_ENTITY, error)))
+    /// Sets the entries apart that cannot be read or stored. It blocks for a large batch.
+    pub(super) fn read(self) -> Entries {
+        let mut good = MessageBatch::default();
+        let mut errors = Vec::new();
+        for (index, (entry, weight)) in self.entries.into_iter().enumerate() {
+            let pushed = read_entry(index, &entry, weight).and_then(|incoming| {
+                let pushed = good.push(incoming, &self.readings, weight);
+                pushed.map_err(|error| EntryError::Invalid(at(index, &error.to_string())))
+            });
+            errors.extend(pushed.err());
+        }
+        Entries { good, errors, shares: self.shares }
+    }
+}
+
+impl EntryError {
+    pub(super) fn into_text(self) -> String {
+        let (Self::Unreadable(text) | Self::Invalid(text)) = self;
+        text
     }
 
-    /// Sets the entries apart that cannot be read or stored.
-    pub(super) fn read_each(self) -> Result<Entries, Problem> {
-        let is_plain = |entry: &Incoming| !json::may_have_lost_digits(&entry.item) && check_message(entry).is_ok();
-        let count = match self.whole {
-            Ok(good) if good.items.iter().all(is_plain) => {
-                return check_count(good.items.len()).map(|()| Entries { good, errors: Vec::new() });
-            }
-            Ok(batch) => batch.items.len(),
-            // A request has room for millions of short entries, so they are counted before any is kept.
-            Err(problem) => serde_json::from_slice::<Outline<IgnoredAny>>(&self.body).map_err(|_| problem)?.items.len(),
-        };
-        check_count(count)?;
+    /// Returns the refusal of the whole request. A manager makes a dead letter only for a refusal of the content.
+    pub(super) fn into_problem(self) -> Problem {
+        match self {
+            Self::Unreadable(text) => Problem::unprocessable(text),
+            Self::Invalid(text) => Problem::content(StatusCode::UNPROCESSABLE_ENTITY, text),
+        }
+    }
+}
 
-        let outline: Outline<&RawValue> = json::parse(&self.body).map_err(Problem::bad_request)?;
-        let mut items = Vec::new();
-        let mut errors = Vec::new();
-        for (index, entry) in outline.items.into_iter().enumerate() {
-            match read(entry) {
-                Ok(incoming) => items.push(incoming),
-                Err(error) => errors.push(at(index, &error)),
+impl<'de> Deserialize<'de> for RawEntries {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for RawEntries {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a sequence")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut entries: A) -> Result<Self, A::Error> {
+        while let Some(entry) = entries.next_element()? {
+            self.count += 1;
+            if self.count <= ItemsRequest::ENTRIES_MAX {
+                self.first.push(entry);
             }
         }
-        Ok(Entries { good: ItemBatch { items, readings: outline.readings }, errors })
+        Ok(self)
     }
 }
 
@@ -97,12 +157,34 @@ fn check_count(count: usize) -> Result<(), Problem> {
     Ok(())
 }
 
-fn read(entry: &RawValue) -> Result<Incoming, String> {
+fn read_readings(readings: &RawValue) -> Result<BTreeMap<String, ItemReading>, Problem> {
+    let json = readings.get().as_bytes();
+    if Weight::from_json(json).exceeds(Weight::STEP_MAX) {
+        return Err(Problem::unprocessable("readings: this is too large; send one reading for each item at most"));
+    }
+    parse("readings", json).map_err(|error| Problem::unprocessable(format!("readings: {error:.1000}")))
+}
+
+fn read_entry(index: usize, entry: &RawValue, weight: Weight) -> Result<Incoming, EntryError> {
+    let invalid = |error: String| EntryError::Invalid(at(index, &error));
+    weight.check_item().map_err(invalid)?;
+
     let json = entry.get().as_bytes();
-    let Parsed::<Incoming> { value, unknown } = json::parse(json).map_err(|error| without_value(&error))?;
-    unknown.iter().for_each(|field| unknown::warn("request", &format!("items.{field}")));
-    json::check_integers(&value.item, json, Some("item"))?;
-    check_message(&value).map_err(|error| error.to_string())?;
+    let incoming: Incoming = parse("items", json).map_err(|error| EntryError::Unreadable(at(index, &error)))?;
+    let count = incoming.item.fields.len();
+    if count > FIELDS_MAX {
+        return Err(invalid(format!(
+            "the item has {count} fields, more than {FIELDS_MAX}; divide it into several items"
+        )));
+    }
+    json::check_integers(&incoming.item, json, Some("item")).map_err(invalid)?;
+    Ok(incoming)
+}
+
+/// Parses a part of the request's `member`, and warns about unknown fields.
+fn parse<'a, T: Deserialize<'a>>(member: &str, json: &'a [u8]) -> Result<T, String> {
+    let Parsed { value, unknown } = json::parse(json).map_err(|error| without_value(&error))?;
+    unknown.iter().for_each(|field| unknown::warn("request", &format!("{member}.{field}")));
     Ok(value)
 }
 

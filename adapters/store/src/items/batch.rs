@@ -1,0 +1,178 @@
+//! Messages that are checked, and are to be stored in one transaction.
+//!
+//! Parsed JSON can take a hundred times the memory of its text. So only the first items of a large batch stay parsed.
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use sha2::{Digest, Sha256};
+use symphony_model::{
+    change::reading::ItemReading,
+    item::{Item, Money, weight::Weight},
+    records::Incoming,
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::items::misread;
+use crate::query::{row, value};
+
+/// The argument of `Store::store_batch`.
+#[derive(Default)]
+pub struct MessageBatch {
+    pub(super) messages: Vec<Message>,
+    /// Of all messages so far.
+    weight: Weight,
+}
+
+/// A valid message.
+pub(super) struct Message {
+    /// As it was sent.
+    pub(super) id: String,
+    pub(super) body_hash: String,
+    pub(super) item_id: String,
+    pub(super) site: String,
+    pub(super) scraped_at_ms: i64,
+    pub(super) queued_at_ms: Option<i64>,
+    pub(super) delivered_at_ms: Option<i64>,
+    pub(super) price: Option<Money>,
+    pub(super) reading: ItemReading,
+    /// The id under which the item is stored, if that is not `item_id`.
+    pub(super) stored_id: Option<String>,
+    pub(super) weight: Weight,
+    content: Content,
+}
+
+enum Content {
+    Parsed(Item),
+    Json(String),
+}
+
+impl MessageBatch {
+    /// Adds a message whose JSON has this `weight`. `readings` tell how some messages were read, by their ids.
+    ///
+    /// # Errors
+    /// [`DatabaseError::Invalid`] for a message that can never be stored. The batch stays as it is.
+    pub fn push(
+        &mut self,
+        Incoming { message_id, item, queued_at_ms, delivered_at_ms }: Incoming,
+        readings: &BTreeMap<String, ItemReading>,
+        weight: Weight,
+    ) -> Result<(), DatabaseError> {
+        value::check_key("message id", &message_id)?;
+        value::check_key("id of the item", &item.id)?;
+        value::check_key("site of the item", &item.site)?;
+
+        let stays_parsed = !(self.weight + weight).exceeds(Weight::STEP_MAX);
+        self.messages.push(Message {
+            body_hash: body_hash(&item)?,
+            item_id: item.id.clone(),
+            site: item.site.clone(),
+            scraped_at_ms: item.scraped_at_ms,
+            queued_at_ms,
+            delivered_at_ms,
+            price: item.price().map(|(_, price)| price),
+            reading: readings.get(&message_id).copied().unwrap_or_default(),
+            stored_id: None,
+            weight,
+            content: if stays_parsed { Content::Parsed(item) } else { Content::Json(value::json(&item)?) },
+            id: message_id,
+        });
+        self.weight += weight;
+        Ok(())
+    }
+
+    /// Returns whether it has no message.
+    pub fn is_empty(&self) -> bool {
+        self.messages.is_empty()
+    }
+
+    /// Returns site and id of the items that a scraper could not compare with the database.
+    pub fn uncompared(&self) -> impl Iterator<Item = (&str, &str)> {
+        let uncompared = self.messages.iter().filter(|message| message.reading.uncompared);
+        uncompared.map(|message| (message.site.as_str(), message.item_id.as_str()))
+    }
+
+    /// Has items stored under other ids. `stored_id` returns that id, if there is one.
+    pub fn replace_ids(&mut self, stored_id: impl Fn(&str) -> Option<String>) {
+        self.messages.iter_mut().for_each(|message| message.stored_id = stored_id(&message.item_id));
+    }
+}
+
+impl Message {
+    /// Returns the id of the item's row.
+    pub(super) fn key(&self) -> String {
+        value::text(self.stored_id.as_ref().unwrap_or(&self.item_id))
+    }
+
+    /// Returns the item as it will be stored.
+    pub(super) fn into_item(self) -> Result<Item, DatabaseError> {
+        let id = self.key();
+        let item = match self.content {
+            Content::Parsed(item) => item,
+            Content::Json(json) => row::parse(&json)?,
+        };
+        Ok(Item { id, ..value::storable(item)? })
+    }
+
+    /// Returns whether this or an earlier release gives the message this hash.
+    pub(super) fn has_hash(&self, hash: &str) -> Result<bool, DatabaseError> {
+        if self.body_hash == hash {
+            return Ok(true);
+        }
+        let item = match &self.content {
+            Content::Parsed(item) => Cow::Borrowed(item),
+            Content::Json(json) => Cow::Owned(row::parse(json)?),
+        };
+        Ok(misread::versions(&item).any(|item| body_hash(&item).is_ok_and(|it| it == hash)))
+    }
+}
+
+/// Returns the SHA-256 of an item without the time when it was scraped, because an unchanged page repeats its message.
+fn body_hash(item: &Item) -> Result<String, DatabaseError> {
+    let Item { id, site, url, title, fields, scraped_at_ms: _ } = item;
+    let canonical = serde_json::to_value((id, site, url, title, fields)).and_then(|mut value| {
+        value.sort_all_objects();
+        serde_json::to_vec(&value)
+    });
+    let canonical = canonical.map_err(|error| DatabaseError::Invalid(error.to_string()))?;
+    Ok(hex::encode(Sha256::digest(canonical)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn item() -> Item {
+        Item {
+            id: "a1".into(),
+            site: "shop".into(),
+            url: "http://shop/1".into(),
+            title: "Lamp".into(),
+            fields: [("price".to_owned(), json!({"amount": "12.30", "currency": "EUR"}))].into(),
+            scraped_at_ms: 1,
+        }
+    }
+
+    #[test]
+    fn the_hash_covers_all_of_an_item_but_its_time() {
+        let hash = body_hash(&item()).unwrap();
+        assert_eq!(body_hash(&Item { scraped_at_ms: 2, ..item() }).unwrap(), hash);
+        let price = json!({"amount": "12.31", "currency": "EUR"});
+        for other in [
+            Item { id: "a2".into(), ..item() },
+            Item { site: "x".into(), ..item() },
+            Item { url: "x".into(), ..item() },
+            Item { title: "x".into(), ..item() },
+            Item { fields: [("price".to_owned(), price)].into(), ..item() },
+        ] {
+            assert_ne!(body_hash(&other).unwrap(), hash);
+        }
+    }
+
+    #[test]
+    fn the_hash_is_the_one_in_existing_databases() {
+        let hash = "1feae90af93437d8059e88f26839cfa3ab51b98858a391aa8065dd92829b582c";
+        assert_eq!(body_hash(&item()).unwrap(), hash);
+    }
+}
