@@ -4,9 +4,12 @@ use serde_json::Value;
 
 use crate::item::Item;
 
+/// The fields that can have an item's GTIN.
+pub const FIELDS: [&str; 2] = ["gtin", "ean"];
+
 /// Returns the GTIN in an item's field `gtin` or `ean`, with 14 digits. A UPC and its EAN then are equal.
 pub fn from_item(item: &Item) -> Option<String> {
-    ["gtin", "ean"].iter().find_map(|name| {
+    FIELDS.iter().find_map(|name| {
         let digits = match item.fields.get(*name)? {
             Value::String(text) => text.replace([' ', '-'], ""),
             Value::Number(number) => number.to_string(),

@@ -24,6 +24,7 @@ use super::{
 promises![
     the_cheapest_offer_in_stock_is_marked_in_its_own_currency,
     a_comparison_follows_every_change,
+    offers_that_together_exceed_a_page_are_compared_without_their_other_fields,
     a_users_choice_overrules_the_numbers_and_is_remembered,
     the_sites_of_a_host_are_one_shop_however_many_there_are,
     a_site_that_starts_at_two_hosts_is_two_shops,
@@ -93,6 +94,20 @@ async fn the_cheapest_offer_in_stock_is_marked_in_its_own_currency(url: String) 
     found.sort();
     assert_eq!(found, ["cup null mine bolt", "pen null mine* bolt"]);
     assert_invalid(store.compare(ComparisonSelection::default(), Some("1"), None).await);
+}
+
+async fn offers_that_together_exceed_a_page_are_compared_without_their_other_fields(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let fields = json!({"gtin": GTINS[0], "readings": vec![json!({"t": 1}); 12_000]});
+    for (id, price) in [("acme pen", "€3"), ("bolt pen", "€4"), ("mine pen", "€5")] {
+        database.store_items(&token, &[offer(1, id, price, fields.clone())]).await.unwrap();
+    }
+
+    let store: Store = database.into();
+    let (offers, _) = store.offers_of("mine pen").await.unwrap();
+    let names: Vec<Vec<_>> = offers.iter().map(|offer| offer.stored.item.fields.keys().collect()).collect();
+    assert_eq!(names, [["gtin", "price"]; 3]);
+    assert_eq!(rows(&store, &[("mine", "mine")]).await, ["pen 66.66 mine acme* bolt"]);
 }
 
 async fn a_comparison_follows_every_change(url: String) {

@@ -120,7 +120,7 @@ impl Store {
         columns: &Arc<Columns>,
         ids: Vec<Vec<String>>,
     ) -> Result<Vec<ComparedProduct>, DatabaseError> {
-        let items = self.listed_items(&ids.concat()).await?;
+        let items = self.listed_offers(&ids.concat()).await?;
         let mut items: HashMap<_, _> = items.into_iter().map(|item| (item.stored.item.id.clone(), item)).collect();
         let product = |ids: &Vec<String>| {
             ComparedProduct::new(&ids.iter().filter_map(|id| items.remove(id)).collect::<Vec<_>>(), columns)

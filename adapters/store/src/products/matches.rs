@@ -42,7 +42,7 @@ impl Store {
     pub async fn offers_of(&self, item_id: &str) -> Result<(Vec<ListedItem>, bool), DatabaseError> {
         let found = read(&mut self.session().await?, item_id).await?;
         let Some(Product { numbers, item_ids }) = found else { return Ok((Vec::new(), false)) };
-        let mut items = self.listed_items(&item_ids).await?;
+        let mut items = self.listed_offers(&item_ids).await?;
         items.retain(|item| item.gone_at_ms.is_none());
         Ok((items, numbers.joined.is_some()))
     }

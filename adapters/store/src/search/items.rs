@@ -1,8 +1,11 @@
 //! Reads an item by its id, a page of a list, or the offers of a product.
 
+use std::collections::HashMap;
+
 use symphony_model::{
     change::OFFERS_MAX,
-    item::weight::Weight,
+    gtin,
+    item::{Item, weight::Weight},
     listing::{ItemSelection, ListedItem},
     records::Page,
 };
@@ -15,6 +18,9 @@ use crate::search::order::Order;
 use crate::search::row;
 use crate::search::scan;
 use crate::store::Store;
+
+/// The heaviest item that a table of offers holds whole. A page of Compare can have thousands.
+const OFFER_MAX: Weight = Weight { bytes: 8 * 1024, values: 200 };
 
 impl Store {
     /// Returns a page of a list of items, or [`DatabaseError::Invalid`] for an invalid cursor, limit or filter.
@@ -38,10 +44,25 @@ impl Store {
         Ok(row::items(&mut self.session().await?, select, Values::new(&[&id])?).await?.pop())
     }
 
-    /// Returns the items with these ids, in their order.
-    pub async fn listed_items(&self, ids: &[String]) -> Result<Vec<ListedItem>, DatabaseError> {
-        let found = scan::by_ids(self, ids, Weight::UNLIMITED).await?;
-        found.rows.into_iter().map(|found| Ok(row::read(found)?.0)).collect()
+    /// Returns the items with these ids, in their order, for a table of offers. A heavy item keeps only its price and its GTIN.
+    pub async fn listed_offers(&self, ids: &[String]) -> Result<Vec<ListedItem>, DatabaseError> {
+        let mut offers = HashMap::new();
+        let mut unread = ids.to_vec();
+        loop {
+            let found = scan::by_ids(self, &unread, Weight::PAGE_MAX).await?;
+            for row in found.rows {
+                let is_heavy = row.weight().exceeds(OFFER_MAX);
+                let (mut listed, _) = row::read(row)?;
+                if is_heavy {
+                    keep_price_and_gtin(&mut listed.stored.item);
+                }
+                offers.insert(listed.stored.item.id.clone(), listed);
+            }
+            if !found.is_cut {
+                return Ok(ids.iter().filter_map(|id| offers.remove(id)).collect());
+            }
+            unread.retain(|id| !offers.contains_key(id));
+        }
     }
 
     /// Returns up to [`OFFERS_MAX`] items with this [`symphony_model::gtin`] that are not gone.
@@ -49,4 +70,13 @@ impl Store {
         let select = format!("{} WHERE gtin = $1 AND gone_at_ms IS NULL LIMIT $2", row::select(Order::ID));
         row::items(&mut self.session().await?, select, Values::new(&[&gtin, &OFFERS_MAX])?).await
     }
+}
+
+fn keep_price_and_gtin(item: &mut Item) {
+    let price = item.price().map(|(field, _)| field.to_owned());
+    let has_gtin = gtin::from_item(item).is_some();
+    item.fields.retain(|name, value| {
+        let is_gtin = has_gtin && gtin::FIELDS.contains(&name.as_str()) && (value.is_string() || value.is_number());
+        is_gtin || price.as_ref() == Some(name)
+    });
 }

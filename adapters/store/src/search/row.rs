@@ -32,6 +32,13 @@ pub(crate) struct ListedRow {
     order_number: i64,
 }
 
+impl ListedRow {
+    /// Returns the weight of the item's fields.
+    pub(crate) fn weight(&self) -> Weight {
+        Weight::from_json(self.fields.as_bytes())
+    }
+}
+
 /// Returns the start of a query for [`ListedRow`]s. The old price is left out while an earlier release has outdated it.
 pub(crate) fn select(order: Order) -> String {
     format!(
