@@ -98,6 +98,9 @@ pub struct FeedSettings {
     /// Whether `url` and its redirects may lead to any private address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub private_network: bool,
+    /// Whether the list at `url` is whole although it seems to announce further pages.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignore_totals: bool,
 }
 
 impl FeedSettings {

@@ -65,11 +65,11 @@ impl Rule {
             || self.events.contains(&Event::AnyFall)
     }
 
-    /// Returns a need for each event. Returns none if the rule has limits, or an event that can happen to every item.
+    /// Returns a need for each event. Returns none if the rule has an event that can happen to every item.
     fn needs_of_events(&self) -> Option<Vec<Need>> {
         let is_general = |event: &Event| matches!(event, Event::New | Event::Gone | Event::BackInStock);
         let names_all_items = self.changed.iter().any(|name| matches!(name.as_str(), "*" | "title" | "url"));
-        if names_all_items || self.events.iter().any(is_general) || !self.limits.is_empty() {
+        if names_all_items || self.events.iter().any(is_general) {
             return None;
         }
 
@@ -109,6 +109,7 @@ mod tests {
             (limit("air.wind above 30"), true),
             (limit("air.mode above 30"), false),
             (limit("heat above 30"), false),
+            (Rule { changed: vec!["air.mood".into()], ..limit("air.heat above 30") }, false),
             (Rule { price_fell: Some(0), ..Rule::default() }, false),
             (Rule { events: vec![Event::OutOfStock], ..Rule::default() }, false),
         ] {

@@ -73,7 +73,7 @@ impl<'a> From<&'a FieldChange> for ValueChange<'a> {
 fn add_differences<'a>(found: &mut Vec<(String, ValueChange<'a>)>, path: String, values: ValueChange<'a>) {
     let objects: Option<Vec<_>> = values.old.into_iter().chain(values.new).map(nested::members).collect();
     let names: BTreeSet<_> = objects.into_iter().flatten().flat_map(|members| members.keys()).collect();
-    if names.is_empty() {
+    if names.is_empty() || path.len() > nested::PATH_SIZE_MAX {
         return found.push((path, values));
     }
 

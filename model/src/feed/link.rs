@@ -41,6 +41,9 @@ pub struct ListLink {
     /// The exceptions to that.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub private_hosts: Vec<String>,
+    /// Whether a total or a flag that announces further pages is ignored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub ignores_totals: bool,
 }
 
 impl ListLink {
@@ -138,8 +141,8 @@ impl FeedSettings {
     /// Returns the settings by which a list is read. They have no secrets.
     #[must_use]
     pub fn without_link(&self) -> Self {
-        let Self { url, every, user, password, headers, private_network, upload, .. } = Self::default();
-        Self { url, every, user, password, headers, private_network, upload, ..self.clone() }
+        let Self { url, every, user, password, headers, private_network, ignore_totals, upload, .. } = Self::default();
+        Self { url, every, user, password, headers, private_network, ignore_totals, upload, ..self.clone() }
     }
 }
 

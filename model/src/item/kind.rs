@@ -43,12 +43,19 @@ impl<'a> ItemKind<'a> {
     pub fn from_fields(fields: impl Iterator<Item = (&'a str, &'a Value)>) -> Self {
         let mut amounts = Vec::new();
         let mut has_stock = false;
+        let mut lacks_price = false;
         for (name, value) in fields {
             match Money::of(value) {
                 Some(price) if name == PRICE => return Self::Offer { field: name, price },
                 Some(amount) => amounts.push((name, amount)),
+                // Another amount, such as that for shipping, does not take the place of a price that is missing.
+                None if name == PRICE && value.is_null() => lacks_price = true,
                 None => has_stock |= is_stock_of_shop(name, value),
             }
+        }
+
+        if lacks_price && !amounts.is_empty() {
+            return Self::Unpriced;
         }
 
         let field = price_field(amounts.iter().map(|(name, _)| *name));
@@ -124,6 +131,7 @@ mod tests {
         {
             assert_kind(&fields, &ItemKind::Unpriced);
         }
+        assert_kind(&json!({"price": null, "shipping": euros(5)}), &ItemKind::Unpriced);
         for fields in [json!({}), json!({"available": true}), json!({"availability": 99.9}), json!({"price": 3})] {
             assert_kind(&fields, &ItemKind::Record);
         }

@@ -6,6 +6,9 @@ use serde_json::{Map, Value};
 
 use super::{Item, Money};
 
+/// Longest path that is built, in bytes. Each member of an object repeats the path of that object.
+pub const PATH_SIZE_MAX: usize = 200;
+
 /// Returns the value at a path among the fields of an item.
 pub fn get<'a>(item: &'a Item, path: &str) -> Option<&'a Value> {
     splits(path).find_map(|(name, rest)| within(item.fields.get(name)?, rest))
@@ -55,7 +58,8 @@ pub fn numbers<'a>(fields: impl Iterator<Item = (&'a str, &'a Value)>) -> BTreeM
     let mut pending: Vec<_> = fields.map(|(name, value)| (name.to_owned(), value)).collect();
     while let Some((path, value)) = pending.pop() {
         if let Some(members) = members(value) {
-            pending.extend(members.iter().map(|(name, member)| (format!("{path}.{name}"), member)));
+            let named = members.iter().filter(|(name, _)| path.len() + name.len() < PATH_SIZE_MAX);
+            pending.extend(named.map(|(name, member)| (format!("{path}.{name}"), member)));
         } else if number(value).is_some() {
             found.insert(path, value);
         }
@@ -82,6 +86,12 @@ mod tests {
         for path in ["", ".", "a.", "b", "a.b.c", "lines.count", "lines.1.count"] {
             assert_eq!(get(&item, path), None, "{path}");
         }
+    }
+
+    #[test]
+    fn a_long_name_is_not_repeated_for_each_member() {
+        let item = item(&json!({"n".repeat(PATH_SIZE_MAX): {"a": 1}, "short": {"a": 2}}));
+        assert_eq!(numbers(item.values()).into_keys().collect::<Vec<_>>(), ["short.a"]);
     }
 
     #[test]

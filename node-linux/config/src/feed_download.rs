@@ -20,6 +20,7 @@ pub fn list_link(feed: &FeedSettings) -> Option<ListLink> {
         private_network: feed.private_network,
         is_public_only: false,
         private_hosts: Vec::new(),
+        ignores_totals: feed.ignore_totals,
     })
 }
 

@@ -117,6 +117,12 @@ fn the_name_of_a_variant_has_that_of_its_product() {
 }
 
 #[test]
+fn a_single_line_with_a_product_is_no_envelope() {
+    let list = read(r#"{"sku": "A1", "name": "Lamp", "price": 25.5, "accessories": [{"sku": "B9", "price": 2}]}"#);
+    assert_eq!(list.field("sku"), json!(["A1"]));
+}
+
+#[test]
 fn a_feed_keeps_its_choice_between_products_and_variants() {
     let list = |price: &str| {
         let variants = r#"[{"sku": "B1", "price": 3}], "accessories": [{"sku": "C", "price": 9}]"#;
@@ -139,6 +145,9 @@ fn whole_amounts_in_a_small_unit_need_a_setting() {
         (r#"[{"sku": "A1", "price": {"amount": 1299, "scale": 2}}]"#, 100),
         (r#"[{"sku": "A1", "price": {"amount": 1299, "unit": "cents"}}]"#, 100),
         (r#"{"currency": {"code": "EUR", "decimals": 2}, "items": [{"sku": "A1", "price": 1299}]}"#, 100),
+        (r#"[{"sku": "A1", "price_e6": 12990000}]"#, 1_000_000),
+        (r#"[{"sku": "A1", "price": {"cents": 1299, "currency_iso": "EUR"}}]"#, 100),
+        (r#"{"prices_in_cents": true, "items": [{"sku": "A1", "price": 1299}]}"#, 100),
         (r#"{"prices_in": "cents", "items": [{"sku": "A1", "price": 1299}]}"#, 100),
     ] {
         let report = read(list).report;

@@ -106,7 +106,7 @@ pub struct FaultList {
     pub faults: Vec<Fault>,
 }
 
-/// Body of `POST /v1/fault-mails`: the news that a manager is about to mail.
+/// Body of `POST /v1/fault-mails`: the news that a manager is about to mail, or has mailed.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct MailClaim {
     /// A random name of this run of the manager.
@@ -115,13 +115,17 @@ pub struct MailClaim {
     pub lasting: Vec<String>,
     /// The ids of the faults that have ended.
     pub ended: Vec<String>,
+    /// Whether the mail has left. Until then, the claim holds only briefly.
+    pub is_sent: bool,
 }
 
 /// Response to `POST /v1/fault-mails`.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct MailGrant {
-    /// The ids of the faults whose news another manager has claimed.
-    pub taken: Vec<String>,
+    /// The ids of the faults whose news another manager has mailed.
+    pub sent: Vec<String>,
+    /// Those that another manager is trying to mail.
+    pub pending: Vec<String>,
 }
 
 /// The result of one round of checks.

@@ -80,15 +80,18 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
     while let Some(next) = continuation.next {
         let number = list.pages + 1;
         let added = add_page(&fetcher, &mut list, next, &mut requested).await;
+        let earlier = continuation.paging;
         continuation = added.map_err(|LinkFailure { reason, pause }| LinkFailure {
             reason: format!("the list has several pages, and page {number} fails: {reason}"),
             pause,
         })?;
+        continuation.paging.inherit_totals(earlier);
     }
-    if let Some(name) = continuation.paging.announces_more(list.pages, list.rows) {
+    let announced = continuation.paging.announces_more(list.pages, list.rows).filter(|_| !link.ignores_totals);
+    if let Some(name) = announced {
         let rows = list.rows;
         let problem = format!("{name:?} announces further pages after {rows} rows, but no link leads to the next page");
-        return Err(format!("{problem}: {PAGES_REMEDY}").into());
+        return Err(format!("{problem}: {PAGES_REMEDY}. If the list is whole, set `ignore_totals = true`").into());
     }
 
     let validators = LinkValidators { url: url.into(), etag, last_modified, is_whole_list: list.pages == 1 };
@@ -115,7 +118,9 @@ async fn add_page(
     let fetched = fetch(fetcher, url, &LinkValidators::default()).await?;
     let fetched = fetched.ok_or_else(|| "the answer is empty".to_owned())?;
     let Response { page, continuation, .. } = Response::read(fetched, Some(list.format())).await?;
-    if !list.is_continued_by(&page) {
+    if page.structure.rows == 0 && continuation.paging.has_error() {
+        return Err("it has an error in place of rows".to_owned().into());
+    } else if !list.is_continued_by(&page) {
         return refuse("it is cut off, or has no rows like the first page");
     }
     list.add(&page);

@@ -66,7 +66,7 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
 
 fn check_link(check: &mut Check<'_>, feed: &FeedSettings, path: &Path) {
     let Some(url) = &feed.url else {
-        let message = "`every`, `user`, `password`, `headers` and `private_network` need `url`";
+        let message = "`every`, `user`, `password`, `headers`, `private_network` and `ignore_totals` need `url`";
         return check.require(*feed == FeedSettings { upload: feed.upload, ..feed.without_link() }, path, message);
     };
     if let Err(message) = address(url.expose()) {

@@ -339,7 +339,9 @@ impl Chooser<'_> {
 
         let prices: Vec<_> = [choice.column].into_iter().chain(choice.sale).filter(is_whole).collect();
         let unit = prices.iter().map(|column| headings.text(*column)).find(|text| minor_units::names_unit(text));
-        let others = (0..headings.width).filter(|column| prices.contains(&choice.column) && is_whole(column));
+        // A cell such as `21 EUR` is written for people.
+        let is_bare = prices.contains(&choice.column) && sample.counts(choice.column).with_currency == 0;
+        let others = (0..headings.width).filter(|column| is_bare && is_whole(column));
         let scale = || others.map(|column| headings.text(column)).find(|text| minor_units::names_scale(text));
         unit.or_else(scale).map_or(Ok(()), |heading| Err(minor_units::question(heading)))
     }

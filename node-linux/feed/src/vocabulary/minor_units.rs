@@ -10,7 +10,7 @@ const MARKERS: &str = "centamount divisor currencyminorunit minorunit minorunits
 
 /// Words for the unit, in the heading of a price.
 const UNITS: &str =
-    "micro micros microunits millionths milli millis millicents mills nanos minor subunit subunits fractional";
+    "micro micros microunits millionths milli millis millicents mills nanos minor subunit subunits fractional cents e6";
 
 /// The headings of Stripe and Square, whose amounts are always in minor units.
 const API_HEADINGS: [&str; 2] = ["unit_amount", "price_money/amount"];
@@ -33,6 +33,10 @@ pub(crate) fn is_marker(heading: &str) -> bool {
 
 /// Returns whether a member of JSON names such a unit, as `"price_unit": "cents"` does.
 pub(crate) fn is_stated_in(heading: &str, text: &str) -> bool {
+    // As `"prices_in_cents": true` does.
+    if text == "true" && compact(heading).ends_with("incents") {
+        return true;
+    }
     UNIT_TEXTS.iter().any(|unit| unit.eq_ignore_ascii_case(text))
         && words(heading).last().is_some_and(|name| UNIT_NAMES.contains(&name.as_str()))
 }
@@ -53,7 +57,7 @@ pub(crate) fn names_scale(heading: &str) -> bool {
 
 /// Returns the refusal that asks for the unit. `heading` is the sign.
 pub(crate) fn question(heading: &str) -> Refusal {
-    let is_in_millionths = ["micro", "millionth"].iter().any(|word| compact(heading).contains(word));
+    let is_in_millionths = ["micro", "millionth", "e6"].iter().any(|word| compact(heading).contains(word));
     let (unit, divisor) =
         if is_in_millionths { ("millionths", 1_000_000) } else { ("cents or another small unit", 100) };
     let heading = excerpt(heading);

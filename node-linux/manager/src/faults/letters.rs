@@ -11,8 +11,9 @@ use symphony_store::LetterReason;
 
 use crate::dead_letters::LetterStore;
 
-/// Most faults. Letters of further causes join the last, because a reason can quote arbitrary names.
-const CAUSES_MAX: usize = 10;
+/// Most causes with a fault of their own. Further ones share a fault, because a reason can quote arbitrary names.
+const CAUSES_MAX: usize = 20;
+const FURTHER_CAUSES: &str = "letters-other";
 /// Words of a reason that tell its cause.
 const WORDS_MAX: usize = 30;
 
@@ -43,9 +44,11 @@ impl LetterCauses {
 fn by_cause(reasons: Vec<LetterReason>, now_ms: i64) -> Vec<Fault> {
     let mut faults: Vec<Fault> = Vec::new();
     for LetterReason { reason, total, message_id, rejected_at_ms } in reasons {
-        let id = fault_id(&reason);
-        let place = faults.iter().position(|fault| fault.id == id).unwrap_or(faults.len().min(CAUSES_MAX - 1));
-        match faults.get_mut(place) {
+        let mut id = fault_id(&reason);
+        if faults.len() >= CAUSES_MAX && faults.iter().all(|fault| fault.id != id) {
+            id = FURTHER_CAUSES.to_owned();
+        }
+        match faults.iter_mut().find(|fault| fault.id == id) {
             Some(fault) => fault.count += total,
             None => faults.push(Fault {
                 count: total,
@@ -99,6 +102,6 @@ mod tests {
     #[test]
     fn arbitrary_names_in_reasons_make_few_faults_and_every_letter_counts() {
         let counts = counts(('a'..='z').map(|name| format!("unknown field `{name}`")));
-        assert_eq!((counts.len(), counts.iter().sum()), (CAUSES_MAX, 26));
+        assert_eq!((counts.len(), counts.iter().sum()), (CAUSES_MAX + 1, 26));
     }
 }

@@ -99,7 +99,7 @@ impl Reporter {
 
     /// Sends the mail that is due, if any. Returns whether the log has noted a mail.
     pub(super) async fn send_due(&mut self, mailer: Option<&Mailer>) -> bool {
-        let news = self.log.borrow().due(now_ms());
+        let mut news = self.log.borrow().due(now_ms());
         let Some(mailer) = mailer.filter(|_| !news.is_empty()) else {
             self.end_retries();
             // Without a signal, because this task would wake itself.
@@ -113,7 +113,10 @@ impl Reporter {
             return false;
         }
 
-        let own = self.claim(&news).await;
+        let MailGrant { sent, pending } = self.claim(&news, false).await;
+        // These stay due, because the other manager may fail.
+        news.retain(|news| !pending.contains(&news.fault.id));
+        let own: Vec<_> = news.iter().filter(|news| !sent.contains(&news.fault.id)).cloned().collect();
         if let Err(error) = self.send(mailer, &own).await {
             tracing::warn!(%error, "cannot send the mail about a fault yet");
             self.error.send_replace(Some(error.to_string()));
@@ -121,13 +124,18 @@ impl Reporter {
             return false;
         }
         self.end_retries();
+        if news.is_empty() {
+            return false;
+        }
+
         self.log.send_modify(|log| log.note_mail(&news, now_ms()));
+        self.claim(&own, true).await;
         true
     }
 
-    /// Returns the news that no other manager mails. If no web node can tell, two mails are better than none.
-    async fn claim(&self, news: &[News]) -> Vec<News> {
-        let mut claim = MailClaim { manager: self.name.clone(), lasting: Vec::new(), ended: Vec::new() };
+    /// Returns which of the news other managers mail. If no web node can tell, two mails are better than none.
+    async fn claim(&self, news: &[News], is_sent: bool) -> MailGrant {
+        let mut claim = MailClaim { manager: self.name.clone(), lasting: Vec::new(), ended: Vec::new(), is_sent };
         for News { fault, event } in news {
             match event {
                 Event::Lasted | Event::Continues => claim.lasting.push(fault.id.clone()),
@@ -136,11 +144,11 @@ impl Reporter {
         }
 
         for url in &self.web {
-            if let Ok(MailGrant { taken }) = self.client.post_json(url, CLAIMS_PATH, &claim, SOURCE_TIMEOUT).await {
-                return news.iter().filter(|news| !taken.contains(&news.fault.id)).cloned().collect();
+            if let Ok(grant) = self.client.post_json(url, CLAIMS_PATH, &claim, SOURCE_TIMEOUT).await {
+                return grant;
             }
         }
-        news.to_vec()
+        MailGrant::default()
     }
 
     async fn send(&self, mailer: &Mailer, news: &[News]) -> Result<(), MailError> {

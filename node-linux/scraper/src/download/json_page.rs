@@ -54,7 +54,10 @@ fn add(structure: &mut Structure, text: &[u8], path: &str, depth: usize, json: &
         }
     } else if json.starts_with('[') {
         let len = serde_json::from_str::<Vec<IgnoredAny>>(json).ok()?.len();
-        structure.rows = structure.rows.max(len);
+        // The array with the most bytes has the rows. Another one, such as the names of all brands, may be longer.
+        if structure.parts.iter().all(|part| part.range.len() < json.len() - 2) {
+            structure.rows = len;
+        }
         let start = json.as_ptr().addr() - text.as_ptr().addr();
         structure.parts.push(Part { name: path.into(), range: start + 1..start + json.len() - 1 });
     } else if json.len() <= STATEMENT_SIZE_MAX {

@@ -107,6 +107,22 @@ mod tests {
     }
 
     #[test]
+    fn an_error_with_the_status_200_is_noticed_and_keeps_the_earlier_total() {
+        for body in [r#"{"success": false, "data": []}"#, "<response><error>slow down</error></response>"] {
+            let mut paging = structure(body).paging;
+            assert!(paging.has_error(), "{body}");
+            paging.inherit_totals(structure(r#"{"total_count": 3, "data": [1, 2], "error": null}"#).paging);
+            assert_eq!(paging.announces_more(2, 2), Some("total_count"));
+        }
+    }
+
+    #[test]
+    fn xml_in_latin_1_names_its_next_page() {
+        let page = ListPage::parse(b"<l><next>/2</next><p><name>T\xfcr</name></p></l>".to_vec(), None);
+        assert_eq!(page.structure.paging.next_url(), Some("/2"));
+    }
+
+    #[test]
     fn only_a_list_that_goes_on_announces_more() {
         for (body, expected) in [
             (r#"{"data": [1, 2], "has_more": true}"#, Some("has_more")),
@@ -115,6 +131,10 @@ mod tests {
             (r#"{"data": [1, 2], "count": 2, "nextPageToken": "/abc"}"#, Some("nextPageToken")),
             (r#"{"data": {"nodes": [1], "pageInfo": {"hasNextPage": true}}}"#, Some("data/pageInfo/hasNextPage")),
             (r#"<list total="3"><p a="1"/><p a="2"/></list>"#, Some("total")),
+            (r#"{"data": [1, 2], "has_more": 1}"#, Some("has_more")),
+            (r#"{"products": {"total": 3, "items": [1, 2]}}"#, Some("products/total")),
+            (r#"{"total_count": 3, "data": [{"a": 1}, {"a": 2}], "brands": [1, 2, 3]}"#, Some("total_count")),
+            (r#"<l total="3"><p><i a="1"/><i a="2"/></p><p><i a="3"/><i a="4"/></p></l>"#, Some("total")),
             (r#"{"data": [1, 2], "total": 2, "next": null, "pages": 1, "stock": {"total": 70}}"#, None),
             (r#"{"data": [1, 2], "next_cursor": "abc", "has_more": false, "next_update": "monday"}"#, None),
             (r#"[{"total": 9, "has_more": true}]"#, None),

@@ -4,7 +4,7 @@
 
 /// Names of the next page, or of the cursor that leads to it.
 const NEXT: &str = "next nextpage nexturl nextlink nextpageurl nextpagelink nextpageuri nextrecordsurl odatanextlink \
-                    nextcursor nextpagecursor nexttoken nextpagetoken nextoffset cursor continuationtoken";
+                    nextcursor nextpagecursor nexttoken nextpagetoken nextoffset nextpagenumber cursor continuationtoken";
 
 /// Names within one of those, as in `links/next/href`.
 const TARGETS: &str = "href url uri link after cursor page offset";
@@ -14,7 +14,8 @@ const HAS_MORE: &str = "more hasmore hasmoreitems hasmorepages moreresults hasne
 const IS_LAST: &str = "last islast lastpage islastpage";
 
 /// Names of the number of pages, and of the number of rows on all pages.
-const PAGES: &str = "pages totalpages pagecount pagescount pagestotal lastpage numpages nbpages numberofpages";
+const PAGES: &str =
+    "pages totalpage totalpages pagecount pagescount pagestotal lastpage numpages nbpages numberofpages";
 const ROWS: &str = "totalcount totalitems totalresults totalelements totalrecords totalproducts totalentries totalhits \
                     totalrows totalsize nbhits numfound odatacount";
 
@@ -23,6 +24,12 @@ const VAGUE_ROWS: &str = "total count";
 
 /// Names of the parts of a response that describe its list.
 const ABOUT_LIST: &str = "meta metadata paging pagination page pageinfo links channel data result results response";
+
+/// Names of an object that holds the rows, and may count them.
+const HOLDERS: &str = "products items offers articles records";
+
+/// Names of the message of an error.
+const ERRORS: &str = "error errors errormessage errorcode";
 
 /// The statements of a response. Each has the name under which it was found.
 #[derive(Default)]
@@ -34,6 +41,7 @@ pub(super) struct Paging {
     pages: Option<(String, usize)>,
     rows: Option<(String, usize)>,
     vague_rows: Option<(String, usize)>,
+    has_error: bool,
 }
 
 impl Paging {
@@ -48,10 +56,16 @@ impl Paging {
         let is_url = ["http://", "https://", "/", "?"].iter().any(|start| value.starts_with(start));
         // A cursor in Base64 may begin with a slash.
         let is_cursor = ["cursor", "token"].iter().any(|word| name.to_lowercase().contains(word));
+        let is_set = !matches!(value, "" | "null" | "false" | "0" | "-1");
+        self.has_error |= is_set && path.split('/').any(|name| is_in(ERRORS, name));
+        self.has_error |= !is_set && is_in("success ok", name);
+
         if is_next && is_url && !is_cursor {
             self.next_url = Some(value.to_owned());
-        } else if is_next && !matches!(value, "" | "null" | "false" | "0" | "-1") {
+        } else if is_next && is_set {
             self.cursor = Some(found_at());
+        } else if is_in(HAS_MORE, name) && matches!(value, "0" | "1") {
+            self.has_more = Some((found_at(), is_set));
         } else if let Ok(flag) = value.parse::<bool>() {
             if is_in(HAS_MORE, name) {
                 self.has_more = Some((found_at(), flag));
@@ -63,7 +77,7 @@ impl Paging {
                 self.pages = Some((found_at(), number));
             } else if is_in(ROWS, name) {
                 self.rows = Some((found_at(), number));
-            } else if is_in(VAGUE_ROWS, name) && owner.is_none_or(is_about_list) {
+            } else if is_in(VAGUE_ROWS, name) && owner.is_none_or(|it| is_about_list(it) || is_in(HOLDERS, it)) {
                 self.vague_rows =
                     self.vague_rows.take().filter(|(_, known)| *known > number).or(Some((found_at(), number)));
             }
@@ -72,9 +86,29 @@ impl Paging {
 
     /// Notes a header, such as `X-Total-Count` or WordPress's `X-WP-TotalPages`.
     pub(super) fn note_header(&mut self, name: &str, value: &str) {
+        // As in `0-9/25`. A range of bytes counts no rows.
+        if let Some((_, total)) =
+            value.rsplit_once('/').filter(|_| name == "content-range" && !value.starts_with("bytes"))
+        {
+            self.rows = total.trim().parse().ok().map(|total| (name.to_owned(), total));
+        }
         let Some(name) = name.strip_prefix("x-") else { return };
         let name = ["wp-", "pagination-"].iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name);
         self.note(name, value.trim());
+    }
+
+    /// Takes the totals that only an earlier page has stated. An error with the status 200 has none.
+    pub(super) fn inherit_totals(&mut self, earlier: Self) {
+        if self.pages.is_none() && self.rows.is_none() && self.vague_rows.is_none() {
+            self.pages = earlier.pages;
+            self.rows = earlier.rows;
+            self.vague_rows = earlier.vague_rows;
+        }
+    }
+
+    /// Returns whether the response says that it has failed, as `"success": false` does.
+    pub(super) fn has_error(&self) -> bool {
+        self.has_error
     }
 
     /// Returns the URL of the next page, as it is written.

@@ -30,17 +30,25 @@ struct Element {
     has_children: bool,
 }
 
-/// Returns none unless the text is one well-formed document in UTF-8, and no web page.
+/// All elements with one name.
+#[derive(Default)]
+struct Occurrences {
+    count: usize,
+    /// In bytes.
+    size: usize,
+}
+
+/// Returns none unless the text is one well-formed document, and no web page.
 pub(super) fn parse(text: &[u8]) -> Option<Structure> {
-    let text = str::from_utf8(text).ok()?;
+    let text = &*as_text(text);
     let mut reader = Reader::from_str(text);
     reader.config_mut().allow_dangling_amp = true;
     reader.config_mut().expand_empty_elements = true;
 
     let mut paging = Paging::default();
     let mut open = Vec::<Element>::new();
-    // How often each element that may be a product occurs.
-    let mut counts = HashMap::<String, usize>::new();
+    // The elements that may be products.
+    let mut counts = HashMap::<String, Occurrences>::new();
     // From the first such element in the root to the last. A currency before them must not be repeated for each page.
     let mut products: Option<Range<usize>> = None;
     loop {
@@ -65,7 +73,9 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
             Event::End(_) => {
                 let Element { name, tag_start, start, has_attributes, has_children } = open.pop()?;
                 if open.is_empty() {
-                    let rows = counts.into_values().max().unwrap_or(0);
+                    // Of the repeated elements, a product is larger than its parts, such as its images.
+                    let largest = counts.into_values().max_by_key(|it| (it.count > 1, it.size));
+                    let rows = largest.map_or(0, |it| it.count);
                     let is_page = name.eq_ignore_ascii_case("html");
                     let parts = vec![Part { name: name.into(), range: products.unwrap_or(position..position) }];
                     return (!is_page).then_some(Structure { parts, rows, paging });
@@ -74,9 +84,11 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
                     paging.note(&name, &plain(text.get(start..position)?.trim()));
                 }
                 if has_children || has_attributes {
-                    *counts.entry(name).or_default() += 1;
+                    let end = usize::try_from(reader.buffer_position()).ok()?;
+                    let occurrences = counts.entry(name).or_default();
+                    occurrences.count += 1;
+                    occurrences.size += end - tag_start;
                     if open.len() == 1 {
-                        let end = usize::try_from(reader.buffer_position()).ok()?;
                         products = Some(products.map_or(tag_start, |known| known.start)..end);
                     }
                 }
@@ -85,6 +97,12 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
             _ => {}
         }
     }
+}
+
+/// Returns a text with the same positions. In an encoding such as ISO-8859-1, the markup is still ASCII.
+fn as_text(bytes: &[u8]) -> Cow<'_, str> {
+    let ascii = |byte: &u8| if byte.is_ascii() { char::from(*byte) } else { '_' };
+    str::from_utf8(bytes).map_or_else(|_| bytes.iter().map(ascii).collect(), Cow::Borrowed)
 }
 
 /// Notes the attributes of an element that describes the list, and Atom's `<link rel="next" href="…">`.

@@ -10,6 +10,7 @@ use std::{
 
 use axum::{Json, extract::State};
 use symphony_pipeline::faults::{CLAIMS_PATH, MailClaim, MailGrant};
+use symphony_protocols::smtp::MailSettings;
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -19,8 +20,10 @@ use tokio::time::Instant;
 
 use crate::WebState;
 
-/// Time for which a claim holds. Managers see a fault at most some minutes apart.
-const CLAIM_TIME: Duration = Duration::from_secs(600);
+/// Time for which a mail that has left is remembered. Managers see a fault at most some minutes apart.
+const SENT_TIME: Duration = Duration::from_secs(600);
+/// Time for an attempt to send. After that, another manager may try, or the same one after its restart.
+const ATTEMPT_TIME: Duration = MailSettings::TIMEOUT.saturating_add(Duration::from_secs(5));
 
 /// The latest claim for each fault. Clones share them.
 #[derive(Clone, Default)]
@@ -29,6 +32,7 @@ pub(crate) struct MailClaims(Arc<Mutex<HashMap<String, Claim>>>);
 struct Claim {
     manager: String,
     is_of_end: bool,
+    is_sent: bool,
     at: Instant,
 }
 
@@ -43,21 +47,20 @@ async fn claim(State(web): State<WebState>, JsonBody(claim): JsonBody<MailClaim>
 }
 
 impl MailClaims {
-    fn grant(&self, MailClaim { manager, lasting, ended }: MailClaim, now: Instant) -> MailGrant {
+    fn grant(&self, MailClaim { manager, lasting, ended, is_sent }: MailClaim, now: Instant) -> MailGrant {
         let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        claims.retain(|_, claim| now - claim.at < CLAIM_TIME);
+        claims.retain(|_, claim| now - claim.at < if claim.is_sent { SENT_TIME } else { ATTEMPT_TIME });
 
-        let mut taken = Vec::new();
+        let mut grant = MailGrant::default();
         let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.into_iter().map(|id| (id, true)));
         for (id, is_of_end) in wanted {
-            // The same manager asks again when its mail has failed.
-            if claims.get(&id).is_some_and(|claim| claim.is_of_end == is_of_end && claim.manager != manager) {
-                taken.push(id);
-            } else {
-                claims.insert(id, Claim { manager: manager.clone(), is_of_end, at: now });
+            match claims.get(&id).filter(|claim| claim.is_of_end == is_of_end && claim.manager != manager) {
+                Some(other) if other.is_sent => grant.sent.push(id),
+                Some(_) if !is_sent => grant.pending.push(id),
+                _ => drop(claims.insert(id, Claim { manager: manager.clone(), is_of_end, is_sent, at: now })),
             }
         }
-        MailGrant { taken }
+        grant
     }
 }
 
@@ -65,20 +68,37 @@ impl MailClaims {
 mod tests {
     use super::*;
 
-    #[test]
-    fn one_manager_gets_each_mail_about_a_fault() {
-        let claims = MailClaims::default();
-        let start = Instant::now();
-        let gets = |manager: &str, is_of_end: bool, at: Instant| {
-            let ids = |is_wanted: bool| Vec::from_iter(is_wanted.then(|| "queue".to_owned()));
-            let claim = MailClaim { manager: manager.into(), lasting: ids(!is_of_end), ended: ids(is_of_end) };
-            claims.grant(claim, at).taken.is_empty()
-        };
+    /// Returns the answer to a claim of the mail about the queue: at its `end`, or while it lasts.
+    fn ask(claims: &MailClaims, manager: &str, event: &str, is_sent: bool, at: Instant) -> &'static str {
+        let ids = |is_wanted: bool| Vec::from_iter(is_wanted.then(|| "queue".to_owned()));
+        let claim =
+            MailClaim { manager: manager.into(), lasting: ids(event != "end"), ended: ids(event == "end"), is_sent };
+        match claims.grant(claim, at) {
+            grant if !grant.sent.is_empty() => "sent",
+            grant if !grant.pending.is_empty() => "pending",
+            _ => "granted",
+        }
+    }
 
-        assert!(gets("a", false, start) && !gets("b", false, start), "the first mail");
-        assert!(gets("a", false, start), "its retry");
-        assert!(gets("b", false, start + CLAIM_TIME), "a reminder");
-        assert!(gets("a", true, start + CLAIM_TIME) && !gets("b", true, start + CLAIM_TIME), "the end");
-        assert!(gets("b", false, start + CLAIM_TIME), "the next fault");
+    #[test]
+    fn one_manager_sends_each_mail_about_a_fault() {
+        let claims = MailClaims::default();
+        let now = Instant::now();
+        for event in ["start", "end", "start"] {
+            assert_eq!(ask(&claims, "a", event, false, now), "granted");
+            assert_eq!(ask(&claims, "b", event, false, now), "pending");
+            ask(&claims, "a", event, true, now);
+            assert_eq!(ask(&claims, "b", event, false, now), "sent");
+        }
+        assert_eq!(ask(&claims, "b", "reminder", false, now + SENT_TIME), "granted");
+    }
+
+    #[test]
+    fn a_mail_that_has_not_left_goes_to_the_next_manager() {
+        let claims = MailClaims::default();
+        let now = Instant::now();
+        ask(&claims, "a", "start", false, now);
+        assert_eq!(ask(&claims, "a", "start", false, now), "granted", "its own retry");
+        assert_eq!(ask(&claims, "b", "start", false, now + ATTEMPT_TIME), "granted");
     }
 }

@@ -34,6 +34,13 @@ pub(super) struct Envelope {
     pub(super) shared: Vec<Member>,
 }
 
+/// The members of the outer object that make it a product.
+#[derive(Default)]
+struct OwnMembers {
+    has_name: bool,
+    has_price: bool,
+}
+
 /// An array of objects.
 struct Array<'a> {
     len: usize,
@@ -52,9 +59,13 @@ impl Envelope {
 
         let mut arrays = BTreeMap::new();
         let mut shared = Vec::new();
+        let mut own = OwnMembers::default();
         let walked = document::walk(text.reader()?, &mut |path, entry| {
             match entry {
-                Entry::Value(value) => add_shared(&mut shared, path, value),
+                Entry::Value(value) => {
+                    own.note(path);
+                    add_shared(&mut shared, path, value);
+                }
                 Entry::Element(object) if object.starts_with('{') => {
                     let new = || Array { len: 0, survey: Survey::new(settings, memory) };
                     arrays.entry(path.to_owned()).or_insert_with(new).add(object);
@@ -64,9 +75,13 @@ impl Envelope {
             if arrays.len() > ARRAYS_MAX { Err(Stop::Enough) } else { Ok(()) }
         });
 
+        // One product with its accessories or variants, as in a list of changes that has one line.
+        let is_product = own.has_name && (own.has_price || arrays.contains_key("variants"));
         match walked {
             Err(Stop::Refused(refusal)) => Err(refusal),
-            Ok(None) if !arrays.is_empty() => Ok(Self { framing: Framing::Arrays(choose(&arrays, settings)?), shared }),
+            Ok(None) if !arrays.is_empty() && !is_product => {
+                Ok(Self { framing: Framing::Arrays(choose(&arrays, settings)?), shared })
+            }
             Ok(Some(fault)) if spans_lines(head) || (fault.is_eof() && !arrays.is_empty()) => {
                 Err(document::invalid(&fault))
             }
@@ -74,6 +89,13 @@ impl Envelope {
             // Further lines follow, or the only one is a row.
             _ => bare(Framing::Lines),
         }
+    }
+}
+
+impl OwnMembers {
+    fn note(&mut self, path: &str) {
+        self.has_name |= matches!(path, "sku" | "name" | "title");
+        self.has_price |= path.split('/').next() == Some("price");
     }
 }
 

@@ -95,7 +95,9 @@ fn inherit(product: &[Member], variant: Vec<Member>) -> Vec<Member> {
         match row.iter_mut().find(|(inherited, _)| *inherited == heading) {
             None => row.push((heading, cell)),
             Some(_) if cell.text.is_empty() => {}
-            Some((_, name)) if matches!(heading.as_str(), "name" | "title") => *name = full_name(name, cell),
+            Some((_, name)) if matches!(heading.trim_start_matches("node/"), "name" | "title") => {
+                *name = full_name(name, cell)
+            }
             Some((_, inherited)) => *inherited = cell,
         }
     }
