@@ -82,7 +82,6 @@ mod sites {
 /// Alerts on their way into the outbox, and the watches of items.
 mod alerts {
     pub(crate) mod bundle;
-    pub(crate) mod held;
     pub(crate) mod raised;
     mod told;
     pub(crate) mod watches;
@@ -131,11 +130,12 @@ mod preferences;
 mod watchlist {
     pub(crate) mod check;
     pub(crate) mod edit;
-    pub(crate) mod health;
+    mod health;
+    pub(crate) mod held;
     pub(crate) mod list;
     mod pictures;
     mod row;
-    pub(crate) mod same_product;
+    mod same_product;
 }
 
 /// Files from the FTP server.
@@ -184,7 +184,7 @@ mod transfer {
 pub use symphony_protocols::sql::{DatabaseError, Lock};
 
 pub use self::{
-    alerts::{bundle::Bundle, held::Held},
+    alerts::bundle::Bundle,
     credentials::{CredentialKind, ProgramToken},
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     definitions::latest::{DefinitionHead, Revised},
@@ -212,6 +212,7 @@ pub use self::{
     watchlist::{
         check::{ProductRun, Products},
         edit::ProductEdit,
+        held::Held,
         list::{ProductLabel, ProductSet},
     },
 };

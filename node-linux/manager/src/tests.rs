@@ -66,6 +66,7 @@ struct With {
     web: Vec<String>,
     ftp: Option<config::Ftp>,
     mail: bool,
+    fault_after: Option<Duration>,
     /// Replaces the recording broker.
     broker: Option<Arc<dyn Broker>>,
     /// The fence at start.
@@ -99,6 +100,7 @@ impl RunningManager {
         let mut config = Config { ftp: with.ftp.unwrap_or_default(), retention: with.retention, ..Config::default() };
         config.manager.web = with.web;
         config.manager.route = with.route;
+        config.mail.fault_after = with.fault_after.unwrap_or(config.mail.fault_after);
         config.manager.ftp_every = Duration::from_millis(50);
         let manager = ManagerRole {
             config,
@@ -146,13 +148,20 @@ impl RunningManager {
         let entries = std::fs::read_dir(self.folder.path().join("mails")).into_iter().flatten();
         let subject = |path: PathBuf| {
             let text = std::fs::read_to_string(path).unwrap();
-            text.lines().find_map(|line| line.strip_prefix("Subject: ")).unwrap().to_owned()
+            // A mail about a fault may still be written.
+            text.lines().find_map(|line| line.strip_prefix("Subject: ")).unwrap_or_default().to_owned()
         };
         entries
             .map(|entry| entry.unwrap().path())
             .filter(|path| path.extension().is_some_and(|e| e == "eml"))
             .map(subject)
             .collect()
+    }
+
+    /// Returns whether a mail has this text. Several faults may share a mail.
+    fn has_mailed(&self, text: &str) -> bool {
+        let mut entries = std::fs::read_dir(self.folder.path().join("mails")).into_iter().flatten();
+        entries.any(|entry| std::fs::read_to_string(entry.unwrap().path()).is_ok_and(|mail| mail.contains(text)))
     }
 
     /// Stops the manager, and returns its folder.

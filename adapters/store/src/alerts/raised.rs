@@ -95,7 +95,7 @@ pub(crate) async fn drop_repeats(
     Ok(())
 }
 
-/// Stores alerts, once for each of their receivers. Some are [held](super::held): those of tracked products, and those about new
+/// Stores alerts, once for each of their receivers. Some are held: those of tracked products, and those about new
 /// items in a first run.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
     if alerts.is_empty() {

@@ -25,9 +25,9 @@ const MOVE_WATCHES: &str = "
     WHERE item_id = $1 AND recipient NOT IN (SELECT recipient FROM watches WHERE item_id = $2)";
 
 /// Since when each question has waited for the round of its shop, by the id of its product's site.
-pub(crate) type Questions = BTreeMap<String, i64>;
+pub(super) type Questions = BTreeMap<String, i64>;
 
-pub(crate) async fn questions(session: &mut Session) -> Result<Questions, DatabaseError> {
+pub(super) async fn questions(session: &mut Session) -> Result<Questions, DatabaseError> {
     Ok(preferences::read(session, QUESTIONS).await?.unwrap_or_default())
 }
 
@@ -39,7 +39,7 @@ pub(super) async fn hold_question(write: &mut Write, site: &TrackedSite) -> Resu
 }
 
 /// Puts the waiting questions of some shops into the outbox. Those that are answered, or whose product is removed, are dropped.
-pub(crate) async fn send_questions(
+pub(super) async fn send_questions(
     write: &mut Write,
     products: &Products<'_>,
     shops: &HashSet<&str>,

@@ -10,7 +10,7 @@ const MARKERS: &str = "centamount divisor currencyminorunit minorunit minorunits
 
 /// Words for the unit, in the heading of a price.
 const UNITS: &str =
-    "micro micros microunits millionths milli millis millicents mills nanos minor subunit subunits fractional cents e6";
+    "micro micros microunits millionths milli millis millicents mills nanos minor subunit subunits fractional cents";
 
 /// The headings of Stripe and Square, whose amounts are always in minor units.
 const API_HEADINGS: [&str; 2] = ["unit_amount", "price_money/amount"];
@@ -44,6 +44,7 @@ pub(crate) fn is_stated_in(heading: &str, text: &str) -> bool {
 /// Returns whether the heading of a price names such a unit, as `amountMicros` does.
 pub(crate) fn names_unit(heading: &str) -> bool {
     words(heading).iter().any(|word| is_in(UNITS, word) || word.ends_with("micros"))
+        || heading.ends_with("_e6")
         || API_HEADINGS.iter().any(|known| heading.ends_with(known))
 }
 

@@ -8,7 +8,9 @@ use super::*;
 async fn items_files_and_mails_reach_their_places_once() {
     let stop = CancellationToken::new();
     let (ftp_root, ftp) = ftp_server(&stop).await;
-    let running = RunningManager::start(With { ftp: Some(ftp.clone()), mail: true, ..With::default() }).await;
+    let with =
+        With { ftp: Some(ftp.clone()), mail: true, fault_after: Some(Duration::from_secs(3)), ..With::default() };
+    let running = RunningManager::start(with).await;
     std::fs::write(ftp_root.path().join("run.csv"), "id,title\n1,One\n").unwrap();
     std::fs::write(ftp_root.path().join(".hidden.part"), "half").unwrap();
     for id in ["a", "b", "a"] {
@@ -19,13 +21,11 @@ async fn items_files_and_mails_reach_their_places_once() {
     web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;
 
     eventually(async || running.broker.acked().len() == 3 && running.broker.rejected().len() == 1).await;
-    eventually(async || running.database.counts().await.unwrap().mails_sent == 3).await;
+    eventually(async || running.database.counts().await.unwrap().mails_sent == 2).await;
     eventually(async || running.health.is_ready()).await;
-    let mut mails = running.mails();
-    mails.sort();
-    assert!(mails[0].contains("bad") && mails.iter().any(|mail| mail.contains("run.csv")), "{mails:?}");
+    eventually(async || running.has_mailed("Dead letter bad")).await;
     let counts = running.database.counts().await.unwrap();
-    assert_eq!((counts.items, counts.files, counts.mails_sent, counts.mails_waiting), (2, 1, 3, 0));
+    assert_eq!((counts.items, counts.files, counts.mails_sent, counts.mails_waiting), (2, 1, 2, 0));
     let (file, _) = &running.database.files(None, None, None).await.unwrap().rows[0];
     assert_eq!((file.path.as_str(), file.content_type.as_str(), file.size), ("/run.csv", "text/csv", 15));
 
@@ -33,8 +33,9 @@ async fn items_files_and_mails_reach_their_places_once() {
     let folder = running.stop().await;
     std::fs::write(ftp_root.path().join("run.json"), "[]").unwrap();
     let running = RunningManager::start_in(folder, With { ftp: Some(ftp), mail: true, ..With::default() }).await;
-    eventually(async || running.database.counts().await.unwrap().mails_sent == 4).await;
-    assert_eq!((running.mails().len(), running.database.counts().await.unwrap().files), (4, 2));
+    eventually(async || running.database.counts().await.unwrap().mails_sent == 3).await;
+    let about_files = running.mails().into_iter().filter(|mail| mail.starts_with("New file"));
+    assert_eq!((about_files.count(), running.database.counts().await.unwrap().files), (2, 2));
     running.stop().await;
     stop.cancel();
 }

@@ -139,12 +139,12 @@ impl<'de> de::Visitor<'de> for &mut Walker<'_> {
         self.pass(Entry::Value(&number.to_string()))
     }
 
-    fn visit_f64<E>(self, _: f64) -> Result<(), E> {
-        Ok(())
+    fn visit_f64<E: de::Error>(self, number: f64) -> Result<(), E> {
+        self.pass(Entry::Value(&number.to_string()))
     }
 
-    fn visit_bool<E>(self, _: bool) -> Result<(), E> {
-        Ok(())
+    fn visit_bool<E: de::Error>(self, flag: bool) -> Result<(), E> {
+        self.pass(Entry::Value(&flag.to_string()))
     }
 
     fn visit_unit<E>(self) -> Result<(), E> {
