@@ -1,8 +1,15 @@
 //! Detects a row whose cells are in the wrong columns, as after a missing separator.
 //!
-//! The shape of each cell (text, whole number, money) is compared with the shapes in its column.
+//! A sample of the list tells which shapes each column has: text, whole numbers, money. A row that is too short or too long
+//! is then tried in other positions. The examples in this file belong to this list:
+//!
+//! ```text
+//! SKU;Name;Price;Stock
+//! A1;Saw;12.50;7
+//! A2;Ladder;89.00;3
+//! ```
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{headings::Headings, lines::Line};
 use crate::{
@@ -10,173 +17,296 @@ use crate::{
     values::price::{amount_of, is_withheld},
 };
 
-/// The cost of a text among numbers, or of a number among texts. A number of another shape costs 1.
-const CLASH: u32 = 3;
+/// Fewest short rows that can be a habit of the exporting program. A single `A3;Vice;45.00` is always an exception.
+const HABITUAL_SHORT_ROWS_MIN: usize = 2;
 
-/// What a cell looks like. Each shape is a bit of a set.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Shape {
-    Text = 1,
-    Whole = 2,
-    Cents = 4,
-    Fraction = 8,
-    Money = 16,
-}
+/// Short rows are a habit if there is at least one for this many complete rows.
+const COMPLETE_ROWS_PER_SHORT_ROW: usize = 10;
 
-/// The shapes in the columns of a list.
+/// Fewest full rows that show the shapes of the columns.
+const FULL_ROWS_MIN: usize = 2;
+
+/// An empty last cell is an exception in one row, and in one more for this many full rows.
+const FULL_ROWS_PER_PADDED_ROW: usize = 20;
+
+/// The shapes in the columns of a list, and the lengths of its rows.
+///
+/// A row is *full* (`A3;Vice;45.00;2`), *padded* (`A3;Vice;45.00;`) or *short* (`A3;Vice;45.00`). Full and padded rows are
+/// *complete*. Only text files have short rows.
 #[derive(Debug, Default)]
 pub(crate) struct Shapes {
-    /// For each column, its shapes in the rows that fill the last column.
-    in_full_rows: Vec<u8>,
-    /// The same in those that leave it empty, but have all their separators.
-    in_padded_rows: Vec<u8>,
+    /// For each column, its shapes in the full rows.
+    in_full_rows: Vec<ShapeSet>,
+    /// For each column, its shapes in the complete rows.
+    in_complete_rows: Vec<ShapeSet>,
     full_rows: usize,
     padded_rows: usize,
-    /// Rows of text that end before the last heading.
     short_rows: usize,
-    /// How many rows of text have each number of cells.
-    widths: BTreeMap<usize, usize>,
-    /// The cells that a row of text should have.
+    /// The number of rows for each [`Row::width`].
+    rows_by_width: BTreeMap<usize, usize>,
+    /// The cells that a row of a text file should have.
     width: usize,
 }
 
 impl Shapes {
-    /// Notes a row with a price.
+    /// Adds a row with a price to the sample.
     pub(crate) fn add(&mut self, row: &Row, headings: &Headings) {
-        let len = columns(headings);
-        *self.widths.entry(row.width).or_default() += 1;
-        let (shapes, count) = if row.cells.len() == len {
-            (&mut self.in_full_rows, &mut self.full_rows)
-        } else if row.width > 0 && row.width < len {
-            return self.short_rows += 1;
+        let columns = count_columns(headings);
+        *self.rows_by_width.entry(row.width).or_default() += 1;
+
+        if row.cells.len() == columns {
+            self.full_rows += 1;
+            add_shapes(&mut self.in_full_rows, row, columns);
+            add_shapes(&mut self.in_complete_rows, row, columns);
+        } else if is_shorter_than(row, columns) {
+            self.short_rows += 1;
         } else {
-            (&mut self.in_padded_rows, &mut self.padded_rows)
-        };
-        *count += 1;
-        shapes.resize(len, 0);
-        for (shapes, cell) in shapes.iter_mut().zip(&row.cells) {
-            *shapes |= shape(cell).map_or(0, |shape| shape as u8);
+            self.padded_rows += 1;
+            add_shapes(&mut self.in_complete_rows, row, columns);
         }
     }
 
     /// Ends the sample.
     pub(crate) fn finish(&mut self, headings: &Headings) {
-        let usual = self.widths.iter().max_by_key(|(_, rows)| **rows).map_or(0, |(width, _)| *width);
-        self.width = usual.min(self.width_max(headings)).max(columns(headings));
+        let commonest = self.rows_by_width.iter().max_by_key(|(width, rows)| (**rows, **width));
+        let usual_width = commonest.map_or(0, |(width, _)| *width);
+        self.width = usual_width.min(self.width_max(headings)).max(count_columns(headings));
     }
 
-    /// Returns the most cells that a row of text may have. More mean that a separator within a cell has moved the
-    /// others.
+    /// Returns the most cells that a row of a text file may have. In `A3;Vice; small;45.00;2`, a separator within the name
+    /// has moved the later cells.
     pub(crate) fn width_max(&self, headings: &Headings) -> usize {
         if headings.parts.is_empty() {
-            return self.widths.iter().rev().max_by_key(|(_, rows)| **rows).map_or(usize::MAX, |(width, _)| *width);
+            let commonest = self.rows_by_width.iter().max_by_key(|(width, rows)| (**rows, Reverse(**width)));
+            return commonest.map_or(usize::MAX, |(width, _)| *width);
         }
-        // Some programs end each row with a separator, but not the headings.
-        let least = self.widths.first_key_value().map_or(headings.row.width + 1, |(width, _)| *width);
-        headings.row.width.max(least)
+
+        // Some programs end each row with a separator, but not the headings: `A1;Saw;12.50;7;`.
+        let narrowest = self.rows_by_width.first_key_value().map_or(headings.row.width + 1, |(width, _)| *width);
+        headings.row.width.max(narrowest)
     }
 
-    /// Returns whether rows that end early are an exception. Some programs drop the empty cells at the end of each row.
+    /// Returns whether short rows are an exception. Some programs drop the empty cells at the end of each row.
     pub(crate) fn is_short_row_rare(&self) -> bool {
-        let whole_rows = self.full_rows + self.padded_rows;
-        whole_rows > 0 && (self.short_rows < 2 || 10 * self.short_rows < whole_rows)
+        let is_habit = self.short_rows >= HABITUAL_SHORT_ROWS_MIN
+            && self.short_rows * COMPLETE_ROWS_PER_SHORT_ROW >= self.complete_rows();
+        self.complete_rows() > 0 && !is_habit
     }
 
     /// Returns whether no row has a cell for each heading, so that a missing one cannot be placed.
     pub(crate) fn are_all_short(&self) -> bool {
-        self.short_rows > 0 && self.full_rows + self.padded_rows == 0
+        self.short_rows > 0 && self.complete_rows() == 0
     }
 
-    /// Returns the problem of a line whose cells seem to be in the wrong columns. `price` is the column of the price.
-    pub(crate) fn check(&self, line: &Line<'_>, price: usize) -> Option<String> {
-        let Line { row, width_above, .. } = *line;
-        let len = self.in_full_rows.len();
-        if row.width > 0 && row.width < self.width {
-            let problem = format!("it has {} cells, but other rows have {}", row.width, self.width);
-            let is_rest = width_above > 1 && width_above + row.width == self.width + 1;
-            if is_rest && (self.is_short_row_rare() || width_above <= price) {
-                return Some(format!(
-                    "{problem}: join it to the row above, or put the cell with the line break in quotes"
-                ));
-            }
-            return self.lacks_cell(row, price).then(|| format!("{problem}: add the missing cell, or its separator"));
+    /// Returns the problem of a line whose cells seem to be in the wrong columns.
+    pub(crate) fn check(&self, line: &Line<'_>, price_column: usize) -> Option<String> {
+        let row = line.row;
+        if !is_shorter_than(row, self.width) {
+            let problem = "its cells seem to have moved by one column: put each below its heading";
+            return self.has_moved_by_one(row, price_column).then(|| problem.to_owned());
         }
 
-        // A spreadsheet fills up a row whose cells have moved. Only a list without other gaps shows that.
-        let is_exception = self.full_rows >= 2 && self.padded_rows <= 1 + self.full_rows / 20;
-        if !is_exception || row.cells.len().abs_diff(len) != 1 {
+        let remedy = if self.continues_row_above(line, price_column) {
+            "join it to the row above, or put the cell with the line break in quotes"
+        } else if self.lacks_inner_cell(row, price_column) {
+            "add the missing cell, or its separator"
+        } else {
             return None;
-        }
-
-        let misfit = |column, shape| match self.misfit(column, shape, false) {
-            1 if shape == Shape::Whole
-                || self.in_full_rows.get(column) != Some(&(Shape::Whole as u8))
-                || column == price =>
-            {
-                0
-            }
-            cost => cost,
         };
-        let shapes: Vec<_> = row.cells.iter().map(shape).collect();
-        let cost = |column_of: &dyn Fn(usize) -> Option<usize>| -> u32 {
-            let placed = shapes.iter().enumerate().filter_map(|(at, shape)| Some((column_of(at)?, (*shape)?)));
-            placed.filter(|(column, _)| *column < len).map(|(column, shape)| misfit(column, shape)).sum()
-        };
-        let fits_moved = |gap: usize| {
-            0 == cost(&|at| match (at < gap, shapes.len() < len) {
-                (true, _) => Some(at),
-                (false, true) => Some(at + 1),
-                (false, false) => (at > gap).then(|| at - 1),
-            })
-        };
-        (cost(&Some) > 0 && (0..=price).any(fits_moved))
-            .then(|| "its cells seem to have moved by one column: put each below its heading".to_owned())
+        Some(format!("it has {} cells, but other rows have {}: {remedy}", row.width, self.width))
     }
 
-    /// Returns whether a short row fits the columns at least as well with a gap inside as with one at its end.
-    fn lacks_cell(&self, row: &Row, price: usize) -> bool {
+    fn complete_rows(&self) -> usize {
+        self.full_rows + self.padded_rows
+    }
+
+    /// Returns whether a line break within a cell has split a row, as into `A3;Vice,` and `small;45.00;2`.
+    fn continues_row_above(&self, line: &Line<'_>, price_column: usize) -> bool {
+        // Both parts count the split cell. A single cell above is a title.
+        let completes_it = line.width_above > 1 && line.width_above + line.row.width == self.width + 1;
+        let has_price_above = line.width_above > price_column;
+        completes_it && (self.is_short_row_rare() || !has_price_above)
+    }
+
+    /// Returns whether a short row lacks a cell before its end. `A3;45.00;2` lacks its name, so that its stock would be
+    /// read as the price. `A3;Vice;45.00` only lacks its last cell.
+    fn lacks_inner_cell(&self, row: &Row, price_column: usize) -> bool {
+        let ends_before_price = row.width <= price_column;
+        if self.complete_rows() == 0 {
+            // The shapes of the columns are unknown.
+            return ends_before_price;
+        }
         let is_rare = self.is_short_row_rare();
-        if self.full_rows + self.padded_rows == 0 {
-            return row.width <= price;
-        } else if row.width <= price && is_rare {
+        if ends_before_price && is_rare {
             return true;
         }
-        let shapes: Vec<_> = row.cells.iter().map(shape).collect();
-        let cost = |at: usize, shape: &Option<Shape>| shape.map_or(0, |shape| self.misfit(at, shape, true));
-        // How much better the cells from each place on fit further right.
-        let missing = self.width - row.width;
-        let mut gain = 0;
-        shapes.iter().enumerate().rev().any(|(at, shape)| {
-            gain += i64::from(cost(at, shape)) - i64::from(cost(at + missing, shape));
-            gain > 0 || (gain == 0 && is_rare && at <= price)
+
+        // Try a gap before each cell, from the last to the first. The cells after the gap belong further right.
+        let missing_cells = self.width - row.width;
+        let mut cost_in_place = 0;
+        let mut cost_after_gap = 0;
+        for (column, cell) in row.cells.iter().enumerate().rev() {
+            if let Some(shape) = Shape::from_cell(cell) {
+                cost_in_place += fit(&self.in_complete_rows, column, shape).cost();
+                cost_after_gap += fit(&self.in_complete_rows, column + missing_cells, shape).cost();
+            }
+            if cost_after_gap < cost_in_place {
+                return true;
+            }
+            // Where price and stock are whole numbers, the 45 of `A3;Vice;45` may be either.
+            if cost_after_gap == cost_in_place && is_rare && column <= price_column {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns whether a row fits the columns only with one cell more or less, up to its price. A spreadsheet pads a row
+    /// that has lost a cell, so `A3;45.00;2;` has all its separators.
+    fn has_moved_by_one(&self, row: &Row, price_column: usize) -> bool {
+        let columns = self.in_full_rows.len();
+        let is_padding_rare =
+            self.full_rows >= FULL_ROWS_MIN && self.padded_rows <= 1 + self.full_rows / FULL_ROWS_PER_PADDED_ROW;
+        if !is_padding_rare || row.cells.len().abs_diff(columns) != 1 {
+            return false;
+        }
+
+        let shapes: Vec<_> = row.cells.iter().map(Shape::from_cell).collect();
+        if self.fits_full_rows(&shapes, price_column) {
+            return false;
+        }
+        (0..shapes.len()).take_while(|column| *column <= price_column).any(|column| {
+            let mut repaired = shapes.clone();
+            if shapes.len() < columns {
+                repaired.insert(column, None);
+            } else {
+                repaired.remove(column);
+            }
+            self.fits_full_rows(&repaired, price_column)
         })
     }
 
-    /// Returns how badly a shape fits a column; 0 if the column has it.
-    fn misfit(&self, column: usize, shape: Shape, in_all_rows: bool) -> u32 {
-        let in_column = |shapes: &[u8]| shapes.get(column).copied().unwrap_or_default();
-        let shapes = in_column(&self.in_full_rows) | if in_all_rows { in_column(&self.in_padded_rows) } else { 0 };
-        match shapes {
-            _ if shapes & shape as u8 != 0 => 0,
-            0 => 2 * u32::from(in_all_rows),
-            _ if shape == Shape::Text || shapes == Shape::Text as u8 => CLASH,
-            _ => 1,
+    /// Returns whether cells with these shapes could be a row of the list.
+    fn fits_full_rows(&self, shapes: &[Option<Shape>], price_column: usize) -> bool {
+        shapes.iter().enumerate().all(|(column, shape)| {
+            let Some(shape) = *shape else { return true };
+            match fit(&self.in_full_rows, column, shape) {
+                Fit::Usual | Fit::EmptyColumn => true,
+                Fit::Clash => false,
+                // Amounts are written in many ways, but 45.00 is no stock.
+                Fit::OtherNumber => {
+                    let holds_counts = self.in_full_rows.get(column).is_some_and(|it| it.has_only(Shape::Whole));
+                    column == price_column || !holds_counts
+                }
+            }
+        })
+    }
+}
+
+/// What a cell looks like. The values are the bits of a [`ShapeSet`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shape {
+    /// `Saw`
+    Text = 1,
+    /// `7`
+    Whole = 2,
+    /// `12.50`, written as text.
+    Cents = 4,
+    /// `0.125`, or any fraction in a number cell of a workbook.
+    Fraction = 8,
+    /// `€12`
+    Money = 16,
+}
+
+impl Shape {
+    /// Returns none for a cell that fits any column, such as an empty one or `on request`.
+    fn from_cell(cell: &Cell) -> Option<Self> {
+        match amount_of(cell) {
+            None if is_withheld(cell) => None,
+            None => Some(Self::Text),
+            Some(written) if written.sign.is_some() => Some(Self::Money),
+            Some(written) if written.places == 0 => Some(Self::Whole),
+            Some(written) if written.places == 2 && !cell.is_number => Some(Self::Cents),
+            Some(_) => Some(Self::Fraction),
         }
     }
 }
 
-/// Returns the number of columns up to the last heading.
-fn columns(headings: &Headings) -> usize {
-    if headings.parts.is_empty() { headings.width } else { headings.row.cells.len() }
+/// The shapes in one column.
+#[derive(Clone, Copy, Debug, Default)]
+struct ShapeSet(u8);
+
+impl ShapeSet {
+    fn insert(&mut self, shape: Shape) {
+        self.0 |= shape as u8;
+    }
+
+    fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
+    fn has(self, shape: Shape) -> bool {
+        self.0 & shape as u8 != 0
+    }
+
+    fn has_only(self, shape: Shape) -> bool {
+        self.0 == shape as u8
+    }
 }
 
-fn shape(cell: &Cell) -> Option<Shape> {
-    Some(match amount_of(cell) {
-        None if is_withheld(cell) => return None,
-        None => Shape::Text,
-        Some(written) if written.sign.is_some() => Shape::Money,
-        Some(written) if written.places == 0 => Shape::Whole,
-        Some(written) if written.places == 2 && !cell.is_number => Shape::Cents,
-        Some(_) => Shape::Fraction,
-    })
+/// How well a cell fits a column.
+#[derive(Clone, Copy)]
+enum Fit {
+    /// The column has this shape: `45.00` as a price.
+    Usual,
+    /// The column has other numbers: `45` as a price.
+    OtherNumber,
+    /// The sample has nothing in the column.
+    EmptyColumn,
+    /// A text is among numbers, or a number among texts: `45.00` as a name.
+    Clash,
+}
+
+impl Fit {
+    /// Returns the penalty by which two positions of a row's cells are compared.
+    fn cost(self) -> u32 {
+        match self {
+            Self::Usual => 0,
+            Self::OtherNumber => 1,
+            Self::EmptyColumn => 2,
+            Self::Clash => 3,
+        }
+    }
+}
+
+fn fit(columns: &[ShapeSet], column: usize, shape: Shape) -> Fit {
+    let known = columns.get(column).copied().unwrap_or_default();
+    if known.has(shape) {
+        Fit::Usual
+    } else if known.is_empty() {
+        Fit::EmptyColumn
+    } else if shape == Shape::Text || known.has_only(Shape::Text) {
+        Fit::Clash
+    } else {
+        Fit::OtherNumber
+    }
+}
+
+fn add_shapes(sets: &mut Vec<ShapeSet>, row: &Row, columns: usize) {
+    sets.resize(columns, ShapeSet::default());
+    for (set, cell) in sets.iter_mut().zip(&row.cells) {
+        if let Some(shape) = Shape::from_cell(cell) {
+            set.insert(shape);
+        }
+    }
+}
+
+/// Returns whether a row is from a text file, and has fewer cells than this.
+fn is_shorter_than(row: &Row, width: usize) -> bool {
+    row.width > 0 && row.width < width
+}
+
+/// Returns the number of columns up to the last heading.
+fn count_columns(headings: &Headings) -> usize {
+    if headings.parts.is_empty() { headings.width } else { headings.row.cells.len() }
 }
