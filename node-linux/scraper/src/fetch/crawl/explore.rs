@@ -3,6 +3,9 @@
 //! 1. the new pages that the sitemaps list;
 //! 2. the new pages that links lead to, as far as they are worth it beside the sitemaps;
 //! 3. the pages that earlier runs have visited, the longest unseen first. These include all known products.
+//!
+//! For `https://shop.example/`, that may be `/products/lamp` from `/sitemap.xml`, then `/sale` from the start page's menu, and
+//! then `/products/rug` from yesterday's run. A start page that shows a product is read alone, and begins no search.
 
 use std::{
     collections::HashSet,
@@ -29,10 +32,15 @@ use crate::{
     state::{backlog::Backlog, known_pages::start_on_site, page_items::PageItems, routes::PageStatus},
 };
 
-/// Linked pages without a product that are visited beside sitemaps that work: this many, and one for every two products.
-/// The filters of a list can be combined without end.
+/// Linked pages without a product that may always be visited beside sitemaps that work. There must be a limit, because the
+/// filters of a list combine without end: `/lamps?colour=red&size=2`.
 const LIST_PAGES_MIN: usize = 100;
+
+/// One more such page is visited for this many products. A shop with 1,000 products gets 600 in all.
 const PRODUCTS_PER_LIST_PAGE: usize = 2;
+
+/// Pages without a product may use one of this many parts of `pages_max`, before the known products get the rest.
+const PARTS_OF_PAGES_MAX: usize = 2;
 
 /// Failures after which a shop that has not answered is left alone.
 const FIRST_FAILURES_MAX: u64 = 3;
@@ -42,7 +50,7 @@ const FIRST_FAILURES_MAX: u64 = 3;
 pub(super) struct Exploration {
     /// Whether the crawl only asks again for pages whose products are missing.
     pub(super) is_recheck: bool,
-    /// Whether a start page has led on. That of a product does not.
+    /// Whether a start page has begun the search. A home page does, and the page of a product does not.
     pub(super) is_searching: bool,
     /// Whether a sitemap has led to a product.
     pub(super) has_products: bool,
@@ -50,10 +58,11 @@ pub(super) struct Exploration {
     pub(super) deferred: DeferredLinks,
     /// A hash of the [`product_path`] of each product in the sitemaps.
     product_paths: HashSet<PageId>,
-    /// The visits that have shown no product, and those of them that have followed a link.
-    fruitless: usize,
-    fruitless_links: usize,
-    /// The visits that have shown a product.
+    /// The visits that have shown no product.
+    pages_without_product: usize,
+    /// Those of them that have followed a link.
+    links_without_product: usize,
+    /// The pages with a product: the known ones, and those that this run has found.
     products: usize,
     /// The first reason that a page has shown for having no item.
     pub(super) obstacle: Option<Obstacle>,
@@ -61,6 +70,7 @@ pub(super) struct Exploration {
     pub(super) amounts: Vec<ShownAmount>,
 }
 
+/// The three steps at the top of this file, in their order.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
     #[default]
@@ -70,18 +80,24 @@ enum Stage {
 }
 
 impl Exploration {
+    /// Returns whether another link is worth a visit. Without sitemaps that work, links are the only way to products.
     fn may_follow_more(&self) -> bool {
-        !self.has_products || self.fruitless_links < LIST_PAGES_MIN + self.products / PRODUCTS_PER_LIST_PAGE
+        let list_pages_max = LIST_PAGES_MIN + self.products / PRODUCTS_PER_LIST_PAGE;
+        !self.has_products || self.links_without_product < list_pages_max
     }
 
-    /// Returns whether a URL is another form of that of a product in the sitemaps.
+    /// Returns whether a URL is another form of one in the sitemaps, as `/collections/sale/products/lamp` is of
+    /// `/products/lamp`.
     fn is_copy(&self, url: &Url) -> bool {
         self.product_paths.contains(&PageId::from_text(product_path(url)))
     }
 
     fn note_listed_product(&mut self, url: &Url) {
         self.has_products = true;
-        self.product_paths.extend(url.query().is_none().then(|| PageId::from_text(product_path(url))));
+        // The path of `/product.php?id=7` is that of all products.
+        if url.query().is_none() {
+            self.product_paths.insert(PageId::from_text(product_path(url)));
+        }
     }
 }
 
@@ -92,11 +108,14 @@ impl Crawl<'_> {
         if !plan.explores() {
             return;
         }
-        if !self.frontier.remember(self.history.known.pages.iter(), visits, self.limits.pages_max) {
+
+        let do_all_fit = self.frontier.remember(self.history.known.pages.iter(), visits, self.limits.pages_max);
+        if !do_all_fit {
             self.reach_limit("pages_max", self.pages_limit(), None);
         }
         self.exploration.products = self.history.known.pages.len();
 
+        // The backlog does not tell which page had a link, so a start page stands in for that.
         let first_start = plan.start.first().and_then(|start| start_on_site(&plan, start));
         for url in links {
             if let Some(start) = start_on_site(&plan, &url).or(first_start) {
@@ -132,13 +151,13 @@ impl Crawl<'_> {
         std::mem::take(&mut self.exploration.amounts)
     }
 
-    /// Returns whether the links of a product page are wanted.
+    /// Returns whether the links of a product page are wanted. Its "similar products" matter only if no sitemap lists them.
     pub(super) fn explores(&self, target: &Target) -> bool {
         self.context.plan.explores() && (target.via == Via::Start || !self.exploration.has_products)
     }
 
     /// Returns whether the cookies that a page sets are kept from the other pages. Any link that the user has not selected
-    /// may choose a currency or a country. The scripts of a page need its cookies, though.
+    /// may choose a currency or a country, as `/?currency=USD` does. The scripts of a page need its cookies, though.
     pub(super) fn isolates_cookies(&self, target: &Target) -> bool {
         self.context.plan.explores() && target.via != Via::Start && self.context.browser.is_none()
     }
@@ -154,7 +173,12 @@ impl Crawl<'_> {
         let Visit { target, outcome, .. } = visit;
         let (VisitOutcome::Fetched(content) | VisitOutcome::Unchanged(content)) = outcome else { return };
         let may_search = self.context.plan.explores() && !self.exploration.is_recheck;
-        if may_search && target.via == Via::Start && content.refresh.is_none() && !self.is_item_page(target, content) {
+        if !may_search || target.via != Via::Start {
+            return;
+        }
+
+        let is_redirect = content.refresh.is_some();
+        if !is_redirect && !self.is_item_page(target, content) {
             self.gate.renew(&self.context.fetcher, &target.url, &mut self.statistics).await;
         }
     }
@@ -167,22 +191,25 @@ impl Crawl<'_> {
             self.exploration.note_listed_product(&target.url);
         }
 
-        let leads_to_search = match target.via {
-            Via::Start => !self.is_item_page(target, content) && self.begin_search(),
-            // Beside the sitemaps, only lists are searched.
-            _ => self.exploration.is_searching && !(has_items && self.exploration.has_products),
-        };
-        if leads_to_search && target.via == Via::Start {
-            self.add_first_sitemaps(target);
-        }
-        if leads_to_search {
-            self.take_links(target, content);
+        let is_start = target.via == Via::Start;
+        if is_start {
+            if !self.is_item_page(target, content) && self.begin_search() {
+                self.add_first_sitemaps(target);
+                self.take_links(target, content);
+            }
+        } else if self.exploration.is_searching {
+            // Beside sitemaps that work, only pages such as `/sale` are searched, and not those of products.
+            let is_left_to_sitemaps = has_items && self.exploration.has_products;
+            if !is_left_to_sitemaps {
+                self.take_links(target, content);
+            }
         }
 
+        // A check for robots, for example, does not show that the page has no product.
         if content.obstacle.is_some() && content.items.is_empty() {
             return PageStatus::Unread;
         }
-        PageStatus::Read { has_items, leads_on: is_list || target.via == Via::Start, keyless: content.keyless }
+        PageStatus::Read { has_items, leads_on: is_list || is_start, keyless: content.keyless }
     }
 
     /// Notes a page that a sitemap lists. A known product shows that the sitemaps work, long before its turn.
@@ -192,59 +219,53 @@ impl Crawl<'_> {
         }
     }
 
-    /// Counts a visit as one with or without a product of its own.
+    /// Counts the visit of a new page as one with or without a product of its own.
     pub(super) fn count_visit(&mut self, target: &Target, page_items: Option<&PageItems>) {
         let is_known = self.history.known.pages.contains_key(&target.page_id);
-        if target.via == Via::Start || is_known {
-            return;
-        }
-        let is_link = matches!(target.via, Via::Link | Via::Next);
-        let status = self.frontier.routes.get(&target.page_id).map(|route| route.status);
-        // A redirect counts at its end, unless it ends on a page that is known.
-        let is_pending = |to| self.frontier.waiting().next().is_some_and(|next| next.page_id == to && next.hops > 0);
-        if matches!(status, Some(PageStatus::Moved { to, .. }) if is_pending(to)) {
+        if target.via == Via::Start || is_known || self.is_counted_after_redirect(target) {
             return;
         }
 
-        let mut items = page_items.iter().flat_map(|page| &page.items);
-        // A filter or a variant in the query may lead to copies of a product without end.
-        if items.any(|found| found.placement != Placement::Mentioned && !(is_link && found.canonical.is_some())) {
+        let is_link = matches!(target.via, Via::Link | Via::Next);
+        if page_items.is_some_and(|page| has_own_product(page, is_link)) {
             self.exploration.products += 1;
-        } else {
-            self.exploration.fruitless += 1;
-            self.exploration.fruitless_links += usize::from(is_link);
+            return;
+        }
+        self.exploration.pages_without_product += 1;
+        if is_link {
+            self.exploration.links_without_product += 1;
         }
     }
 
-    /// Gives the rest of `pages_max` to the known products, once pages without a product have had half of it. So an
-    /// endless site cannot keep them from being read. Breaks if the running visits must tell first.
+    /// Gives the rest of `pages_max` to the known products, once pages without a product have had their share. So an
+    /// endless site cannot keep them from being read. Breaks if the running visits must end before that can be decided.
+    ///
+    /// With a limit of 100 pages and 30 known products, the last 30 visits go to those if half of the limit has brought nothing.
     pub(super) fn reserve_for_known_products(&mut self) -> ControlFlow<()> {
         let pages_left = self.limits.pages_max.saturating_sub(self.pages_started);
-        let is_urgent = self.frontier.waiting().next().is_some_and(|next| next.hops > 0 || next.via == Via::Start);
-        if is_urgent || !(1..=self.frontier.known_products()).contains(&pages_left) {
+        if pages_left == 0 || pages_left > self.frontier.known_products() {
+            return Continue(());
+        }
+        // A start page and the target of a redirect do not wait.
+        if self.frontier.waiting().next().is_some_and(|next| next.via == Via::Start || next.hops > 0) {
             return Continue(());
         }
 
-        let share = self.limits.pages_max.saturating_sub(self.context.plan.start.len()).div_ceil(2);
-        if self.exploration.fruitless >= share {
+        let pages_after_start = self.limits.pages_max.saturating_sub(self.context.plan.start.len());
+        let share = pages_after_start.div_ceil(PARTS_OF_PAGES_MAX);
+        let used = self.exploration.pages_without_product;
+        if used >= share {
             self.frontier.revisit_product();
-        } else if self.exploration.fruitless + self.visiting.len() >= share {
-            return Break(());
+            return Continue(());
         }
-        Continue(())
+        let may_be_used_up = used + self.visiting.len() >= share;
+        if may_be_used_up { Break(()) } else { Continue(()) }
     }
 
     /// Queues more pages when none waits. Returns false if there are none, or if running visits must end first.
     pub(super) async fn explore_further(&mut self) -> bool {
         if self.next_sitemap().is_some() {
-            if self.pages_started < self.limits.pages_max {
-                self.read_next_sitemap().await;
-                return true;
-            }
-            if self.visiting.is_empty() {
-                self.cut("pages_max", self.pages_limit());
-            }
-            return false;
+            return self.read_sitemap_within_limit().await;
         }
 
         if !self.enter(Stage::Links) {
@@ -258,7 +279,29 @@ impl Crawl<'_> {
             return false;
         }
         // The longest unseen pages may all be dead. They would end each run before it has tried another.
-        (!self.has_answered() && self.frontier.revisit_any_product(rand::random())) || self.frontier.revisit()
+        if !self.has_answered() && self.frontier.revisit_any_product(rand::random()) {
+            return true;
+        }
+        self.frontier.revisit()
+    }
+
+    /// Reads the next sitemap. Returns false if `pages_max` leaves no visit for its pages.
+    async fn read_sitemap_within_limit(&mut self) -> bool {
+        if self.pages_started < self.limits.pages_max {
+            self.read_next_sitemap().await;
+            return true;
+        }
+        if self.visiting.is_empty() {
+            self.cut("pages_max", self.pages_limit());
+        }
+        false
+    }
+
+    /// Returns whether a page redirects to the one that is visited next, as `/lamp` to `/products/lamp`. Both count once.
+    fn is_counted_after_redirect(&self, target: &Target) -> bool {
+        let status = self.frontier.routes.get(&target.page_id).map(|route| route.status);
+        let Some(PageStatus::Moved { to, .. }) = status else { return false };
+        self.frontier.waiting().next().is_some_and(|next| next.page_id == to && next.hops > 0)
     }
 
     /// Returns the id of the page that a link leads to.
@@ -286,17 +329,20 @@ impl Crawl<'_> {
         !self.has_answered() && (is_blocked || failures >= FIRST_FAILURES_MAX)
     }
 
+    /// Returns whether the shop has served a page in this run. A recheck follows a crawl that has read some.
     fn has_answered(&self) -> bool {
         !self.has_read_nothing() || self.exploration.is_searching || self.exploration.is_recheck
     }
 
+    /// Follows the links of a page at once if the sitemaps have brought no product. Otherwise they wait for their stage.
     fn take_links(&mut self, target: &Target, content: &mut PageContent) {
-        let has_only_links = self.exploration.stage > Stage::Sitemaps && !self.exploration.has_products;
+        let have_sitemaps_failed = self.exploration.stage > Stage::Sitemaps && !self.exploration.has_products;
         // The products that a list mentions are visited in any case.
         let mentioned: HashSet<&str> = content.items.iter().map(|found| found.item.url.as_str()).collect();
         let next = content.next.drain(..).map(|url| (url, Via::Next));
-        for (url, via) in next.chain(content.links.drain(..).map(|url| (url, Via::Link))) {
-            if has_only_links || mentioned.contains(url.as_str()) {
+        let links = content.links.drain(..).map(|url| (url, Via::Link));
+        for (url, via) in next.chain(links) {
+            if have_sitemaps_failed || mentioned.contains(url.as_str()) {
                 self.follow([(url, via)], target.page_id);
             } else {
                 self.defer(url, via, target.page_id);
@@ -304,6 +350,7 @@ impl Crawl<'_> {
         }
     }
 
+    /// Lets a link wait for [`Stage::Links`], unless the crawl knows its page already.
     fn defer(&mut self, url: Url, via: Via, parent: PageId) {
         let page_id = self.page_id(&url);
         if !self.frontier.recognize(page_id, via, Some(parent)) {
@@ -322,4 +369,13 @@ impl Crawl<'_> {
         }
         true
     }
+}
+
+/// Returns whether a page presents a product itself, unlike a list that mentions some.
+fn has_own_product(page: &PageItems, is_link: bool) -> bool {
+    page.items.iter().any(|found| {
+        // Links such as `/products/lamp?colour=red` may lead to copies of a product without end.
+        let is_copy = is_link && found.canonical.is_some();
+        found.placement != Placement::Mentioned && !is_copy
+    })
 }
