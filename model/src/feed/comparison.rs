@@ -1,6 +1,9 @@
 //! Compares the rows of a list with the stored items, as the input of [`super::judge`].
 
-use std::{collections::HashMap, fmt};
+use std::{
+    collections::{BTreeMap, HashMap},
+    fmt,
+};
 
 use super::{KeylessRows, LastList, ListEffect, price_moves::PriceMoves, verdict::EVIDENCE_MAX};
 use crate::{item::Money, text::fold};
@@ -34,6 +37,8 @@ pub struct SampledRow {
     pub row: u32,
     /// Its item.
     pub item: ItemSummary,
+    /// Whether another row of the list has the same title and details, as the used pieces of one model do.
+    pub has_shared_name: bool,
 }
 
 /// The rows of a list that deserve a comparison.
@@ -56,14 +61,22 @@ pub(super) struct Cases {
     pub(super) examples: Vec<String>,
 }
 
+/// The missing items that have the name of a new row.
+#[derive(Debug)]
+enum Namesakes {
+    One(ItemSummary),
+    Several,
+}
+
 /// The rows of a list beside the stored items. Its size does not depend on the length of the list.
 #[derive(Debug, Default)]
 pub struct ItemComparison {
     pub(super) sample: ListSample,
     /// The present items of the sampled rows, by their ids.
     pub(super) stored: HashMap<String, ItemSummary>,
-    /// The places of the sampled rows without a present item, by their full names and by their plain numbers.
+    /// The places of the sampled rows without a present item, by their full names. Shared names are left out.
     new_by_name: HashMap<String, usize>,
+    /// The places of those rows by their plain numbers.
     new_by_number: HashMap<String, usize>,
     /// The plain name of each sampled row, with whether a missing item has it.
     pub(super) names_of_missing: HashMap<String, bool>,
@@ -71,8 +84,8 @@ pub struct ItemComparison {
     pub(super) missing: Cases,
     /// Those of them that a new row has under another spelling of their number, such as `17` for `0017`.
     pub(super) respelled: Cases,
-    /// Those of them whose name a new row has.
-    pub(super) renumbered: Cases,
+    /// Those of them whose name a new row has, by the place of that row.
+    namesakes: BTreeMap<usize, Namesakes>,
     /// The ids of the last list's last items, each with whether it is missing.
     pub(super) former_end: Vec<(String, bool)>,
     /// The number of items that an earlier list has lacked already.
@@ -152,8 +165,9 @@ impl ItemComparison {
         let stored: HashMap<_, _> = stored.into_iter().map(|item| (item.id.clone(), item)).collect();
         let new = || sample.rows.iter().enumerate().filter(|(_, row)| !stored.contains_key(&row.item.id));
         let end = last.and_then(|last| last.reading.outline.as_ref()).map(|outline| &outline.end.item_ids);
+        let uniquely_named = new().filter(|(_, row)| !row.has_shared_name);
         Self {
-            new_by_name: new().map(|(place, row)| (row.item.full_name(), place)).collect(),
+            new_by_name: uniquely_named.map(|(place, row)| (row.item.full_name(), place)).collect(),
             new_by_number: new().filter_map(|(place, row)| Some((row.item.plain_number()?, place))).collect(),
             names_of_missing: sample.rows.iter().map(|row| (plain(&row.item.title), false)).collect(),
             former_end: end.into_iter().flatten().map(|id| (id.clone(), false)).collect(),
@@ -205,6 +219,17 @@ impl ItemComparison {
         self.sample.rows.iter().filter_map(|row| Some((row, self.stored.get(&row.item.id)?)))
     }
 
+    /// Returns the missing items that a new row has under another number. Only a name that is unique in both lists tells that.
+    pub(super) fn renumbered(&self) -> Cases {
+        let mut cases = Cases::default();
+        for (place, namesakes) in &self.namesakes {
+            if let (Some(row), Namesakes::One(item)) = (self.sample.rows.get(*place), namesakes) {
+                cases.add(|| format!("{row}, was {item}"));
+            }
+        }
+        cases
+    }
+
     pub(super) fn price_moves(&self, sheet: usize) -> PriceMoves {
         let mut moves = PriceMoves::new(self.sample.unchanged_prices.get(sheet).copied().unwrap_or_default());
         for (row, stored) in self.pairs().filter(|(row, _)| row.sheet == sheet) {
@@ -224,8 +249,11 @@ impl ItemComparison {
         let by_number = by_number.and_then(row_at).filter(|row| is_respelling(&row.item, item));
         if let Some(row) = by_number {
             self.respelled.add(|| format!("{row}, was {item}"));
-        } else if let Some(row) = self.new_by_name.remove(&item.full_name()).and_then(row_at) {
-            self.renumbered.add(|| format!("{row}, was {item}"));
+        } else if let Some(&place) = self.new_by_name.get(&item.full_name())
+            && row_at(place).is_some()
+        {
+            let namesakes = self.namesakes.entry(place);
+            namesakes.and_modify(|it| *it = Namesakes::Several).or_insert_with(|| Namesakes::One(item.clone()));
         }
     }
 }

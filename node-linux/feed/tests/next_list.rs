@@ -1,5 +1,7 @@
 //! A list is stored, stored with a notice, or held, by how it differs from the last one.
 
+use std::ops::Range;
+
 use serde_json::{Value, json};
 
 use crate::buyer::{
@@ -125,6 +127,39 @@ fn goods_under_new_numbers_are_held_unless_they_are_few() {
     assert_fate(&json!({}), &first, &first.replace("00101", "101"), Held);
     assert_fate(&json!({}), &first, &first.replace("K11", "X11"), Held);
     assert_fate(&json!({}), &first, &first.replace("K111", "X111"), Told);
+}
+
+#[test]
+fn a_name_that_several_pieces_share_tells_no_new_number() {
+    let pieces = |numbers: Range<usize>| {
+        let row = |number: usize| format!("U{number};{};{}.25\n", name(number % 10), 40 + number);
+        format!("SKU;Name;Price\n{}", numbers.map(row).collect::<String>())
+    };
+    assert_fate(&json!({}), &pieces(0..40), &pieces(1..41), Stored);
+    assert_fate(&json!({}), &pieces(0..40), &pieces(8..48), Stored);
+
+    // Only one of the two lists has the name twice.
+    let with_vices = |rows: &str| plain(0..20).replace("K110;", &format!("{rows}K110;"));
+    let one = with_vices("V1;Vice;20.25\n");
+    let two = with_vices("V2;Vice;21.25\nV3;Vice;22.25\n");
+    assert_fate(&json!({}), &one, &two, Stored);
+    assert_fate(&json!({}), &two, &one, Stored);
+    assert_fate(&json!({}), &one, &with_vices("V2;Vice;21.25\n"), Told);
+}
+
+#[test]
+fn sizes_of_one_name_under_new_numbers_are_held() {
+    let bolts = rows("SKU;Name;Size;Price", "KNO;Hex bolt;M8xNO;COST", 0..30);
+    assert_fate(&json!({}), &bolts, &bolts.replace("K11", "X11"), Held);
+}
+
+#[test]
+fn a_note_that_leaves_with_the_last_goods_holds_no_list() {
+    let season = plain(0..24) + "Only while stocks last\n";
+    assert_fate(&json!({}), &season, &plain(0..20), Told);
+    assert_fate(&json!({}), &workbook(&[("May", &season)]), &workbook(&[("May", &plain(0..20))]), Told);
+    assert_fate(&json!({}), &season, plain(0..24).trim_end(), Stored);
+    assert_fate(&json!({}), &season, plain(0..24).trim_end_matches("5\n"), Held);
 }
 
 #[test]

@@ -35,12 +35,13 @@ pub(super) fn compare(
         findings.tell(reason, &items.price_moves(0).changes);
     }
 
-    let ItemComparison { respelled, renumbered, sample, stored, .. } = items;
+    let ItemComparison { respelled, sample, stored, .. } = items;
     if respelled.count > 0 {
         let reason = "article numbers are written differently, as without their leading zeros, so goods would start new histories";
         findings.hold(reason, &respelled.examples);
     }
 
+    let renumbered = items.renumbered();
     let new_rows = sample.rows.len().saturating_sub(stored.len()) as u64;
     let is_sweeping = renumbered.count >= ITEMS_MIN
         && 2 * renumbered.count > new_rows

@@ -28,7 +28,12 @@ fn holds(last: &LastList, list: &PriceList, prices: &[&str]) -> usize {
         price: price.parse().ok(),
         ..ItemSummary::default()
     };
-    let rows = prices.iter().enumerate().map(|(id, price)| SampledRow { sheet: 0, row: 2, item: item(id, price) });
+    let rows = prices.iter().enumerate().map(|(id, price)| SampledRow {
+        sheet: 0,
+        row: 2,
+        item: item(id, price),
+        has_shared_name: false,
+    });
     let sample = ListSample { rows: rows.collect(), unchanged_prices: vec![0], ..ListSample::default() };
     let stored = (0..prices.len()).map(|id| item(id, "10 EUR")).collect();
     match judge(list, Some(last), &ItemComparison::new(sample, stored, Some(last))) {

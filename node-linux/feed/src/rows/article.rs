@@ -43,12 +43,14 @@ impl Article<'_> {
     }
 
     pub(crate) fn summary(&self, detail_fields: &[String]) -> ItemSummary {
-        let text = |name: &str| match self.fields.get(name)? {
-            Field::Text(text) => Some(&**text),
-            Field::Other(value) => value.as_str(),
-            Field::Money(_) => None,
-        };
+        let text = |name: &str| self.text(name);
         ItemSummary::new(hex::encode(self.id), self.title, self.price().cloned(), detail_fields, text)
+    }
+
+    /// Returns a hash of its title and of the fields that tell variants apart.
+    pub(crate) fn name_hash(&self, detail_fields: &[String]) -> u32 {
+        let details = detail_fields.iter().map(|name| self.text(name).unwrap_or_default());
+        details.fold(Fingerprint::new(""), |hash, detail| hash.text("", detail)).finish(self.title) as u32
     }
 
     /// Returns a hash of its title and its price.
@@ -71,5 +73,13 @@ impl Article<'_> {
         let url = self.url.to_owned();
         let title = self.title.to_owned();
         Item { id: hex::encode(self.id), site: feed.to_owned(), url, title, fields, scraped_at_ms: 0 }
+    }
+
+    fn text(&self, field: &str) -> Option<&str> {
+        match self.fields.get(field)? {
+            Field::Text(text) => Some(text),
+            Field::Other(value) => value.as_str(),
+            Field::Money(_) => None,
+        }
     }
 }

@@ -46,6 +46,8 @@ pub(crate) struct Diff {
     detail_fields: Vec<String>,
     /// For each sheet, the number of unchanged lines with a price.
     unchanged_prices: BTreeMap<usize, usize>,
+    /// The names of the first [`STORED_MAX`] lines, changed or not. Empty if no item is stored.
+    names: Vec<LineName>,
 }
 
 /// Where a line is in a list. The rows of a sheet are counted on from those of the sheets before it.
@@ -66,8 +68,18 @@ pub(crate) struct ChangedLine {
     pub(crate) row: Row,
 }
 
+/// The name of a line's item, in eight bytes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct LineName {
+    /// See [`Article::name_hash`].
+    hash: u32,
+    /// A part of the item's id. A line that is repeated shares its name with no other item.
+    item: u32,
+}
+
 struct SampledLine {
     id: ItemId,
+    name: LineName,
     position: Position,
     row: SampledRow,
 }
@@ -104,6 +116,11 @@ impl Diff {
     /// Keeps and samples a line if its item has changed.
     pub(crate) fn add(&mut self, place: Place, row: &Row, article: &Article<'_>, fingerprint: i64) {
         let id = article.id;
+        let name = LineName { hash: article.name_hash(&self.detail_fields), item: short_id(&id) as u32 };
+        if self.stored.count > 0 && self.names.len() < STORED_MAX {
+            self.names.push(name);
+        }
+
         if self.is_stored(&id, fingerprint) {
             *self.unchanged_prices.entry(place.sheet).or_default() += usize::from(article.price().is_some());
             return;
@@ -113,8 +130,9 @@ impl Diff {
         let sample = if is_known { &mut self.changed_sample } else { &mut self.new_sample };
         // A cut and a new numbering both show at the end.
         sample.add(place.is_near_end, || {
-            let row = SampledRow { sheet: place.sheet, row: row.number, item: article.summary(&self.detail_fields) };
-            SampledLine { id, position: place.position, row }
+            let item = article.summary(&self.detail_fields);
+            let row = SampledRow { sheet: place.sheet, row: row.number, item, has_shared_name: false };
+            SampledLine { id, name, position: place.position, row }
         });
 
         if let Some(changed) = &mut self.changed {
@@ -132,9 +150,21 @@ impl Diff {
         let unchanged_prices = (0..sheets).map(unchanged).collect();
 
         let lines = changed.into_values().chain(std::mem::take(&mut self.new_sample).into_values());
-        let rows =
-            lines.filter(|line| keys.duplicate(&line.id, line.position).is_none()).map(|line| line.row).collect();
+        let lines = lines.filter(|line| keys.duplicate(&line.id, line.position).is_none());
+
+        let mut names = std::mem::take(&mut self.names);
+        names.sort_unstable();
+        let rows = lines.map(|line| SampledRow { has_shared_name: line.name.is_shared(&names), ..line.row }).collect();
         ListSample { rows, unchanged_prices, detail_fields: self.detail_fields.clone(), ..ListSample::default() }
+    }
+}
+
+impl LineName {
+    /// Returns whether another item among the `sorted` ones has this name.
+    fn is_shared(self, sorted: &[Self]) -> bool {
+        let first = sorted.partition_point(|other| other.hash < self.hash);
+        let mut namesakes = sorted.iter().skip(first).take_while(|other| other.hash == self.hash);
+        namesakes.any(|other| other.item != self.item)
     }
 }
 
