@@ -116,6 +116,22 @@ fn words_and_data_come_before_the_button() {
 }
 
 #[test]
+fn a_spare_button_does_not_outweigh_one_that_works() {
+    assert_reads(
+        "availability",
+        "",
+        "in_stock, Rival",
+        &[
+            "PRICE<div class=back-in-stock>BUY<button class=stock-alert>Sold out. Tell me when it is back</button></div>",
+            "PRICE BUY<button disabled>Sold out</button>",
+            "PRICE<button class=sold-out disabled><span>Sold out</span></button>BUY",
+            "PRICE BUY<a class='btn sold-out'>Out of stock</a>",
+        ],
+    );
+    assert_reads("availability", "", "out_of_stock, Rival", &["PRICE<p>Sold out</p>BUY<button>Sold out</button>"]);
+}
+
+#[test]
 fn a_notice_outweighs_the_data_but_a_button_that_scripts_may_enable_does_not() {
     let declared = kettle(r#""offers":{"availability":"InStock"}"#);
     assert_reads("availability", &declared, "out_of_stock, Rival", &["PRICE<button>Notify me</button>"]);

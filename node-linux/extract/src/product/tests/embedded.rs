@@ -22,6 +22,18 @@ fn content_that_a_script_uncovers_is_read() {
 }
 
 #[test]
+fn a_heading_that_fades_in_is_the_name() {
+    let headings = [
+        "<h1><span class=js-invisible>Steel kettle</span></h1>",
+        "<h1><b style='visibility:hidden'>Steel</b> <b style='visibility:hidden'>kettle</b></h1>",
+        "<h1 class=invisible>Steel kettle</h1>",
+        "<h1>Steel kettle <span hidden>Sale</span></h1>",
+    ];
+    let rest = "<p class=price>€30</p><button>Add to cart</button><details><summary>Is the steel kettle safe?</summary></details>";
+    check("name", &headings.map(|heading| (framed("Steel kettle", &format!("{heading}{rest}")), "Steel kettle")));
+}
+
+#[test]
 fn the_state_of_each_framework_gives_the_price() {
     let kettle = r#"{"title":"Steel kettle","price":{"amount":"30.0","currencyCode":"EUR"}}"#;
     let quoted = Value::from(format!("7:[{kettle}]")).to_string();

@@ -16,9 +16,12 @@ use crate::{
 /// Most main headings that are examined.
 const HEADINGS_MAX: usize = 10;
 
+/// Most nodes of a heading that are examined. An animation may give each letter an element.
+const HEADING_NODES_MAX: usize = 300;
+
 /// The hidden content of a page that is meant to be seen.
 pub(crate) struct Revealed<'a> {
-    /// The hidden elements around the main heading.
+    /// The hidden elements around the text of the main heading.
     hidden_wrappers: Vec<ElementRef<'a>>,
     /// React's streamed segments by their numbers.
     segments: HashMap<&'a str, ElementRef<'a>>,
@@ -50,12 +53,12 @@ impl<'a> Revealed<'a> {
     }
 }
 
-/// A main heading inside hidden elements.
+/// A main heading whose text is inside hidden elements.
 struct HiddenHeading<'a> {
     /// Whether the heading resembles the title of the page.
     is_titled: bool,
     text: String,
-    /// The hidden ancestors.
+    /// Those elements.
     hidden: Vec<ElementRef<'a>>,
 }
 
@@ -75,16 +78,21 @@ fn hidden_wrappers<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
         let is_hidden_wrapper = |it: &ElementRef<'_>| {
             !matches!(it.value().name(), "html" | "body") && is_hidden(*it) && segment_number(*it, "S:").is_none()
         };
-        let hidden: Vec<_> = around.filter(is_hidden_wrapper).collect();
+        let mut hidden: Vec<_> = around.filter(is_hidden_wrapper).collect();
+        let is_content = heading.ancestors().filter_map(ElementRef::wrap).any(|it| it.value().name() == "main");
         // The name of the shop is a part of the title, too.
-        if hidden.is_empty() && titles.iter().any(|title| similarity(&words, title) >= 0.6) {
+        let repeats_title = titles.iter().any(|title| similarity(&words, title) >= 0.6);
+        // A logo hides that name in the same way as a heading that fades in.
+        if repeats_title || (is_titled && is_content) {
+            hidden.extend(hiding_all_text(*heading));
+        }
+        if hidden.is_empty() && repeats_title {
             return Vec::new();
         }
         if hidden.is_empty() && !words.is_empty() {
             shown.push(text.clone());
         }
 
-        let is_content = heading.ancestors().filter_map(ElementRef::wrap).any(|it| it.value().name() == "main");
         if !hidden.is_empty() && (is_titled || is_content) {
             found.push(HiddenHeading { is_titled, text, hidden });
         }
@@ -92,4 +100,24 @@ fn hidden_wrappers<'a>(metadata: &Metadata<'a>) -> Vec<ElementRef<'a>> {
     found.sort_by_key(|heading| !heading.is_titled);
     let is_missed = |it: &HiddenHeading<'_>| shown.is_empty() || (it.is_titled && !shown.contains(&it.text));
     found.into_iter().find(is_missed).map(|heading| heading.hidden).unwrap_or_default()
+}
+
+/// Returns the hidden elements of a heading that shows no text, such as `<h1><span class=invisible>Jug</span></h1>`.
+fn hiding_all_text(heading: ElementRef<'_>) -> Vec<ElementRef<'_>> {
+    let mut hiding = Vec::new();
+    let mut unvisited = vec![*heading];
+    for _ in 0..HEADING_NODES_MAX {
+        let Some(node) = unvisited.pop() else { break };
+        if node.value().as_text().is_some_and(|text| !text.trim().is_empty()) {
+            return Vec::new();
+        }
+        if ElementRef::wrap(node).is_some_and(is_hidden) {
+            let inside = node.descendants().take(HEADING_NODES_MAX).filter_map(ElementRef::wrap);
+            hiding.extend(inside.filter(|it| is_hidden(*it)));
+        } else {
+            unvisited.extend(node.children());
+        }
+    }
+    hiding.truncate(HEADING_NODES_MAX);
+    hiding
 }

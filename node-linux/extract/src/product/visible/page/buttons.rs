@@ -115,7 +115,7 @@ fn is_for_newsletter(outline: &Outline<'_>, part: &Part<'_>) -> bool {
     })
 }
 
-fn is_button(part: &Part<'_>) -> bool {
+pub(super) fn is_button(part: &Part<'_>) -> bool {
     matches!(part.tag(), "button" | "input") || part.names.contains("btn") || part.names.contains("button")
 }
 

@@ -5,7 +5,7 @@ use symphony_model::{
     text::{Phrases, fold, is_unspaced},
 };
 
-use super::{NEAR, Page};
+use super::{ButtonState, NEAR, Page, buttons};
 use crate::{
     product::visible::{
         outline::{Part, only},
@@ -58,23 +58,25 @@ pub(crate) struct Statement {
     pub(crate) is_field: bool,
     /// Whether it is the text of a button.
     pub(crate) is_button: bool,
+    /// Whether it is "Sold out" on a second button, beside a buy button that works. Themes send both, and hide one.
+    is_spare: bool,
     pub(crate) score: Score,
 }
 
 impl Statement {
     /// Returns whether it is likely about the product.
     pub(crate) fn counts(&self) -> bool {
-        self.score.value >= SCORE_MIN
+        !self.is_spare && self.score.value >= SCORE_MIN
     }
 
     /// Returns whether it is clearly about the product.
     pub(crate) fn is_firm(&self) -> bool {
-        self.score.value >= SCORE_FIRM
+        !self.is_spare && self.score.value >= SCORE_FIRM
     }
 
     /// Returns whether only a working buy button keeps it from being firm.
     pub(crate) fn is_firm_but_for_button(&self) -> bool {
-        self.score.without(CONTRADICTED) >= SCORE_FIRM
+        !self.is_spare && self.score.without(CONTRADICTED) >= SCORE_FIRM
     }
 }
 
@@ -117,7 +119,7 @@ impl Page<'_> {
         };
         let found = self.own.iter().copied().filter(is_near).filter_map(|piece| self.statement_at(piece));
         let mut statements: Vec<_> = found.map(|it| Statement { score: self.score(&it, button), ..it }).collect();
-        statements.sort_by(|a, b| b.score.value.total_cmp(&a.score.value));
+        statements.sort_by(|a, b| a.is_spare.cmp(&b.is_spare).then(b.score.value.total_cmp(&a.score.value)));
         statements
     }
 
@@ -205,7 +207,16 @@ impl Page<'_> {
             None => return None,
         };
         let stock = if stock == Stock::InStock { self.confirm_in_stock(piece)? } else { stock };
-        Some(Statement { stock, piece, is_field, is_button, score: Score::default() })
+        let is_spare = stock == Stock::OutOfStock && self.is_on_spare_button(piece);
+        Some(Statement { stock, piece, is_field, is_button, is_spare, score: Score::default() })
+    }
+
+    /// Returns whether a piece is the text of another button, beside the working one of the buy box.
+    fn is_on_spare_button(&self, piece: usize) -> bool {
+        let Some(buy_box) = self.buy_box.as_ref().filter(|it| it.state == ButtonState::Works) else { return false };
+        let is_control = |it: &Part<'_>| matches!(it.tag(), "button" | "a") && buttons::is_button(it);
+        let is_other_button = |it: &Part<'_>| is_control(it) && !it.pieces.contains(&buy_box.button);
+        buy_box.button.abs_diff(piece) <= BESIDE && self.outline.around(piece).take(3).any(is_other_button)
     }
 
     /// Reads "in stock" together with the rest of its line, because a denial or a count may be in another element.
