@@ -18,6 +18,7 @@
 //! - `view`: its form in the API. `selection`: the filters and the order of the list.
 //! - `order`: the other orders of the list.
 //! - `outage`: which failures are worth a notice. A product only stores the kinds of its outages.
+//! - `unchanged`: recognises a check that changes nothing.
 //! - `tracked`: changes its site and its rule together.
 
 mod alert;
@@ -49,6 +50,7 @@ mod target;
 mod tests;
 mod titles;
 mod tracked;
+mod unchanged;
 mod variant_label;
 mod verdict;
 mod view;
@@ -64,12 +66,13 @@ pub use self::{
     problem::ProductProblem,
     product::{ExpectedProduct, Product, ProductSummary},
     recent::PriceRange,
-    selection::{Show, WatchlistFilter, best_offers, sort},
+    selection::{ListedProduct, Show, WatchlistFilter, best_offers, sort},
     site::TrackedSite,
     step::{PriceStep, StepKind},
     strangers::strangers,
     target::{parse_target, target_text},
     tracked::TrackedProduct,
+    unchanged::ProductHead,
     variant_label::variant_label,
     verdict::{Rating, Verdict},
     view::{OtherOffer, ProductAlert, ProductRow, ProductView},

@@ -1,15 +1,17 @@
 #!/usr/bin/env -S python3 -B
 """Times the pages of `symphony serve` with many tracked products: `tests/bench/watchlist.py PROGRAM [PRODUCTS]`.
 
-Each product is at three of 30 shops, and has had a real check. The ratios are those to a page of 50 items in the API.
+Each product is at three of 30 shops, and has had a real check. Two years of daily prices are then written into its history.
+The ratios are those to a page of 50 items in the API.
 """
 
 import json
+import sqlite3
 import statistics
 import sys
 import threading
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -22,6 +24,8 @@ from waiting import free_port, wait_for
 SHOPS = 30
 IMPORTED_AT_ONCE = 1000
 REQUESTS = 31
+STEPS = 730
+DAY_MS = 24 * 3_600_000
 
 requested_paths: list[str] = []
 
@@ -62,6 +66,7 @@ class Serve:
     process: int
     url: str
     token: str
+    database: Path
 
 
 def start_serve(program: Path, stack: ExitStack) -> Serve:
@@ -71,7 +76,8 @@ def start_serve(program: Path, stack: ExitStack) -> Serve:
     options = ["--listen", address, "--private-network", "--set=manager.listen=127.0.0.1:0"]
     process = start(stack, folder, program, "serve", *options)
     wait_for("serve", lambda: fetch(f"{url}/leader"), despite=[OSError])
-    return Serve(process.pid, url, (folder / "symphony-data/api.token").read_text())
+    data = folder / "symphony-data"
+    return Serve(process.pid, url, (data / "api.token").read_text(), data / "symphony.db")
 
 
 def product_urls(shops: list[str], count: int) -> list[str]:
@@ -97,6 +103,30 @@ def wait_for_first_checks(serve: Serve, count: int) -> None:
     wait_for("the first checks", is_checked, seconds=60 + count)
 
 
+def add_earlier_steps(path: Path) -> None:
+    """Gives each product a price and a logged check for each earlier day, so that its history has STEPS steps."""
+    now_ms = int(time.time() * 1000)
+    times = [now_ms - days * DAY_MS for days in range(STEPS - 1, 0, -1)]
+    prices = [{"amount": f"{120 + day % 17}.50", "currency": "EUR"} for day in range(len(times))]
+    steps = [{"at_ms": at_ms, "price": price, "kind": "offered"} for at_ms, price in zip(times, prices, strict=True)]
+    checks = [{"last_change_id": 0, "at_ms": at_ms, "effect": "adds"} for at_ms in times]
+
+    with closing(sqlite3.connect(path, timeout=60)) as database, database:
+        # The guard admits only the writes of the leader.
+        database.execute("PRAGMA foreign_keys = ON")
+        database.execute("INSERT INTO token (term, holder) SELECT term, holder FROM fence WHERE resource = 'leader'")
+        for name, *columns in database.execute("SELECT name, summary, baseline, history FROM tracked_products").fetchall():
+            summary, baseline, history = map(json.loads, columns)
+            summary |= {"old_price": prices[-1], "changed_at_ms": now_ms}
+            baseline["log"]["checks"][:0] = checks
+            history["steps"][:0] = steps
+            history["change_ids"][:0] = [0] * len(steps)
+            texts = [json.dumps(value, separators=(",", ":")) for value in (summary, baseline, history)]
+            update = "UPDATE tracked_products SET summary = ?, baseline = ?, history = ? WHERE name = ?"
+            database.execute(update, [*texts, name])
+        database.execute("DELETE FROM token")
+
+
 def median_ms(url: str, token: str) -> float:
     times = []
     for _ in range(REQUESTS):
@@ -111,7 +141,9 @@ def main(program: Path, count: int, stack: ExitStack) -> None:
     serve = start_serve(program, stack)
     names = track(serve, product_urls([start_shop(number) for number in range(SHOPS)], count), {})
     wait_for_first_checks(serve, count)
+    add_earlier_steps(serve.database)
     url, token = serve.url, serve.token
+    assert len(json.loads(fetch(f"{url}/v1/watchlist/{names[0]}/prices", token))["steps"]) == STEPS
     plain_ms = median_ms(f"{url}/v1/items", token)
     pages = {
         "the watchlist": "/app/",
@@ -121,7 +153,7 @@ def main(program: Path, count: int, stack: ExitStack) -> None:
         "Changes": "/app/changes",
         "Compare": "/app/compare",
     }
-    table: list[Row] = [[f"{count:,} products", "time", "relative to a page of `/v1/items`"]]
+    table: list[Row] = [[f"{count:,} products with {STEPS} steps each", "time", "relative to a page of `/v1/items`"]]
     for name, path in pages.items():
         own_ms = median_ms(url + path, token)
         table.append([name, figure(own_ms, "ms"), figure(own_ms / plain_ms)])

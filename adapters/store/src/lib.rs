@@ -213,6 +213,6 @@ pub use self::{
         check::{ProductRun, Products},
         edit::ProductEdit,
         held::Held,
-        list::{ProductLabel, ProductSet},
+        list::{ProductLabel, ProductSet, ProductTexts},
     },
 };

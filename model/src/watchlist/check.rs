@@ -82,6 +82,7 @@ impl Product {
             self.history.note_check(last_at_ms, check.started_at_ms, every_ms);
         }
         self.summary.recent = self.history.recent(check.started_at_ms);
+        self.summary.recent_until_ms = Some(self.history.recent_until_ms(check.started_at_ms));
     }
 
     fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Vec<Raised> {

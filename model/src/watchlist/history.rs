@@ -14,6 +14,17 @@ use crate::{alert::PriceMove, item::Money};
 /// Most steps that are kept. The oldest go first, but the lowest price stays.
 const STEPS_MAX: usize = 1000;
 
+/// The start of each step in the stored JSON. No other object there begins so, and a string would escape the quotes.
+const STEP_START: &str = r#"{"at_ms":"#;
+
+/// Steps that are parsed beside those that are drawn, because some may not count.
+const SPARE_STEPS: usize = 10;
+
+/// After so many hours without a new step, only the last one is recent. That is more than 90 days.
+const SETTLED_HOURS: i64 = 128 * 24;
+
+const HOUR_MS: i64 = 3_600_000;
+
 /// The steps of a product's price. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -202,6 +213,19 @@ impl History {
         steps
     }
 
+    /// Returns the last `count` [drawn steps](Self::drawn_steps) of a history in its stored form. Only its end is parsed:
+    /// whether a step counts depends on no earlier one.
+    pub fn latest_drawn_steps(json: &str, count: usize) -> serde_json::Result<Vec<PriceStep>> {
+        let first_step = json.find(STEP_START).unwrap_or(0);
+        let first_parsed = json.rmatch_indices(STEP_START).nth(count + SPARE_STEPS);
+        let (before_steps, _) = json.split_at(first_step);
+        let (_, rest) = json.split_at(first_parsed.map_or(first_step, |(place, _)| place));
+
+        let mut steps = serde_json::from_str::<Self>(&[before_steps, rest].concat())?.drawn_steps();
+        steps.drain(..steps.len().saturating_sub(count));
+        Ok(steps)
+    }
+
     /// Returns the steps that count, the oldest first.
     pub fn counted(&self) -> Vec<&PriceStep> {
         exclusion::counted(&self.steps, None, &self.ignored).into_iter().map(|(_, step)| step).collect()
@@ -239,6 +263,28 @@ impl History {
     /// Returns the prices of the 90 days up to `end_ms`.
     pub fn recent_range(&self, end_ms: i64) -> Option<PriceRange> {
         self.recent(end_ms).map(|recent| recent.range)
+    }
+
+    /// Returns the last full hour at which the recent prices are still those of `now_ms`, unless a step or a gap is added.
+    pub(super) fn recent_until_ms(&self, now_ms: i64) -> i64 {
+        let present = self.recent(now_ms);
+        let is_same_at = |hour: i64| self.recent(hour.saturating_mul(HOUR_MS)) == present;
+        let mut same_hour = now_ms.div_euclid(HOUR_MS);
+        let mut other_hour = same_hour + SETTLED_HOURS;
+        if is_same_at(other_hour) {
+            return i64::MAX;
+        }
+
+        // Time only moves the recent prices towards the last step. They never return, so a binary search finds the hour.
+        while other_hour - same_hour > 1 {
+            let hour = same_hour.midpoint(other_hour);
+            if is_same_at(hour) {
+                same_hour = hour;
+            } else {
+                other_hour = hour;
+            }
+        }
+        same_hour.saturating_mul(HOUR_MS)
     }
 
     pub(super) fn recent(&self, end_ms: i64) -> Option<RecentPrices> {

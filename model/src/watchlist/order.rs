@@ -1,6 +1,6 @@
 //! The orders that a user can choose for the watchlist.
 
-use std::cmp::Reverse;
+use std::{borrow::Borrow, cmp::Reverse};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -48,7 +48,7 @@ impl Order {
     }
 
     /// Sorts products. Equal ones follow their titles.
-    pub fn sort(self, products: &mut [ProductView]) {
+    pub fn sort(self, products: &mut [impl Borrow<ProductView>]) {
         let price =
             |product: &ProductView| product.price.as_ref().and_then(|it| Some((it.currency.clone(), it.micros()?)));
         match self {
@@ -67,8 +67,9 @@ impl Order {
     }
 }
 
-fn sort_by<K: Ord>(products: &mut [ProductView], key: impl Fn(&ProductView) -> Option<K>) {
+fn sort_by<K: Ord>(products: &mut [impl Borrow<ProductView>], key: impl Fn(&ProductView) -> Option<K>) {
     products.sort_by_cached_key(|product| {
+        let product: &ProductView = product.borrow();
         let key = key(product);
         (key.is_none(), key, fold(&product.title), product.name.clone())
     });

@@ -67,6 +67,10 @@ pub struct ProductSummary {
     /// the rows of earlier releases. See [`super::ProductRow::lacks_recent_prices`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) recent: Option<RecentPrices>,
+    /// Up to this time, a check that finds nothing new gives the same recent prices. It is missing until they are derived.
+    /// An earlier release drops it when it saves the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) recent_until_ms: Option<i64>,
     /// Id of the item of the chosen variant.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) variant: Option<String>,
@@ -197,7 +201,7 @@ impl Product {
         }
         // Deriving the history again would repeat the corrections, and ignore their prices once more.
         self.log().keep_history();
-        self.summary.recent = None;
+        self.summary.forget_recent_prices();
         if let Some(offer) = self.summary.offer.take() {
             self.summarize(offer, &[]);
         }
@@ -285,6 +289,12 @@ impl ProductSummary {
     /// Returns when the last good check began, if the last one of any outcome began at `last_check_at_ms`.
     pub(super) fn last_good_at_ms(&self, last_check_at_ms: Option<i64>) -> Option<i64> {
         self.failing.as_ref().map_or(last_check_at_ms, |failing| failing.last_good_at_ms)
+    }
+
+    /// Lets the next check derive the recent prices again, after an edit of the history.
+    pub(super) fn forget_recent_prices(&mut self) {
+        self.recent = None;
+        self.recent_until_ms = None;
     }
 
     pub(super) fn price(&self) -> Option<&Money> {

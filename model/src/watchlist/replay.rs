@@ -41,7 +41,7 @@ impl Product {
         self.baseline.is_variant_settled = true;
         self.baseline.wanted_variant = None;
         self.summary.variant.clone_from(&variant);
-        self.summary.recent = None;
+        self.summary.forget_recent_prices();
         let has_always_counted = !self.log().mixes_variants && counted == self.counted_offers(facts);
         let may_lack_changes = facts.deleted_change_id > 0 && !self.history.steps.is_empty();
 

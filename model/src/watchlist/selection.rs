@@ -1,6 +1,6 @@
 //! Filters and orders the watchlist, and finds the best offer of a product that several shops have.
 
-use std::collections::HashMap;
+use std::{borrow::Borrow, collections::HashMap};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -9,7 +9,12 @@ use super::{
     verdict::{Rating, Verdict},
     view::{OtherOffer, ProductView},
 };
-use crate::{change::product::Matching, health::Health, item::Money, text::fold};
+use crate::{
+    change::product::{Marks, Matching, Numbers},
+    health::Health,
+    item::Money,
+    text::fold,
+};
 
 /// A price is near its target up to this much above it, in hundredths of a percent.
 const NEAR_MAX: i64 = 1000;
@@ -38,6 +43,40 @@ pub struct WatchlistFilter {
     pub tag: Option<String>,
     /// Words of the title.
     pub words: Option<String>,
+}
+
+/// A row of the list. It borrows its products, because only those of one page are copied.
+pub struct ListedProduct<'a> {
+    product: &'a ProductView,
+    /// The same product at other shops, the best offer first.
+    other_offers: Vec<&'a ProductView>,
+}
+
+impl ListedProduct<'_> {
+    /// Returns the product with its other offers.
+    pub fn to_view(&self) -> ProductView {
+        let offer = |other: &&ProductView| OtherOffer {
+            name: other.name.clone(),
+            shop: other.shop.clone(),
+            price: other.price.clone(),
+            stock: other.stock,
+        };
+        let mut view = self.product.clone();
+        view.other_offers = self.other_offers.iter().map(offer).collect();
+        view
+    }
+}
+
+impl<'a> From<&'a ProductView> for ListedProduct<'a> {
+    fn from(product: &'a ProductView) -> Self {
+        Self { product, other_offers: Vec::new() }
+    }
+}
+
+impl Borrow<ProductView> for ListedProduct<'_> {
+    fn borrow(&self) -> &ProductView {
+        self.product
+    }
 }
 
 impl Show {
@@ -86,8 +125,9 @@ enum Rank {
 }
 
 /// Puts deals first, then products near their target, then problems. The others follow by their titles.
-pub fn sort(products: &mut [ProductView]) {
+pub fn sort(products: &mut [impl Borrow<ProductView>]) {
     products.sort_by_cached_key(|product| {
+        let product: &ProductView = product.borrow();
         let rank = match (&product.verdict, product.above_target()) {
             (Some(verdict), _) if verdict.is_deal() => Rank::Deal(verdict.rank()),
             (_, Some(share @ ..=NEAR_MAX)) => Rank::NearTarget(share),
@@ -102,34 +142,29 @@ pub fn sort(products: &mut [ProductView]) {
 /// Folds the current offers of a product at several shops into the best one. An offer with a problem or in another currency
 /// keeps its own row. `joined` has the keys that users have given to items.
 #[expect(clippy::implicit_hasher, reason = "only the store's map is passed")]
-pub fn best_offers(mut products: Vec<ProductView>, joined: &HashMap<String, String>) -> Vec<ProductView> {
-    for product in &mut products {
-        product.numbers.joined = product.item_id.as_ref().and_then(|id| joined.get(id)).cloned();
-    }
-    let marks: Vec<_> = products.iter().map(|product| product.numbers.marks(&product.name)).collect();
+pub fn best_offers<'a>(mut offers: Vec<ListedProduct<'a>>, joined: &HashMap<String, String>) -> Vec<ListedProduct<'a>> {
+    offers.sort_by_cached_key(|it| (!it.product.can_be_bought(), it.product.price.as_ref().and_then(Money::micros)));
+    let marks: Vec<_> = offers.iter().map(|offer| marks(offer.product, joined)).collect();
     let matching: Matching = marks.iter().copied().collect();
 
-    // A product has over 500 bytes, so its number is sorted in its place.
-    let rank = |product: &ProductView| (!product.can_be_bought(), product.price.as_ref().and_then(Money::micros));
-    let mut order: Vec<_> = products.iter().map(rank).zip(0_usize..).collect();
-    order.sort_unstable();
-    let mut products: Vec<_> = products.into_iter().map(Some).collect();
-
-    let mut rows: Vec<ProductView> = Vec::with_capacity(products.len());
-    let mut places = HashMap::with_capacity(products.len());
-    for (product, marks) in
-        order.into_iter().filter_map(|(_, number)| products.get_mut(number)?.take().zip(marks.get(number)))
-    {
+    let mut rows: Vec<ListedProduct<'a>> = Vec::with_capacity(offers.len());
+    let mut places = HashMap::with_capacity(offers.len());
+    for (offer, marks) in offers.into_iter().zip(marks) {
+        let product = offer.product;
         let price = product.price.as_ref().filter(|_| product.health == Health::Current && product.problem.is_none());
-        let key = price.map(|price| (matching.product(*marks), price.currency.clone()));
+        let key = price.map(|price| (matching.product(marks), &price.currency));
         let place = key.map(|key| *places.entry(key).or_insert(rows.len()));
-        match place.and_then(|place| rows.get_mut(place)).filter(|best| best.shop != product.shop) {
-            Some(best) => {
-                let ProductView { name, shop, price, stock, .. } = product;
-                best.other_offers.push(OtherOffer { name, shop, price, stock });
-            }
-            None => rows.push(product),
+        match place.and_then(|place| rows.get_mut(place)).filter(|best| best.product.shop != product.shop) {
+            Some(best) => best.other_offers.push(product),
+            None => rows.push(offer),
         }
     }
     rows
+}
+
+fn marks(product: &ProductView, joined: &HashMap<String, String>) -> Marks {
+    match product.item_id.as_ref().and_then(|id| joined.get(id)) {
+        Some(key) => Numbers { joined: Some(key.clone()), ..product.numbers.clone() }.marks(&product.name),
+        None => product.numbers.marks(&product.name),
+    }
 }

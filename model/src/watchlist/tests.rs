@@ -1,3 +1,4 @@
+mod cost;
 mod orders;
 mod same_product;
 mod verdicts;
@@ -331,7 +332,8 @@ fn only_a_current_offer_in_stock_is_the_best() {
         }
         rug.view_at(shop, rug.now_ms)
     });
-    let rows = best_offers(views.into(), &HashMap::new());
+    let rows = best_offers(views.iter().map(ListedProduct::from).collect(), &HashMap::new());
+    let rows: Vec<_> = rows.iter().map(ListedProduct::to_view).collect();
     let rows: Vec<_> = rows.iter().map(|row| (row.shop.as_str(), row.other_offers.len())).collect();
     assert_eq!(rows, [("best", 2), ("broken", 0)]);
 }

@@ -143,13 +143,18 @@ impl ProductAlert {
 impl ProductRow {
     /// Returns whether the row needs [`ProductRow::derive_recent_prices`] for its verdict.
     pub fn lacks_recent_prices(&self) -> bool {
-        self.summary.recent.is_none() && self.summary.lowest.is_some()
+        self.summary.recent.is_none() && self.summary.recent_until_ms.is_none() && self.summary.lowest.is_some()
     }
 
     /// Takes the recent prices from the product's history.
     pub fn derive_recent_prices(&mut self, history: &History) {
         let checked_at_ms = self.summary.last_good_at_ms(self.last_check_at_ms);
         self.summary.recent = checked_at_ms.and_then(|at_ms| history.recent(at_ms));
+    }
+
+    fn health(&self, site: &TrackedSite, now_ms: i64) -> Health {
+        let health = SourceHealth::from_product(&self.summary, self.last_check_at_ms, site.wanted_at_ms, now_ms);
+        health.paused_if(site.is_paused).word()
     }
 
     fn is_check_pending(&self, site: &TrackedSite, now_ms: i64) -> bool {
@@ -161,8 +166,7 @@ impl ProductRow {
 impl ProductView {
     /// Puts a product together.
     pub fn new(site: &TrackedSite, row: ProductRow, alert: ProductAlert, now_ms: i64) -> Self {
-        let health = SourceHealth::from_product(&row.summary, row.last_check_at_ms, site.wanted_at_ms, now_ms);
-        let health = health.paused_if(site.is_paused).word();
+        let health = row.health(site, now_ms);
         let is_check_pending = row.is_check_pending(site, now_ms);
         let ProductRow { own_title, summary, last_check_at_ms, .. } = row;
         let problem = match health {
@@ -208,6 +212,11 @@ impl ProductView {
         let price = view.price.as_ref().filter(|_| view.can_be_bought() && is_judged);
         view.verdict = price.map(|price| view.judge(price));
         view
+    }
+
+    /// Returns whether the view of this site and row is the same at another time. Only two of its members depend on that.
+    pub fn holds_at(&self, site: &TrackedSite, row: &ProductRow, now_ms: i64) -> bool {
+        self.health == row.health(site, now_ms) && self.is_check_pending == row.is_check_pending(site, now_ms)
     }
 
     /// Returns the verdict on the price after a change at the product's address, whichever site has seen it. After a

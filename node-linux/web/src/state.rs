@@ -25,6 +25,7 @@ use crate::{
     definitions::Defined,
     problems::{MetNeeds, RecentProblems},
     schedule::Scheduler,
+    watchlist::view_cache::ViewCache,
 };
 
 /// Most disagreements in the log and in the status.
@@ -69,6 +70,7 @@ pub struct WebState {
     pub(crate) reaches_database: watch::Sender<bool>,
     pub(crate) met_needs: MetNeeds,
     pub(crate) lists_read: ListsRead,
+    pub(crate) product_views: ViewCache,
     /// Whether this is the only node of `symphony serve`.
     pub(crate) is_standalone: bool,
 }
@@ -113,6 +115,7 @@ impl WebState {
             reaches_database: watch::Sender::new(true),
             met_needs: MetNeeds::default(),
             lists_read: ListsRead::default(),
+            product_views: ViewCache::default(),
             is_standalone: false,
         }
     }

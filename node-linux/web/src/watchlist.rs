@@ -2,11 +2,12 @@
 
 pub(crate) mod labels;
 pub(crate) mod verdicts;
+pub(crate) mod view_cache;
 
-use std::{collections::HashMap, mem};
+use std::sync::Arc;
 
-use symphony_model::watchlist::{self, ProductAlert, ProductRow, ProductView, TrackedSite};
-use symphony_store::{DatabaseError, ProductSet};
+use symphony_model::watchlist::{self, ProductAlert, ProductRow, ProductView};
+use symphony_store::{DatabaseError, ProductSet, Store};
 
 use crate::WebState;
 
@@ -15,7 +16,7 @@ const HISTORIES_MAX: usize = 100;
 
 /// Some tracked products.
 pub(crate) struct Products {
-    pub(crate) views: Vec<ProductView>,
+    pub(crate) views: Vec<Arc<ProductView>>,
     /// The database's time, by which their health was told.
     pub(crate) now_ms: i64,
 }
@@ -23,7 +24,9 @@ pub(crate) struct Products {
 /// Returns all tracked products, by their names.
 pub(crate) async fn all(web: &WebState) -> Result<Products, DatabaseError> {
     let now_ms = web.database.now_ms().await?;
-    Ok(Products { views: Box::pin(read(web, ProductSet::All, now_ms)).await?, now_ms })
+    let defined = web.definitions.current().await?;
+    let views = Box::pin(web.product_views.read(&web.database, &defined, now_ms)).await?;
+    Ok(Products { views, now_ms })
 }
 
 /// Returns a tracked product.
@@ -44,32 +47,33 @@ pub(crate) async fn with_problems(web: &WebState) -> Result<Vec<ProductView>, Da
     Ok(products)
 }
 
+/// Returns the products of a set that is smaller than [`ProductSet::All`].
 async fn read(web: &WebState, set: ProductSet<'_>, now_ms: i64) -> Result<Vec<ProductView>, DatabaseError> {
     let defined = web.definitions.current().await?;
     let watches = web.database.usual_watches().await?;
     let mut rows = web.database.product_rows(set).await?;
-    derive_recent_prices(web, &mut rows).await?;
+    derive_recent_prices(&web.database, &mut rows).await?;
 
     // A product that was just added may have no row yet.
-    let sites: Vec<&TrackedSite> = match set {
-        ProductSet::All => defined.products.values().map(|site| &**site).collect(),
-        ProductSet::Named(name) => Vec::from_iter(defined.product(name)),
-        _ => rows.iter().filter_map(|row| defined.product(&row.name)).collect(),
-    };
-    let mut rows: HashMap<_, _> = rows.iter_mut().map(|row| (mem::take(&mut row.name), row)).collect();
-    let view = |site: &TrackedSite| {
+    if let ProductSet::Named(name) = set
+        && rows.is_empty()
+    {
+        rows.push(ProductRow { name: name.to_owned(), ..ProductRow::default() });
+    }
+    let view = |row: ProductRow| {
+        let site = defined.product(&row.name)?;
         let alert = ProductAlert::new(defined.rules.product_alert(&site.name), watches.get(&site.name));
-        ProductView::new(site, rows.remove(&site.name).map(mem::take).unwrap_or_default(), alert, now_ms)
+        Some(ProductView::new(site, row, alert, now_ms))
     };
-    Ok(sites.into_iter().map(view).collect())
+    Ok(rows.into_iter().filter_map(view).collect())
 }
 
 /// Completes the rows that an earlier release has written, or whose history was edited since their last check.
-async fn derive_recent_prices(web: &WebState, rows: &mut [ProductRow]) -> Result<(), DatabaseError> {
+async fn derive_recent_prices(database: &Store, rows: &mut [ProductRow]) -> Result<(), DatabaseError> {
     let mut lacking: Vec<_> = rows.iter_mut().filter(|row| row.lacks_recent_prices()).collect();
     for rows in lacking.chunks_mut(HISTORIES_MAX) {
         let names: Vec<_> = rows.iter().map(|row| row.name.as_str()).collect();
-        let histories = web.database.product_histories(&names).await?;
+        let histories = database.product_histories(&names).await?;
         for row in rows {
             if let Some(history) = histories.get(&row.name) {
                 row.derive_recent_prices(history);

@@ -14,7 +14,7 @@ use symphony_model::{
     },
     watchlist::{Health, HealthNotice, Identity, ProductAlert, ProductView, TrackedSite},
 };
-use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, Products, RunReport, Store};
+use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, RunReport, Store};
 
 use super::{
     alerts::{mails, rule, text},
@@ -27,6 +27,8 @@ promises![
     a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
+    the_list_has_the_latest_steps_of_a_history,
+    the_text_of_a_row_changes_with_each_check,
     a_question_about_a_sale_waits_and_is_one_mail,
     a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
     a_watch_and_the_alert_of_its_product_are_one_alert,
@@ -112,6 +114,23 @@ async fn a_product_begins_with_the_history_of_its_item(url: String) {
     assert_eq!(store.product_histories(&["shop"]).await.unwrap()["shop"].steps.len(), 2);
     assert_eq!(store.product_labels().await.unwrap()["shop"].own_title, Some(product.title));
     assert_eq!(store.product_picture("shop").await.unwrap().as_deref(), Some("data:"));
+}
+
+async fn the_text_of_a_row_changes_with_each_check(url: String) {
+    let tracked = Tracked::open(&url).await;
+    for at_ms in [10, 11] {
+        tracked.check(at_ms, None).await;
+        let texts = tracked.store.product_texts().await.unwrap();
+        let rows: Vec<_> = texts.iter().map(|(name, text)| (name, ProductTexts::parse(text).unwrap())).collect();
+        assert!(matches!(&rows[..], [("shop", row)] if row.last_check_at_ms == Some(at_ms)), "{rows:?}");
+    }
+}
+
+async fn the_list_has_the_latest_steps_of_a_history(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let steps = tracked.store.latest_product_steps(&["shop", "other"], 1).await.unwrap();
+    assert_eq!(steps.len(), 1);
+    assert_eq!(steps["shop"], tracked.store.product_histories(&["shop"]).await.unwrap()["shop"].steps[1..]);
 }
 
 async fn a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer(url: String) {

@@ -5,13 +5,15 @@ use std::{collections::BTreeMap, sync::Arc};
 use symphony_model::{
     alert::{Notice, Rules},
     run::{RunMessage, RunResult},
-    watchlist::{Check, HealthNotice, ProductView, TrackedSite},
+    watchlist::{Check, HealthNotice, ProductAlert, ProductView, TrackedSite},
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised;
 use crate::items::update;
 use crate::query::value;
+use crate::sites::tracked;
+use crate::watchlist::health;
 use crate::watchlist::row;
 use crate::watchlist::same_product;
 use crate::write::Write;
@@ -42,6 +44,10 @@ pub struct Products<'a> {
 impl ProductRun<'_> {
     /// Applies the result to the product, and returns whether the product has changed or caused a notice.
     pub(crate) async fn check(&self, write: &mut Write, previous_at_ms: Option<i64>) -> Result<bool, DatabaseError> {
+        if self.changes_nothing(write, previous_at_ms).await? {
+            return Ok(false);
+        }
+
         let name = &self.site.name;
         let before = row::read_or_create(write, self.site).await?;
         let mut product = before.clone();
@@ -85,5 +91,30 @@ impl ProductRun<'_> {
             row::save(write, self.site, &product).await?;
         }
         Ok(has_changed || has_notices)
+    }
+
+    /// Returns whether the result certainly has no effect on the product. Does not read its history.
+    async fn changes_nothing(&self, write: &mut Write, previous_at_ms: Option<i64>) -> Result<bool, DatabaseError> {
+        if self.result.changes() > 0 || self.result.product_failure().is_some() {
+            return Ok(false);
+        }
+        let name = &self.site.name;
+        let Some(head) = tracked::read_head(&mut write.session, name).await? else { return Ok(false) };
+        let items = row::items(&mut write.session, name).await?;
+        let changes = row::changes(&mut write.session, name, head.last_change_id()).await?;
+        let watches = health::watches(write, name).await?;
+
+        let rule = self.products.rules.product_alert(name);
+        let alert = ProductAlert::new(rule, watches.iter().find(|watch| watch.recipient.is_empty()));
+        let check = Check {
+            site: self.site,
+            started_at_ms: self.message.started_at_ms,
+            result: self.result,
+            previous_at_ms,
+            items: &items,
+            changes: &changes,
+            rule,
+        };
+        Ok(head.is_unchanged_by(&check, alert.target.as_ref()))
     }
 }

@@ -78,11 +78,11 @@ impl Store {
         if sites.is_empty() {
             return Ok(expected);
         }
-        let mut stored = tracked::read_many(&mut self.session().await?, sites).await?;
+        let mut stored = tracked::read_heads(&mut self.session().await?, sites).await?;
         for site in sites {
             let product = match stored.remove(&site.name) {
                 Some(product) => product,
-                None => Box::pin(self.create_product(token, site)).await?,
+                None => Box::pin(self.create_product(token, site)).await?.into(),
             };
             expected.insert(site.name.clone(), product.expected(site));
         }

@@ -6,22 +6,26 @@ use serde::Deserialize;
 use symphony_model::{
     alert::Watch,
     item::{Item, Money},
-    watchlist::{History, ProductRow},
+    watchlist::{History, PriceStep, ProductRow},
 };
 use symphony_protocols::sql::DatabaseError;
 
 use crate::items::matching;
+use crate::query::row::parse;
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;
 use crate::watchlist::row;
 
-/// The rows travel as one JSON array. The driver's work for 3,000 single rows takes longer than all the rest of a page.
-const SELECT: &str = "
-    SELECT CAST(json_agg(json_build_object(
+/// The JSON of a [`ProductRow`], and its tables.
+const ROW: &str = "
+    json_build_object(
         'name', product.name, 'own_title', own_title, 'summary', json(summary), 'last_check_at_ms', result_started_at_ms,
-        'is_running', json(CASE WHEN started_at_ms <> result_started_at_ms THEN 'true' ELSE 'false' END))) AS TEXT) AS products
-    FROM tracked_products AS product LEFT JOIN sites ON sites.name = product.name";
+        'is_running', json(CASE WHEN started_at_ms <> result_started_at_ms THEN 'true' ELSE 'false' END))";
+const TABLES: &str = "tracked_products AS product LEFT JOIN sites ON sites.name = product.name";
+
+/// Separates the parts of [`ProductTexts`]. Neither a name nor JSON has a control character like this.
+const SEPARATOR: char = '\u{1e}';
 
 const LABELS: &str = "
     SELECT CAST(json_agg(json_build_object('name', name, 'url_key', url_key, 'shop', shop, 'own_title', own_title)) AS TEXT)
@@ -77,7 +81,31 @@ pub struct ProductLabel {
     pub own_title: Option<String>,
 }
 
+/// The rows of all products, not yet parsed.
+pub struct ProductTexts(String);
+
+impl ProductTexts {
+    /// Returns the name and the text of each row.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        let mut parts = self.0.split(SEPARATOR);
+        std::iter::from_fn(move || parts.next().zip(parts.next()))
+    }
+
+    /// Parses the text of a row.
+    pub fn parse(text: &str) -> Result<ProductRow, DatabaseError> {
+        parse(text)
+    }
+}
+
 impl Store {
+    /// Returns the rows of all products, for a caller that parses only those that have changed.
+    pub async fn product_texts(&self) -> Result<ProductTexts, DatabaseError> {
+        let select = format!("SELECT string_agg(product.name || $1 || CAST({ROW} AS TEXT), $1) FROM {TABLES}");
+        let values = Values::new(&[&String::from(SEPARATOR)])?;
+        let text: Option<Option<String>> = self.session().await?.run_composed(select, values).await?.value()?;
+        Ok(ProductTexts(text.flatten().unwrap_or_default()))
+    }
+
     /// Returns some products.
     pub async fn product_rows(&self, set: ProductSet<'_>) -> Result<Vec<ProductRow>, DatabaseError> {
         rows(&mut self.session().await?, set).await
@@ -103,6 +131,24 @@ impl Store {
         }
         let rows = self.read(HISTORIES, &[&value::keys(names.iter())?]).await?.all()?;
         Ok(rows.into_iter().map(|HistoryRow { name, history }| (name, history)).collect())
+    }
+
+    /// Returns the last `count` steps that the charts of some products show, by their names.
+    pub async fn latest_product_steps(
+        &self,
+        names: &[&str],
+        count: usize,
+    ) -> Result<HashMap<String, Vec<PriceStep>>, DatabaseError> {
+        #[derive(Deserialize)]
+        struct HistoryText {
+            name: String,
+            history: String,
+        }
+        let parse_end = |HistoryText { name, history }| match History::latest_drawn_steps(&history, count) {
+            Ok(steps) => Ok((name, steps)),
+            Err(error) => Err(DatabaseError::Unavailable(format!("stored history of the product {name}: {error}"))),
+        };
+        self.read(HISTORIES, &[&value::keys(names.iter())?]).await?.all()?.into_iter().map(parse_end).collect()
     }
 
     /// Returns the variants of a product that are not gone.
@@ -140,5 +186,7 @@ pub(super) async fn rows(session: &mut Session, set: ProductSet<'_>) -> Result<V
         ProductSet::Running => ("WHERE started_at_ms <> COALESCE(result_started_at_ms, 0)", Values::new(&[])?),
         ProductSet::Suspect(now_ms) => (SUSPECT, Values::new(&[&now_ms])?),
     };
-    Ok(session.run_composed(format!("{SELECT} {condition}"), values).await?.value()?.unwrap_or_default())
+    // The rows travel as one JSON array. The driver's work for 3,000 single rows takes longer than all the rest of a page.
+    let select = format!("SELECT CAST(json_agg({ROW}) AS TEXT) AS products FROM {TABLES} {condition}");
+    Ok(session.run_composed(select, values).await?.value()?.unwrap_or_default())
 }

@@ -12,7 +12,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_model::watchlist::{
-    IgnoredPrice, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
+    IgnoredPrice, ListedProduct, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
 };
 use symphony_pipeline::{paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
@@ -110,17 +110,18 @@ impl WatchlistQuery {
         let skipped = self.cursor.as_deref().map_or(Ok(0), str::parse::<usize>);
         let skipped = skipped.map_err(|_| DatabaseError::Invalid("the cursor is not one of this list".into()))?;
 
-        let mut views = products.views;
         let filter = self.filter();
-        views.retain(|product| filter.has(product) && self.show.has(product));
+        let chosen = products.views.iter().map(AsRef::as_ref).filter(|it| filter.has(it) && self.show.has(it));
+        let mut rows: Vec<_> = chosen.map(ListedProduct::from).collect();
         if self.best {
-            views = best_offers(views, &database.joined_items().await?);
+            rows = best_offers(rows, &database.joined_items().await?);
         }
-        self.sort.sort(&mut views);
+        self.sort.sort(&mut rows);
 
-        let total = views.len();
+        let total = rows.len();
         let next = Some(skipped.saturating_add(limit)).filter(|end| *end < total).map(|end| end.to_string());
-        Ok(WatchlistPage { rows: views.into_iter().skip(skipped).take(limit).collect(), next, total })
+        let rows = rows.iter().skip(skipped).take(limit).map(ListedProduct::to_view).collect();
+        Ok(WatchlistPage { rows, next, total })
     }
 }
 

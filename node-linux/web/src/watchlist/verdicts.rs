@@ -1,6 +1,6 @@
 //! Finds the tracked product that a change is about, so that its mail has the verdict of the product's page.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use symphony_model::{
     change::Change,
@@ -15,7 +15,7 @@ use crate::{WebState, watchlist};
 /// All tracked products.
 #[derive(Default)]
 pub(crate) struct Verdicts {
-    by_name: HashMap<String, ProductView>,
+    by_name: HashMap<String, Arc<ProductView>>,
     /// The names, by the [`page`] of each product.
     by_page: HashMap<String, Vec<String>>,
 }

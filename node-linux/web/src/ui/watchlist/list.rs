@@ -1,6 +1,6 @@
 //! The page `/app/watchlist`: what got cheaper, what is near its target, and what is broken.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use axum::{
     Extension,
@@ -107,8 +107,8 @@ async fn content(
 
     let page = query.page(&web.database, products).await?;
     let names: Vec<_> = page.rows.iter().map(|product| product.name.as_str()).collect();
-    let histories = web.database.product_histories(&names).await?;
-    let table = row::table(&page.rows, &histories, csrf.map(|_| select_all), now_ms);
+    let steps = web.database.latest_product_steps(&names, row::STEPS_DRAWN).await?;
+    let table = row::table(&page.rows, &steps, csrf.map(|_| select_all), now_ms);
     let parameters = || query.parameters().into_iter().chain(query.cursor.as_deref().map(|it| ("cursor", it)));
     let own_url = list::url(PATH, parameters());
     let has_pages = query.cursor.is_some() || page.next.is_some();
@@ -162,7 +162,7 @@ fn parts(query: &WatchlistQuery, products: &Products) -> Markup {
     }
 }
 
-fn filter_form(query: &WatchlistQuery, products: &[ProductView]) -> Markup {
+fn filter_form(query: &WatchlistQuery, products: &[Arc<ProductView>]) -> Markup {
     let shops: BTreeSet<_> = products.iter().map(|product| &product.shop).chain(&query.shop).collect();
     let tags: BTreeSet<_> = products.iter().flat_map(|product| &product.tags).chain(&query.tag).collect();
     let choice = |name: &str, values: &BTreeSet<&String>, chosen: Option<&String>| {

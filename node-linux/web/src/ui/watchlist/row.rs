@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use maud::{Markup, html};
 use symphony_model::{
     stock::Stock,
-    watchlist::{History, ProductView},
+    watchlist::{PriceStep, ProductView},
 };
 use symphony_notify::product_page;
 
@@ -13,7 +13,7 @@ use super::{facts, picture};
 use crate::ui::{products::chart, widgets::time};
 
 /// The latest steps of a price that its small chart shows.
-const STEPS_DRAWN: usize = 40;
+pub(super) const STEPS_DRAWN: usize = 40;
 
 /// Other shops that a row names.
 const OTHERS_SHOWN: usize = 3;
@@ -21,7 +21,7 @@ const OTHERS_SHOWN: usize = 3;
 /// Returns the table. If `ticked` is given, its rows have checkboxes in that state.
 pub(super) fn table(
     products: &[ProductView],
-    histories: &HashMap<String, History>,
+    steps: &HashMap<String, Vec<PriceStep>>,
     ticked: Option<bool>,
     now_ms: i64,
 ) -> Markup {
@@ -33,14 +33,12 @@ pub(super) fn table(
                     @for heading in ["Price", "Change", "Target", "Lowest", "Chart", "Checked"] { th scope="col" { (heading) } }
                 }
             }
-            tbody { @for product in products { (row(product, histories.get(&product.name), ticked, now_ms)) } }
+            tbody { @for product in products { (row(product, steps.get(&product.name).map_or(&[], Vec::as_slice), ticked, now_ms)) } }
         }
     }
 }
 
-fn row(product: &ProductView, history: Option<&History>, ticked: Option<bool>, now_ms: i64) -> Markup {
-    let steps = history.map(History::drawn_steps).unwrap_or_default();
-    let steps = steps.rchunks(STEPS_DRAWN).next().unwrap_or_default();
+fn row(product: &ProductView, steps: &[PriceStep], ticked: Option<bool>, now_ms: i64) -> Markup {
     html! {
         tr {
             td.pick {
