@@ -1,8 +1,8 @@
 #!/usr/bin/env -S python3 -B
 """Times the pages of `symphony serve` with many tracked products: `tests/bench/watchlist.py PROGRAM [PRODUCTS]`.
 
-Each product is at three of 30 shops, and has had a real check. Two years of daily prices are then written into its history.
-The ratios are those to a page of 50 items in the API.
+Each product is at three of 30 shops, and has had a real check. Two years of daily prices are then written into its
+history. The ratios are those to a page of 50 items in the API.
 """
 
 import json
@@ -115,7 +115,8 @@ def add_earlier_steps(path: Path) -> None:
         # The guard admits only the writes of the leader.
         database.execute("PRAGMA foreign_keys = ON")
         database.execute("INSERT INTO token (term, holder) SELECT term, holder FROM fence WHERE resource = 'leader'")
-        for name, *columns in database.execute("SELECT name, summary, baseline, history FROM tracked_products").fetchall():
+        rows = database.execute("SELECT name, summary, baseline, history FROM tracked_products").fetchall()
+        for name, *columns in rows:
             summary, baseline, history = map(json.loads, columns)
             summary |= {"old_price": prices[-1], "changed_at_ms": now_ms}
             baseline["log"]["checks"][:0] = checks
