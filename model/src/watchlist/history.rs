@@ -17,6 +17,9 @@ const STEPS_MAX: usize = 1000;
 /// The start of each step in the stored JSON. No other object there begins so, and a string would escape the quotes.
 const STEP_START: &str = r#"{"at_ms":"#;
 
+/// The start of [`History::change_ids`] there.
+const CHANGE_IDS_START: &str = r#""change_ids":["#;
+
 /// Steps that are parsed beside those that are drawn, because some may not count.
 const SPARE_STEPS: usize = 10;
 
@@ -218,10 +221,16 @@ impl History {
     pub fn latest_drawn_steps(json: &str, count: usize) -> serde_json::Result<Vec<PriceStep>> {
         let first_step = json.find(STEP_START).unwrap_or(0);
         let first_parsed = json.rmatch_indices(STEP_START).nth(count + SPARE_STEPS);
-        let (before_steps, _) = json.split_at(first_step);
-        let (_, rest) = json.split_at(first_parsed.map_or(first_step, |(place, _)| place));
+        let mut end = json.to_owned();
+        end.drain(first_step..first_parsed.map_or(first_step, |(place, _)| place));
+        // There is an id for each step, and no chart needs them.
+        if let Some((before, ids)) = end.split_once(CHANGE_IDS_START)
+            && let Some((_, after)) = ids.split_once(']')
+        {
+            end = format!("{before}{CHANGE_IDS_START}]{after}");
+        }
 
-        let mut steps = serde_json::from_str::<Self>(&[before_steps, rest].concat())?.drawn_steps();
+        let mut steps = serde_json::from_str::<Self>(&end)?.drawn_steps();
         steps.drain(..steps.len().saturating_sub(count));
         Ok(steps)
     }

@@ -17,11 +17,12 @@ use crate::query::value::{self, Values};
 use crate::store::Store;
 use crate::watchlist::row;
 
-/// The JSON of a [`ProductRow`], and its tables.
-const ROW: &str = "
-    json_build_object(
-        'name', product.name, 'own_title', own_title, 'summary', json(summary), 'last_check_at_ms', result_started_at_ms,
-        'is_running', json(CASE WHEN started_at_ms <> result_started_at_ms THEN 'true' ELSE 'false' END))";
+/// The JSON of a [`ProductRow`] as text, and its tables. The summary is put in front of the other members, so that the
+/// database need not parse it.
+const ROW: &str = r#"
+    '{"summary":' || summary || ',' || substr(CAST(json_build_object(
+        'name', product.name, 'own_title', own_title, 'last_check_at_ms', result_started_at_ms,
+        'is_running', json(CASE WHEN started_at_ms <> result_started_at_ms THEN 'true' ELSE 'false' END)) AS TEXT), 2)"#;
 const TABLES: &str = "tracked_products AS product LEFT JOIN sites ON sites.name = product.name";
 
 /// Separates the parts of [`ProductTexts`]. Neither a name nor JSON has a control character like this.
@@ -100,7 +101,7 @@ impl ProductTexts {
 impl Store {
     /// Returns the rows of all products, for a caller that parses only those that have changed.
     pub async fn product_texts(&self) -> Result<ProductTexts, DatabaseError> {
-        let select = format!("SELECT string_agg(product.name || $1 || CAST({ROW} AS TEXT), $1) FROM {TABLES}");
+        let select = format!("SELECT string_agg(product.name || $1 || {ROW}, $1) FROM {TABLES}");
         let values = Values::new(&[&String::from(SEPARATOR)])?;
         let text: Option<Option<String>> = self.session().await?.run_composed(select, values).await?.value()?;
         Ok(ProductTexts(text.flatten().unwrap_or_default()))
@@ -187,6 +188,6 @@ pub(super) async fn rows(session: &mut Session, set: ProductSet<'_>) -> Result<V
         ProductSet::Suspect(now_ms) => (SUSPECT, Values::new(&[&now_ms])?),
     };
     // The rows travel as one JSON array. The driver's work for 3,000 single rows takes longer than all the rest of a page.
-    let select = format!("SELECT CAST(json_agg({ROW}) AS TEXT) AS products FROM {TABLES} {condition}");
+    let select = format!("SELECT '[' || string_agg({ROW}, ',') || ']' AS products FROM {TABLES} {condition}");
     Ok(session.run_composed(select, values).await?.value()?.unwrap_or_default())
 }
