@@ -284,7 +284,7 @@ impl History {
             return i64::MAX;
         }
 
-        // Time only moves the recent prices towards the last step. They never return, so a binary search finds the hour.
+        // Time moves the recent prices towards the last step, so a binary search finds the hour at which they first differ.
         while other_hour - same_hour > 1 {
             let hour = same_hour.midpoint(other_hour);
             if is_same_at(hour) {

@@ -73,6 +73,7 @@ const FILES: &[Files] = &[
     files!("0034_told_news"),
     files!("0035_outdated"),
     files!("0036_ended_runs"),
+    files!("0037_product_list"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.
