@@ -30,6 +30,10 @@ use crate::{
     text::fold,
 };
 
+/// A person notices a difference between two prices from this share on, in hundredths of a percent. Restless shops move
+/// their prices by up to 4 % without any sale.
+pub(crate) const CLEAR_DIFFERENCE: i64 = 500;
+
 /// Chooses items and events, and names the recipients.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Rule {
@@ -134,9 +138,9 @@ pub enum Event {
     Changed,
     /// Another site has become cheaper than the chosen one, for the same [product](crate::change::product).
     Cheaper,
-    /// The price has come below the target, or is at a new low below it.
+    /// The price has come below the [target](Rule::target_limit), or is at a new low below it.
     Target,
-    /// The price has fallen, and is not flapping.
+    /// The price has fallen, and is not flapping. For people, a tracked product reports only the falls that make a deal.
     AnyFall,
     /// The price has risen by at least the percentage.
     PriceRose,
@@ -289,6 +293,16 @@ impl Rule {
             || !self.changed.is_empty()
             || !self.limits.is_empty()
             || !self.events.is_empty()
+    }
+
+    /// Returns the limit below which a price reaches the target. For people, a price at the target has reached it. A webhook
+    /// keeps its released event, which needs a lower price.
+    pub fn target_limit(&self) -> Option<Limit> {
+        let mut limit = self.target.clone()?;
+        if self.is_for_people() {
+            limit.micros = limit.micros.saturating_add(1);
+        }
+        Some(limit)
     }
 
     /// Returns whether an event is decided after each check of a tracked product, and not for each change.

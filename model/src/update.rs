@@ -86,7 +86,7 @@ pub struct Raised {
     pub product: Option<String>,
     /// The tracked product whose chosen variant [limits the events](crate::watchlist::Product::drop_other_variants).
     pub variant_of: Option<String>,
-    /// See [`Rule::target`].
+    /// See [`Rule::target_limit`].
     pub target: Option<Limit>,
     /// The change of a tracked product's offer, which is reported in place of that of the item.
     pub offer_change: Option<Box<Change>>,
@@ -109,7 +109,7 @@ impl Raised {
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
             product: (rule.is_product_alert() && rule.is_for_people()).then(|| change.site.clone()),
             variant_of: follows_variant.then(|| change.site.clone()),
-            target: rule.target.clone(),
+            target: rule.target_limit(),
             offer_change: None,
         }
     }

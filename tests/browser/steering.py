@@ -40,7 +40,7 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
             choose_password(page)
             read(page, f"{store.url}/products/table")
             expect(page.locator(".product")).to_have_text(f"Table by {HOSTILE}€249.00 In stock")
-            page.get_by_label("only below").fill("200")
+            page.get_by_label("only at or below").fill("200")
             press(page, "Track it")
             site = page.url
             expect(page.locator("main")).to_contain_text("€249.00")
@@ -103,11 +103,11 @@ def test_sites_are_added_corrected_and_steered(browser):
         assert page.locator(".product img").evaluate("picture => picture.naturalWidth") == 64
         inspect(page, "add-one")
         page.get_by_label("the whole shop").check()
-        fill(page, {"only below": "cheap", "Tags": "wood, home"})
+        fill(page, {"only at or below": "cheap", "Tags": "wood, home"})
         press(page, "Track it")
         expect(page.get_by_role("alert")).to_contain_text("cheap")
         expect(page.get_by_label("Tags")).to_have_value("wood, home")
-        page.get_by_label("only below").clear()
+        page.get_by_label("only at or below").clear()
         press(page, "Track it")
         expect(page.locator(".title > a")).to_have_count(3)
         inspect(page, "site")

@@ -140,10 +140,10 @@ def test_the_watchlist_tells_deals_targets_and_problems(browser):
         expect(page.locator(".keys .usual")).to_contain_text("Usual €")
         inspect(page, "product")
         product = urlsplit(page.url).path
-        fill(page, {"the price is below": "$300", "Your own title": HOSTILE})
+        fill(page, {"the price is at most": "$300", "Your own title": HOSTILE})
         press(page, "Save")
         expect(page.get_by_role("alert")).to_contain_text("in EUR")
-        fill(page, {"the price is below": "300,- €"})
+        fill(page, {"the price is at most": "300,- €"})
         press(page, "Save")
         visit(page, f"{url}/app/add")
         read(page, f"Look: https://www.{SHOPS[0]}/p/oak-dining-table/?utm_source=app.")

@@ -2,6 +2,7 @@
 
 use symphony_model::{
     alert::{Channel, Notice, Rules},
+    health::{Condition, SourceHealth},
     records::Token,
     run::RunMessage,
     schedule::SiteSchedule,
@@ -137,8 +138,12 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
                 effects.has_news |= Box::pin(run.check(write, before.result_started_at_ms)).await?;
             }
             RunReport::Site(_, Some(notice)) if before.turns_with(result) => {
-                outbox::report(write, &format!("site-{site:.100}-{started_at_ms}"), notice, &Channel::default())
-                    .await?;
+                let prefix = format!("site-{site:.100}-");
+                if SourceHealth::after(Some(result)).condition() == Condition::Broken {
+                    outbox::report(write, &format!("{prefix}{started_at_ms}"), notice, &Channel::default()).await?;
+                } else {
+                    outbox::report_end(write, &prefix, started_at_ms, notice).await?;
+                }
                 effects.has_news = true;
             }
             RunReport::Product(_) | RunReport::Site(..) => {}

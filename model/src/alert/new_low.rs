@@ -1,4 +1,4 @@
-//! Tells a price that is worth an alert from one that only repeats an earlier alert.
+//! The events that depend on more than the last price: `target`, `any_fall`, and falls that add up.
 //!
 //! Amounts are in millionths. `earlier` has the prices before, in the same currency, the latest first.
 
@@ -9,9 +9,6 @@ use crate::{change::Change, item::Money};
 /// 20.00, 19.99 is one fall.
 const RECOVERY_PERCENT: i64 = 1;
 const RECOVERY_MIN: i64 = 20_000;
-
-/// A person hears of a price that is no better than a known one only if the price has been this much higher in between.
-const RETELL_PERCENT: i128 = 5;
 
 /// Returns whether a price crosses the target, or is the lowest since it has.
 pub(super) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
@@ -24,34 +21,19 @@ pub(super) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
     !earlier.is_empty() && is_lowest_since(price, price.saturating_add(recovery), earlier)
 }
 
-/// Works like [`meets_target`] for a person. A price that wobbles around the target reaches it once.
-pub(super) fn is_untold_target(price: i64, target: i64, earlier: &[i64]) -> bool {
-    let mut since_recovery = earlier.iter().take_while(|old| **old < target || !is_far_above(**old, price));
-    price < target && since_recovery.all(|old| *old > price)
-}
-
-/// Returns whether a fall is news to a person who has been told the earlier ones.
+/// Returns whether a price completes a fall by `least`, in hundredths of a percent.
 ///
-/// `least` is in hundredths of a percent. A fall is measured from the highest price since the last one that was told, so small
-/// steps add up.
-pub(super) fn is_untold_fall(price: i64, least: i64, earlier: &[i64]) -> bool {
-    // The person has seen the first price when adding the product.
+/// A fall is measured from the highest price since the last complete one. So 100, 96, 92, 90 is one fall by 10 %.
+pub(super) fn completes_fall(price: i64, least: i64, earlier: &[i64]) -> bool {
     let Some((&first, later)) = earlier.split_last() else { return false };
-    let mut known = first;
     let mut highest = first;
-    let mut last = first;
-
-    let mut is_told = false;
+    let mut is_complete = false;
     for &next in later.iter().rev().chain([&price]) {
-        let is_large = (i128::from(highest) - i128::from(next)) * 10_000 >= i128::from(highest) * i128::from(least);
-        is_told = next < last && is_large && (next < known || is_far_above(highest, next));
-        if is_told {
-            known = next;
-        }
-        highest = if is_told { next } else { highest.max(next) };
-        last = next;
+        let fall = i128::from(highest) - i128::from(next);
+        is_complete = fall > 0 && fall * 10_000 >= i128::from(highest) * i128::from(least);
+        highest = if is_complete { next } else { highest.max(next) };
     }
-    is_told
+    is_complete
 }
 
 /// Returns whether [`drop_repeats`] may remove one of these events.
@@ -59,7 +41,8 @@ pub fn may_repeat(events: &[Event]) -> bool {
     events.contains(&Event::Target) || events.contains(&Event::AnyFall)
 }
 
-/// Removes the events of a change that repeat an alert. `history` has the item's earlier changes, the latest first.
+/// Removes `target` and `any_fall` if the item's `history` shows that they have not happened. It has the earlier changes,
+/// the latest first. `target` is [`Rule::target_limit`](super::Rule::target_limit).
 pub fn drop_repeats<'a>(
     events: &mut Vec<Event>,
     target: Option<&Limit>,
@@ -77,11 +60,6 @@ pub fn drop_repeats<'a>(
         Event::AnyFall => is_new_fall(price.micros, &earlier),
         _ => true,
     });
-}
-
-fn is_far_above(higher: i64, price: i64) -> bool {
-    i128::from(higher) * 100 >= i128::from(price) * (100 + RETELL_PERCENT)
-        && higher.saturating_sub(price) >= RECOVERY_MIN
 }
 
 /// Returns whether a price is below all since the last one at or above `level`.

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use super::{Event, Limit, Rule, new_low};
+use super::{CLEAR_DIFFERENCE, Event, Limit, Rule, new_low};
 use crate::{
     change::{Change, ChangeKind},
     item::Money,
@@ -33,8 +33,20 @@ pub(crate) struct PriceMove {
     fall: Option<i64>,
     /// In hundredths of a percent, rounded down.
     rise: Option<i64>,
-    /// See [`PriceMove::told_once`].
-    is_told_once: bool,
+    falls: Falls,
+}
+
+/// Which falls are events.
+#[derive(Debug, Default)]
+enum Falls {
+    /// Each step down counts alone.
+    #[default]
+    Single,
+    /// See [`PriceMove::judged_by`].
+    Judged {
+        /// For how many prices in a row the product has been a deal, with the new one.
+        deals: usize,
+    },
 }
 
 impl OfferMove {
@@ -55,11 +67,11 @@ impl OfferMove {
         let is_wanted = rule.events.contains(&event);
         match event {
             Event::PriceBelow => rule.price_below.as_ref().is_some_and(|limit| prices.crosses(limit)),
-            Event::Target => rule.target.as_ref().is_some_and(|target| prices.meets(target)),
+            Event::Target => rule.target_limit().is_some_and(|target| prices.meets(&target)),
             Event::PriceFell => rule.price_fell.is_some_and(|least| prices.has_fallen_by(least)),
             Event::PriceRose => prices.rise.zip(rule.price_rose).is_some_and(|(rise, least)| rise >= least),
             Event::AnyFall => is_wanted && prices.is_new_fall(),
-            Event::BackInStock => is_wanted && self.is_back_in_stock(),
+            Event::BackInStock => is_wanted && self.is_back_in_stock(rule),
             Event::OutOfStock => is_wanted && self.has_sold_out(),
             Event::New => is_wanted && self.kind == ChangeKind::New,
             Event::Gone => is_wanted && self.kind == ChangeKind::Gone,
@@ -68,8 +80,10 @@ impl OfferMove {
         }
     }
 
-    fn is_back_in_stock(&self) -> bool {
+    fn is_back_in_stock(&self, rule: &Rule) -> bool {
         match (self.old_stock, self.stock) {
+            // Who waits for the stock wants to order. A webhook keeps its released event.
+            (Some(Stock::OutOfStock), Some(Stock::Preorder)) => rule.is_for_people(),
             (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
             (_, Some(Stock::InStock) | None) => self.kind == ChangeKind::Back && !self.is_resumed,
             (_, Some(Stock::OutOfStock | Stock::Preorder)) => false,
@@ -93,18 +107,22 @@ impl PriceMove {
             seen_by_target: usize::MAX,
             fall: size(Ordering::Less).map(i64::saturating_neg),
             rise: size(Ordering::Greater),
-            is_told_once: false,
+            falls: Falls::Single,
         }
     }
 
-    /// Takes all earlier amounts, the latest first, so that a price which only repeats an alert raises none.
+    /// Takes all earlier amounts, the latest first, for the events that depend on them.
     pub(crate) fn with_history(self, earlier: Vec<i64>, seen_by_target: usize) -> Self {
         Self { earlier, seen_by_target, ..self }
     }
 
-    /// Leaves out the falls that a person would not want to hear of again. A webhook has released events, and gets them.
-    pub(crate) fn told_once(self) -> Self {
-        Self { is_told_once: true, ..self }
+    /// Judges the falls of a tracked product for a person: `any_fall` must make a deal, and small falls add up to `price_fell`.
+    pub(crate) fn judged_by(self, is_deal: impl Fn(&Money) -> bool) -> Self {
+        let Some(price) = &self.price else { return self };
+        let amounts = [&price.micros].into_iter().chain(&self.earlier);
+        let prices = amounts.map(|micros| Money::of_micros(*micros, price.currency.clone()));
+        let deals = prices.take_while(is_deal).count();
+        Self { falls: Falls::Judged { deals }, ..self }
     }
 
     fn crosses(&self, limit: &Limit) -> bool {
@@ -114,23 +132,29 @@ impl PriceMove {
 
     fn meets(&self, target: &Limit) -> bool {
         let seen = self.earlier.get(..self.seen_by_target).unwrap_or(&self.earlier);
-        let meets = if self.is_told_once { new_low::is_untold_target } else { new_low::meets_target };
-        self.amount_for(target).is_some_and(|amount| meets(amount, target.micros, seen))
+        self.amount_for(target).is_some_and(|amount| new_low::meets_target(amount, target.micros, seen))
     }
 
     fn has_fallen_by(&self, least: i64) -> bool {
-        match &self.price {
-            Some(price) if self.is_told_once => new_low::is_untold_fall(price.micros, least, &self.earlier),
-            _ => self.fall.is_some_and(|fall| fall >= least),
+        let Some((price, fall)) = self.price.as_ref().zip(self.fall) else { return false };
+        match self.falls {
+            Falls::Single => fall >= least,
+            Falls::Judged { .. } => new_low::completes_fall(price.micros, least, &self.earlier),
         }
     }
 
     fn is_new_fall(&self) -> bool {
-        if self.is_told_once {
-            return self.has_fallen_by(0);
+        let Some(price) = self.price.as_ref().filter(|_| self.fall.is_some()) else { return false };
+        match self.falls {
+            Falls::Single => new_low::is_new_fall(price.micros, &self.earlier),
+            Falls::Judged { deals: 0 } => false,
+            Falls::Judged { deals: 1 } => true,
+            // A deal that goes on must get clearly better: 80, 79.90 is one deal, and 80, 75 is another.
+            Falls::Judged { deals } => {
+                let earlier_deals = self.earlier.get(..deals - 1).unwrap_or_default();
+                new_low::completes_fall(price.micros, CLEAR_DIFFERENCE, earlier_deals)
+            }
         }
-        self.fall.is_some()
-            && self.price.as_ref().is_some_and(|price| new_low::is_new_fall(price.micros, &self.earlier))
     }
 
     fn amount_for(&self, limit: &Limit) -> Option<i64> {

@@ -1,4 +1,7 @@
-//! Keeps a person from hearing of one event twice, whichever rules and sites report it. Webhooks are not concerned.
+//! Decides what a person has been told already. This is the only place that does, for all rules, watches and products.
+//!
+//! An alert is left out if it is the same event as one that was told, or if it only repeats the last news about its item.
+//! Webhooks are not concerned.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +9,21 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use url::Url;
 
-use super::Channel;
+use super::{CLEAR_DIFFERENCE, Channel, Event};
 use crate::{
     change::{Change, ChangeKind},
+    item::Money,
     page_url,
     stock::Stock,
     text::{fnv, fold},
 };
+
+/// A return to stock is told once in this time. A last piece goes into baskets and out again several times a day.
+const RETURN_TOLD_FOR_MS: i64 = 24 * 3_600_000;
+
+/// The events that say "you can buy it for this price". Only they can repeat other news.
+const OFFER_EVENTS: [Event; 5] =
+    [Event::Target, Event::AnyFall, Event::PriceFell, Event::PriceBelow, Event::BackInStock];
 
 /// What a change tells a person. The database stores this as JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +38,33 @@ pub struct News {
     /// The event has happened after the first of these times, and not after the second.
     after_ms: Option<i64>,
     at_ms: i64,
+    /// None if the item cannot be bought, and in the rows of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    offer: Option<Offer>,
+    /// Whether all its events are [`OFFER_EVENTS`].
+    #[serde(skip)]
+    may_repeat: bool,
+    /// The price before this change, and before those of [`News::add_history`].
+    #[serde(skip)]
+    earlier: Vec<EarlierPrice>,
+}
+
+/// How an item can be bought after a change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Offer {
+    price: Option<Money>,
+    stock: Stock,
+    /// Whether the change has brought this stock.
+    is_return: bool,
+    /// Whether it was reported as a reached target.
+    is_target: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct EarlierPrice {
+    price: Money,
+    /// Id of the change that has ended it.
+    until_id: i64,
 }
 
 /// Some receivers of a channel, and the news that none of them has had.
@@ -39,15 +77,16 @@ pub struct Share {
 }
 
 impl News {
-    /// Returns the news of a change.
-    pub fn new(change: &Change) -> Self {
+    /// Returns the news of a change that is reported for these events.
+    pub fn new(change: &Change, events: &[Event]) -> Self {
         let Change { id, kind, item_id, site, at_ms, values, .. } = change;
         let page = Url::parse(&values.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let subject = page.map_or_else(|| item_id.clone(), |url| page_url::key(&url) + " " + &fold(&values.title));
 
         let price = values.price.as_ref().map(|price| (price.micros(), &price.currency));
         let stock = values.implied_stock().unwrap_or(Stock::InStock);
-        let has_offer_moved = values.prices().is_some() || stock != values.old_stock.unwrap_or(Stock::InStock);
+        let has_stock_moved = stock != values.old_stock.unwrap_or(Stock::InStock);
+        let has_offer_moved = values.prices().is_some() || has_stock_moved;
         let outcome = match kind {
             ChangeKind::Gone => json!("gone"),
             ChangeKind::New => json!({"new": price}),
@@ -57,16 +96,76 @@ impl News {
             }
             ChangeKind::Changed | ChangeKind::Back => json!({"offer": price, "stock": stock}),
         };
-        let outcome = outcome.to_string();
-        Self { change_id: *id, subject, outcome, site: site.clone(), after_ms: values.old_at_ms, at_ms: *at_ms }
+
+        let can_be_bought = *kind != ChangeKind::Gone && stock != Stock::OutOfStock;
+        let is_return = *kind == ChangeKind::Back || has_stock_moved;
+        let is_target = events.contains(&Event::Target) || events.contains(&Event::PriceBelow);
+        Self {
+            change_id: *id,
+            subject,
+            outcome: outcome.to_string(),
+            site: site.clone(),
+            after_ms: values.old_at_ms,
+            at_ms: *at_ms,
+            offer: can_be_bought.then(|| Offer { price: values.price.clone(), stock, is_return, is_target }),
+            may_repeat: *kind != ChangeKind::New && may_repeat(events),
+            earlier: Vec::from_iter(EarlierPrice::before(change)),
+        }
     }
 
-    /// Returns whether both are one change, or two sites have seen the same outcome come about in the same time.
+    /// Returns whether it only repeats `told`: the price is no lower, and has not been clearly higher since. That may turn
+    /// false with [`News::add_history`].
+    ///
+    /// After €54.99 was told, €56 → €54.99 repeats that, but €70 → €54.99 and €56 → €54 do not.
+    pub fn repeats(&self, told: &Self) -> bool {
+        let Some((offer, told_offer)) = self.offer.as_ref().zip(told.offer.as_ref()) else { return false };
+        let is_later_news = self.subject == told.subject && self.change_id > told.change_id;
+        if !self.may_repeat || !is_later_news || offer.stock != told_offer.stock {
+            return false;
+        }
+
+        // Who has set a target since the last news waits for its alert.
+        if offer.is_target && !told_offer.is_target {
+            return false;
+        }
+
+        let is_recent = (0..RETURN_TOLD_FOR_MS).contains(&self.at_ms.saturating_sub(told.at_ms));
+        if offer.is_return && !(told_offer.is_return && is_recent) {
+            return false;
+        }
+
+        let Some((price, told_price)) = offer.price.as_ref().zip(told_offer.price.as_ref()) else {
+            return offer.price == told_offer.price;
+        };
+        let is_lower = price.micros() < told_price.micros();
+        let is_near = |price: &Money| price.change_from(told_price).is_some_and(|rise| rise < CLEAR_DIFFERENCE);
+        let mut since_told = self.earlier.iter().filter(|earlier| earlier.until_id > told.change_id);
+        !is_lower && is_near(price) && since_told.all(|earlier| is_near(&earlier.price))
+    }
+
+    /// Adds the item's changes before this one.
+    pub fn add_history(&mut self, changes: &[Change]) {
+        self.earlier.extend(changes.iter().filter_map(EarlierPrice::before));
+    }
+
+    /// Returns whether a person who has had the `told` news needs no word of this one.
+    fn is_known_from(&self, told: &[&Self]) -> bool {
+        let of_subject = || told.iter().filter(|told| told.subject == self.subject);
+        let last = of_subject().max_by_key(|told| told.change_id);
+        of_subject().any(|told| told.is_same_event(self)) || last.is_some_and(|last| self.repeats(last))
+    }
+
+    /// Returns whether two news of one subject are one change, or two sites have seen the same outcome come about in the same time.
     fn is_same_event(&self, other: &Self) -> bool {
         let do_times_overlap = self.after_ms < Some(other.at_ms) && other.after_ms < Some(self.at_ms);
-        self.subject == other.subject
-            && self.outcome == other.outcome
+        self.outcome == other.outcome
             && (self.change_id == other.change_id || (self.site != other.site && do_times_overlap))
+    }
+}
+
+impl EarlierPrice {
+    fn before(change: &Change) -> Option<Self> {
+        Some(Self { price: change.values.old_price.clone()?, until_id: change.id })
     }
 }
 
@@ -95,6 +194,11 @@ impl Channel {
     }
 }
 
+/// Returns whether an alert with these events may be left out because it repeats other news.
+pub fn may_repeat(events: &[Event]) -> bool {
+    events.iter().all(|event| OFFER_EVENTS.contains(event))
+}
+
 /// Returns who gets which `news`. `told` has for each receiver the news that it has had. A receiver who has had all is left out.
 pub fn share(news: &[News], told: &[Vec<&News>]) -> Vec<Share> {
     let mut shares: Vec<Share> = Vec::new();
@@ -102,7 +206,7 @@ pub fn share(news: &[News], told: &[Vec<&News>]) -> Vec<Share> {
         let mut known = told.clone();
         let mut fresh = Vec::new();
         for (place, news) in news.iter().enumerate() {
-            if !known.iter().any(|known| known.is_same_event(news)) {
+            if !news.is_known_from(&known) {
                 known.push(news);
                 fresh.push(place);
             }
@@ -133,7 +237,55 @@ mod tests {
             ..ChangedValues::default()
         };
         let kind = ChangeKind::Changed;
-        News::new(&Change { id, kind, item_id: format!("{site}-1"), site: site.into(), at_ms, stored_at_ms: 0, values })
+        let item_id = format!("{site}-1");
+        News::new(&Change { id, kind, item_id, site: site.into(), at_ms, stored_at_ms: 0, values }, &[Event::AnyFall])
+    }
+
+    /// Returns the places of the pages that a person hears of. The pages are some hours apart, and `!` marks one that is sold
+    /// out. Each fall and each return raises `event`.
+    fn heard(pages: &str, hours: i64, event: Event) -> Vec<i64> {
+        let stock = |page: &str| Some(if page.starts_with('!') { Stock::OutOfStock } else { Stock::InStock });
+        let price = |page: &str| format!("€{}", page.trim_start_matches('!')).parse().ok();
+
+        let mut history = Vec::new();
+        let mut all = Vec::new();
+        for (id, (old, new)) in (1..).zip(pages.split(' ').zip(pages.split(' ').skip(1))) {
+            let values = ChangedValues {
+                old_price: price(old),
+                price: price(new),
+                old_stock: stock(old),
+                stock: stock(new),
+                ..ChangedValues::default()
+            };
+            let at_ms = id * hours * 3_600_000;
+            let kind = ChangeKind::Changed;
+            let change = Change { id, kind, item_id: "a".into(), site: "s".into(), at_ms, stored_at_ms: 0, values };
+            if change.rank() < 0 {
+                let mut news = News::new(&change, &[event]);
+                news.add_history(&history);
+                all.push(news);
+            }
+            history.push(change);
+        }
+        share(&all, &[vec![]])[0].news.iter().map(|place| all[*place].change_id).collect()
+    }
+
+    #[test]
+    fn a_price_is_told_again_only_after_it_was_5_percent_higher() {
+        assert_eq!(heard("100 98 100 98 102.80 99 98 97 101.85 97", 1, Event::AnyFall), [1, 7, 9]);
+        assert_eq!(heard("100 89 120 91 89.50", 1, Event::Target), [1, 3, 4]);
+    }
+
+    #[test]
+    fn a_return_to_stock_is_told_once_a_day_unless_it_is_cheaper() {
+        let flapping = "!79 79 !79 79 !79 79 !79 78";
+        assert_eq!(heard(flapping, 1, Event::BackInStock), [1, 7]);
+        assert_eq!(heard(flapping, 12, Event::BackInStock), [1, 3, 5, 7]);
+    }
+
+    #[test]
+    fn a_change_that_is_reported_for_another_reason_repeats_nothing() {
+        assert_eq!(heard("100 98 100 98", 1, Event::Changed), [1, 3]);
     }
 
     #[test]

@@ -6,13 +6,16 @@ use super::{
     history::EarlierPrices,
     offer::ProductOffer,
     product::Product,
-    step::PriceStep,
+    step::{PriceStep, StepKind},
     titles::is_same_title,
+    verdict::Verdict,
 };
 use crate::{
-    alert::{Event, OfferMove, PriceMove, Rule, Scope},
+    alert::{Event, Limit, OfferMove, PriceMove, Rule, Scope},
     change::{Change, ChangeKind, ChangedValues},
     item::{Doubt, Money},
+    run::product::ProblemCause,
+    stock::Stock,
     update::Raised,
 };
 
@@ -81,8 +84,12 @@ impl Product {
         let earlier = if is_for_people { self.history.counted_before(&step) } else { self.history.all_before(&step) };
         let mut moved = self.move_to(offer, &earlier, cause);
         if is_for_people {
-            moved.prices =
-                if self.history.would_ignore(&step) { PriceMove::default() } else { moved.prices.told_once() };
+            moved.prices = self.judge(moved.prices, &step, rule, check);
+            if self.gets_price(&step, cause, check) {
+                moved.kind = ChangeKind::Changed;
+                moved.old_stock = Some(Stock::OutOfStock);
+                moved.stock = moved.stock.or(Some(Stock::InStock));
+            }
         }
 
         // The item of a renumbered variant, or of a product that has moved, has no earlier state to compare with.
@@ -117,6 +124,39 @@ impl Product {
         }
         let alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
         Some(Raised { offer_change: offer_change.map(Box::new), ..alert })
+    }
+
+    /// Lets the verdict decide about the move to the next `step`. The usual price is that which the mail will name.
+    fn judge(&self, prices: PriceMove, step: &PriceStep, rule: &Rule, check: &Check<'_>) -> PriceMove {
+        if self.history.would_ignore(step) {
+            return PriceMove::default();
+        }
+
+        let mut history = self.history.clone();
+        history.steps.push(step.clone());
+        let last_good_at_ms = self.summary.last_good_at_ms(check.previous_at_ms);
+        if let Some((last_at_ms, every_ms)) = last_good_at_ms.zip(self.summary.every_ms) {
+            history.note_check(last_at_ms, step.at_ms, every_ms);
+        }
+
+        let recent = history.recent_range(step.at_ms);
+        let target = rule.target.as_ref().map(Limit::price);
+        prices.judged_by(|price| Verdict::new(price, target.as_ref(), recent.as_ref(), 0).is_deal())
+    }
+
+    /// Returns whether the next `step` makes a product buyable that has shown no price, whatever its page says of the stock.
+    fn gets_price(&self, step: &PriceStep, cause: &Change, check: &Check<'_>) -> bool {
+        if step.kind != StepKind::Offered || step.price.is_none() {
+            return false;
+        }
+        if let Some(last) = self.history.steps.last() {
+            return last.kind == StepKind::SoldOut && last.price.is_none();
+        }
+
+        let had_no_price = self.summary.cause() == Some(ProblemCause::NoPrice)
+            || (cause.kind == ChangeKind::Changed && cause.values.old_price.is_none());
+        // A price that the user has picked was on the page before.
+        had_no_price && !check.site.is_picked
     }
 
     fn move_to(&self, offer: &ProductOffer, earlier: &EarlierPrices<'_>, cause: &Change) -> OfferMove {

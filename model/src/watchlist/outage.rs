@@ -1,10 +1,18 @@
 //! Decides which problems of tracked products are worth a notice.
 //!
-//! An outage has one notice, and one for its end. It ends only after a calm time, so a refusal that comes and goes stays one
-//! outage. If it returns all the same, it gets one more notice, and then needs a month of calm.
+//! An outage is a series of failed checks that share a notice. It has one notice for its start, and one for its end. The examples
+//! in these files are of products that are checked daily.
+//!
+//! | checks | notices | file |
+//! |---|---|---|
+//! | three products of a shop fail on days 3 to 5 | "cannot be read" on day 4, "can be read again" on day 6 | `shop` |
+//! | the shop refuses them on three days of each week | one start, and the end after ten days without a refusal | `record` |
+//! | all shops fail on days 3 to 6 | one start and one end for all of them | `connection` |
+//! | any of these, while the mail server is away too | none: see [`Outages::passed`] | |
 
 mod connection;
 mod record;
+mod shop;
 #[cfg(test)]
 mod tests;
 
@@ -76,6 +84,24 @@ pub struct OutageCheck<'a> {
 }
 
 impl Outages {
+    /// Returns the outages that no product suffers from after this check. Their notices are outdated if they have not left yet.
+    /// [Withdraw](Outage::withdraw) those before [`Self::apply`], which may end the outages.
+    pub fn passed(&mut self, product: &Product, check: &OutageCheck<'_>) -> Vec<&mut Outage> {
+        if product.summary.unread().is_some() {
+            return Vec::new();
+        }
+
+        let mut passed = Vec::new();
+        for outage in &mut self.at_shop {
+            if product.is_part_of(outage.kind) && !shop::goes_on(outage, check) {
+                passed.push(outage);
+            }
+        }
+        passed.extend(self.connection.as_mut().filter(|outage| connection::is_back(outage, check)));
+        passed.retain(|outage| !outage.has_ended);
+        passed
+    }
+
     /// Applies a product's check, and returns its notices. `is_disconnected` answers [`Self::suspects_connection`].
     pub fn apply(
         &mut self,
@@ -84,179 +110,81 @@ impl Outages {
         is_disconnected: bool,
     ) -> Vec<OutageReport> {
         self.forget_old(product, check.now_ms);
-        self.adopt_earlier_notice(product, check);
-        self.note_unrest(product, check);
+        self.adopt_notice_of_0_2_2(product, check);
+        self.restart_calm(product, check);
 
-        let mut reports = Vec::new();
-        match product.summary.unread() {
-            // An alert tells that the product is gone, and will tell of its return.
-            Some(_) if product.summary.has_left() => product.baseline.outages.clear(),
-            Some(failing) if failing.needs_notice() => {
-                reports.extend(self.report_failure(product, check, is_disconnected));
-            }
-            Some(_) => {}
-            // The shop answers, but the product is not read until the user has answered, too.
-            None if product.summary.failing.as_ref().is_some_and(|failing| failing.is_asked) => {
-                reports.extend(self.report_reconnection(product, check));
-            }
-            None => {
-                reports.extend(self.report_reconnection(product, check));
-                reports.extend(self.report_recoveries(product, check));
-            }
-        }
+        let mut reports = if product.summary.unread().is_some() {
+            Vec::from_iter(self.after_failure(product, check, is_disconnected))
+        } else {
+            self.after_reading(product, check)
+        };
         reports.retain(|report| !report.receivers.is_empty());
+        reports
+    }
+
+    fn after_failure(
+        &mut self,
+        product: &mut Product,
+        check: &OutageCheck<'_>,
+        is_disconnected: bool,
+    ) -> Option<OutageReport> {
+        // After two answers 404, an alert tells that the product is gone, and will tell of its return.
+        if product.summary.has_left() {
+            product.baseline.outages.clear();
+            return None;
+        }
+
+        // The first failure may be a slip, and the third has been told.
+        if !product.summary.unread()?.needs_notice() {
+            return None;
+        }
+
+        if is_disconnected {
+            self.note_disconnection(product, check.now_ms);
+        } else if self.suspects_connection(product, check) {
+            self.note_other_shops_answer();
+        }
+
+        if self.is_new_at_shop(product, check) && self.blames_connection(product, check.now_ms) {
+            self.report_disconnection(product, check)
+        } else {
+            self.report_shop_failure(product, check)
+        }
+    }
+
+    fn after_reading(&mut self, product: &Product, check: &OutageCheck<'_>) -> Vec<OutageReport> {
+        let mut reports = Vec::from_iter(self.report_reconnection(product, check));
+
+        // After "A sale, or another product?", the shop answers, but the product is not read until the user has answered too.
+        let awaits_answer = product.summary.failing.as_ref().is_some_and(|failing| failing.is_asked);
+        if !awaits_answer {
+            reports.extend(self.report_shop_recoveries(product, check));
+        }
         reports
     }
 
     fn forget_old(&mut self, product: &mut Product, now_ms: i64) {
         self.at_shop.retain(|outage| !outage.is_forgotten(now_ms));
         self.connection.take_if(|outage| outage.is_forgotten(now_ms));
+
         let is_known = |kind: &OutageKind| self.at_shop.iter().chain(&self.connection).any(|it| it.kind == *kind);
         product.baseline.outages.retain(is_known);
-    }
-
-    /// Takes over an outage that release 0.2.2 has reported. That release has noted it only in the products.
-    fn adopt_earlier_notice(&mut self, product: &mut Product, check: &OutageCheck<'_>) {
-        let Some(failing) = check.before.unread().filter(|_| product.baseline.outages.is_empty()) else { return };
-        let Some(reported_at_ms) = failing.reported_at_ms else { return };
-
-        let kind = failing.kind();
-        let outage = self.at_shop.iter().position(|outage| outage.kind == kind && !outage.has_ended);
-        let outage = match outage.and_then(|place| self.at_shop.get_mut(place)) {
-            Some(outage) => outage,
-            None => begin(&mut self.at_shop, kind, reported_at_ms, false),
-        };
-        outage.tell(check.receivers);
-        product.join(kind);
-    }
-
-    /// Restarts the calm time of the outages that the product has just entered or left.
-    fn note_unrest(&mut self, product: &Product, check: &OutageCheck<'_>) {
-        let kinds = [check.before, &product.summary].map(|summary| summary.unread().map(Failing::kind));
-        let [kind_before, kind] = kinds;
-        for outage in self.at_shop.iter_mut().filter(|outage| !outage.has_ended && kinds.contains(&Some(outage.kind))) {
-            if kind_before != kind {
-                outage.changed_at_ms = check.now_ms;
-            }
-            outage.is_refusal |= check.is_refusal(product);
-        }
-    }
-
-    fn report_failure(
-        &mut self,
-        product: &mut Product,
-        check: &OutageCheck<'_>,
-        is_disconnected: bool,
-    ) -> Option<OutageReport> {
-        let kind = product.summary.unread()?.kind();
-        let cover = self.cover(product, check);
-        if cover == Cover::None && (is_disconnected || self.blames_connection(product, check.now_ms)) {
-            return self.report_disconnection(product, check, is_disconnected);
-        }
-
-        if self.suspects_connection(product, check) {
-            // The other shops have shown that it works.
-            self.connection.iter_mut().for_each(|outage| outage.is_down = false);
-        }
-
-        let outage = if cover == Cover::None {
-            let is_recurring = self.find(kind).is_some_and(|last| last.returns_with(product, check.now_ms));
-            begin(&mut self.at_shop, kind, check.now_ms, is_recurring)
-        } else {
-            self.at_shop.iter_mut().find(|outage| outage.kind == kind)?
-        };
-        outage.is_refusal |= check.is_refusal(product);
-        product.join(kind);
-
-        let failing = product.summary.failing.as_mut()?;
-        failing.reported_at_ms = Some(outage.reported_at_ms);
-        failing.is_told = cover != Cover::Unrest;
-        Some(outage.report_start(check.receivers))
-    }
-
-    fn report_recoveries(&mut self, product: &Product, check: &OutageCheck<'_>) -> Vec<OutageReport> {
-        // The first shop that fails may have had a notice before the others have shown the real cause.
-        let lost_at_ms = self.recent_disconnection(product, check.now_ms).map(|lost| lost.reported_at_ms);
-
-        let mut reports = Vec::new();
-        for outage in self.at_shop.iter_mut().filter(|outage| product.baseline.outages.contains(&outage.kind)) {
-            // A product that has failed since an earlier notice may never return.
-            let lasts = check.failing_neighbours(outage.kind).any(|failing| {
-                !failing.is_told || failing.reported_at_ms.is_none_or(|at_ms| at_ms == outage.reported_at_ms)
-            });
-            if !lasts {
-                outage.end_if_calm(product, check.now_ms);
-            }
-
-            let was_connection = outage.kind == OutageKind::Access
-                && !outage.is_refusal
-                && lost_at_ms.is_some_and(|at_ms| at_ms >= outage.reported_at_ms);
-            reports.extend(outage.report_end(check.receivers).filter(|_| !was_connection));
-        }
-        reports
-    }
-
-    /// Returns how an earlier notice about the shop covers the product's failure.
-    fn cover(&self, product: &Product, check: &OutageCheck<'_>) -> Cover {
-        let Some(failing) = product.summary.unread() else { return Cover::None };
-        let Some(outage) = self.find(failing.kind()).filter(|outage| !outage.has_ended) else { return Cover::None };
-
-        let is_of_notice = |other: &Failing| other.is_told && other.reported_at_ms == Some(outage.reported_at_ms);
-        let goes_on = check.failing_neighbours(outage.kind).any(is_of_notice);
-        if goes_on && failing.was_unread_at(outage.reported_at_ms, check.now_ms) {
-            Cover::Notice
-        } else if outage.concerns(product) && !outage.is_calm(product, check.now_ms) {
-            Cover::Unrest
-        } else {
-            Cover::None
-        }
-    }
-
-    fn find(&self, kind: OutageKind) -> Option<&Outage> {
-        self.at_shop.iter().find(|outage| outage.kind == kind)
-    }
-}
-
-/// Why a failure needs no notice of its own.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Cover {
-    None,
-    /// The product has not been read since the notice.
-    Notice,
-    /// The outage comes and goes. The failure gets a notice if it outlasts that.
-    Unrest,
-}
-
-/// Begins an outage in the place of the last one of its kind.
-fn begin(outages: &mut Vec<Outage>, kind: OutageKind, now_ms: i64, is_recurring: bool) -> &mut Outage {
-    let last = outages.extract_if(.., |outage| outage.kind == kind).next();
-    outages.push_mut(Outage::new(kind, now_ms, is_recurring, last))
-}
-
-impl OutageCheck<'_> {
-    /// Returns whether the shop has refused this check of the product, or the one before.
-    fn is_refusal(&self, product: &Product) -> bool {
-        [self.before, &product.summary].iter().any(|summary| summary.cause() == Some(ProblemCause::Blocked))
-    }
-
-    fn failing_neighbours(&self, kind: OutageKind) -> impl Iterator<Item = &Failing> {
-        let summaries = self.neighbours.iter().map(|row| &row.summary).filter(|summary| !summary.has_left());
-        summaries.filter_map(ProductSummary::unread).filter(move |failing| failing.kind() == kind)
     }
 }
 
 impl Product {
     /// Returns whether [`Outages::apply`] has anything to do. `before` is the summary before the check.
     pub fn may_affect_outages(&self, before: &ProductSummary) -> bool {
-        before.unread().or(self.summary.unread()).is_some() || !self.baseline.outages.is_empty()
+        before.unread().is_some() || self.summary.unread().is_some() || !self.baseline.outages.is_empty()
     }
 
     /// Returns whether the notices of this check depend on [`OutageCheck::neighbours`].
     pub fn needs_neighbours(&self, before: &ProductSummary) -> bool {
-        match self.summary.unread() {
-            Some(failing) => failing.needs_notice(),
-            None => !self.baseline.outages.is_empty() || before.unread().is_some_and(|it| it.reported_at_ms.is_some()),
+        if let Some(failing) = self.summary.unread() {
+            return failing.needs_notice();
         }
+        let had_notice = before.unread().is_some_and(|failing| failing.reported_at_ms.is_some());
+        had_notice || !self.baseline.outages.is_empty()
     }
 
     /// Returns a notice when the price first has another currency than the target.
@@ -269,8 +197,12 @@ impl Product {
         (differs && !was_reported).then_some(HealthNotice::Currency)
     }
 
+    fn is_part_of(&self, kind: OutageKind) -> bool {
+        self.baseline.outages.contains(&kind)
+    }
+
     fn join(&mut self, kind: OutageKind) {
-        if !self.baseline.outages.contains(&kind) {
+        if !self.is_part_of(kind) {
             self.baseline.outages.push(kind);
         }
     }
@@ -282,7 +214,7 @@ impl Product {
 }
 
 impl ProductSummary {
-    /// Returns the failures, unless the page was read. One that lacks the chosen variant was, and so was one that has raised a question.
+    /// Returns the failures if the page could not be read. A page that lacks the chosen variant or raises a question was read.
     fn unread(&self) -> Option<&Failing> {
         self.failing.as_ref().filter(|failing| failing.failure.cause != ProblemCause::VariantGone && !failing.is_asked)
     }
@@ -298,6 +230,7 @@ impl Failing {
         OutageKind::from(self.failure.cause)
     }
 
+    /// Returns whether the failure is confirmed, and no notice covers it yet.
     fn needs_notice(&self) -> bool {
         self.is_repeated && !self.is_told
     }

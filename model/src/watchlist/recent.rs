@@ -9,6 +9,14 @@ use crate::item::Money;
 /// The period from which the usual price is computed.
 const RECENT_MS: i64 = 90 * DAY_MS;
 
+/// The first price stays the usual one until prices were seen for this long. A product that is added at €300 on the day
+/// before a sale of a week is a deal for the whole sale.
+const LOWER_PRICE_USUAL_AFTER_MS: i64 = 14 * DAY_MS;
+
+/// A higher price replaces the first one sooner, because the product may have been added during a sale. But one that was sold
+/// out at €499 and returns at €1,299 has a high price at first.
+const HIGHER_PRICE_USUAL_AFTER_MS: i64 = 3 * DAY_MS;
+
 const DAY_MS: i64 = 24 * 3_600_000;
 
 /// The prices at which a product could be bought in the last 90 days.
@@ -16,7 +24,7 @@ const DAY_MS: i64 = 24 * 3_600_000;
 pub struct PriceRange {
     /// The lowest.
     pub lowest: Money,
-    /// The median over time.
+    /// The median over time. In the first days, it is the first price that the page has shown.
     pub usual: Money,
     /// The highest.
     pub highest: Money,
@@ -26,9 +34,9 @@ pub struct PriceRange {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RecentPrices {
     pub(super) range: PriceRange,
-    /// When the product first had a price in this currency.
+    /// When the product could first be bought in this currency.
     first_at_ms: i64,
-    /// The part of the last 90 days that lies in gaps, or has had prices that do not count.
+    /// The part of the last 90 days that lies in gaps, or has had no offer or a price that does not count.
     unseen_ms: i64,
 }
 
@@ -37,6 +45,12 @@ pub(super) struct RecentPrices {
 pub(super) struct Gap {
     start_ms: i64,
     end_ms: i64,
+}
+
+/// A price at which the product could be bought, and for how long that was seen.
+struct Span<'a> {
+    price: &'a Money,
+    seen_ms: i64,
 }
 
 impl Gap {
@@ -61,27 +75,27 @@ impl RecentPrices {
             let from_ms = from_ms.max(start_ms);
             until_ms.saturating_sub(from_ms).saturating_sub(unseen_ms(gaps, from_ms, until_ms)).max(0)
         };
+
+        let mut first_price = None;
         let mut spans = Vec::new();
         for (step, until_ms) in steps.iter().filter(|(_, until_ms)| *until_ms > start_ms) {
-            let seen_ms = seen_between(step.at_ms, *until_ms);
-            spans.extend(step.offered_in(currency).map(|price| (price, seen_ms.clamp(1, RECENT_MS))));
+            first_price = first_price.or(step.price.as_ref().filter(|price| price.currency == currency));
+            let seen_ms = seen_between(step.at_ms, *until_ms).clamp(1, RECENT_MS);
+            spans.extend(step.offered_in(currency).map(|price| Span { price, seen_ms }));
         }
-        spans.sort_by_key(|(price, _)| price.micros());
+        spans.sort_by_key(|span| span.price.micros());
+        let range = PriceRange {
+            lowest: spans.first()?.price.clone(),
+            usual: usual_price(first_price?, &spans)?.clone(),
+            highest: spans.last()?.price.clone(),
+        };
 
-        let mut half_ms = spans.iter().map(|(_, seen_ms)| seen_ms).sum::<i64>() / 2;
-        let (usual, _) = spans.iter().find(|(_, seen_ms)| {
-            half_ms -= seen_ms;
-            half_ms < 0
-        })?;
-        let range =
-            PriceRange { lowest: spans.first()?.0.clone(), usual: (*usual).clone(), highest: spans.last()?.0.clone() };
-
-        let has_currency = |step: &&PriceStep| step.price.as_ref().is_some_and(|price| price.currency == currency);
-        let first_at_ms = steps.iter().map(|(step, _)| *step).find(has_currency)?.at_ms;
-        let pairs = steps.iter().zip(steps.iter().skip(1));
-        let excluded_ms: i64 =
-            pairs.map(|((_, until_ms), (next, _))| seen_between(first_at_ms.max(*until_ms), next.at_ms)).sum();
-        let unseen_ms = excluded_ms + unseen_ms(gaps, first_at_ms.max(start_ms), end_ms);
+        // The time after the last offer is left out. It has no verdict, and would change this value at each check.
+        let offers: Vec<_> = steps.iter().filter(|(step, _)| step.offered_in(currency).is_some()).collect();
+        let first_at_ms = offers.first()?.0.at_ms;
+        let pairs = offers.iter().zip(offers.iter().skip(1));
+        let between_offers_ms: i64 = pairs.map(|((_, until_ms), (next, _))| seen_between(*until_ms, next.at_ms)).sum();
+        let unseen_ms = between_offers_ms + unseen_ms(gaps, first_at_ms.max(start_ms), end_ms);
         Some(Self { range, first_at_ms, unseen_ms })
     }
 
@@ -89,6 +103,20 @@ impl RecentPrices {
     pub(super) fn seen_ms(&self, end_ms: i64) -> i64 {
         end_ms.saturating_sub(self.first_at_ms).min(RECENT_MS).saturating_sub(self.unseen_ms).max(0)
     }
+}
+
+/// Returns the median over time of `spans`, which are sorted by price, or the `first` price while they are too short.
+fn usual_price<'a>(first: &'a Money, spans: &[Span<'a>]) -> Option<&'a Money> {
+    let seen_ms: i64 = spans.iter().map(|span| span.seen_ms).sum();
+    let mut half_ms = seen_ms / 2;
+    let median = spans.iter().find(|span| {
+        half_ms -= span.seen_ms;
+        half_ms < 0
+    })?;
+
+    let is_lower = median.price.micros() < first.micros();
+    let needed_ms = if is_lower { LOWER_PRICE_USUAL_AFTER_MS } else { HIGHER_PRICE_USUAL_AFTER_MS };
+    Some(if seen_ms < needed_ms { first } else { median.price })
 }
 
 /// Returns how much of a time lies in gaps.

@@ -26,7 +26,7 @@ pub enum Show {
     /// All products.
     #[default]
     All,
-    /// Those below their target, and those at least 5 % below their usual price.
+    /// Those at or below their target, and those at least 5 % below their usual price.
     Deals,
     /// Those up to 10 % above their target.
     Near,
@@ -95,7 +95,7 @@ impl Show {
         match self {
             Self::All => true,
             Self::Deals => product.verdict.as_ref().is_some_and(Verdict::is_deal),
-            Self::Near => product.above_target().is_some_and(|share| (0..=NEAR_MAX).contains(&share)),
+            Self::Near => product.above_target().is_some_and(|share| (1..=NEAR_MAX).contains(&share)),
             Self::Problems => product.problem.is_some(),
         }
     }

@@ -178,7 +178,11 @@ fn a_used_offer_is_no_fall_but_its_own_fall_is_one() {
 #[test]
 fn a_target_reports_its_crossing_and_each_new_low() {
     let pages = ["€100", "€90", "€89", "€55", "€70", "€60", "€54", "€95", "€88", "!€20", "$10", "€88"];
-    assert_eq!(Tracked::with_target("€90").reported(&pages), ["€89", "€55", "€54", "€88"]);
+    assert_eq!(Tracked::with_target("€90").reported(&pages), ["€90", "€89", "€55", "€54", "€88"]);
+
+    let mut rug = Tracked::with_target("€90");
+    rug.rule.channel.webhook = Some("https://hook.example/".into());
+    assert_eq!(rug.reported(&pages), ["€89", "€55", "€54", "€88"]);
 }
 
 #[test]
@@ -190,8 +194,9 @@ fn a_new_target_does_not_count_earlier_lows_as_reported() {
 }
 
 #[test]
-fn a_flapping_cent_is_one_fall_and_a_repeated_sale_is_two() {
+fn for_a_webhook_a_flapping_cent_is_one_fall_and_a_repeated_sale_is_two() {
     let mut rug = Tracked::with(Rule { events: vec![Event::AnyFall], ..Rule::default() });
+    rug.rule.channel.webhook = Some("https://hook.example/".into());
     let pages = ["€20", "€19.99", "€20", "€19.99", "€15", "€20", "€15", "€0.49", "€0.50", "€0.49"];
     assert_eq!(rug.reported(&pages), ["€19.99", "€15", "€15", "€0.49"]);
 }

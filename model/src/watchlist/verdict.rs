@@ -6,11 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::recent::PriceRange;
-use crate::item::Money;
-
-/// A price is clearly below or above the usual one from this share on, in hundredths of a percent. Restless shops move
-/// their prices by up to 4 % without any sale.
-const CLEARLY: i64 = 500;
+use crate::{alert::CLEAR_DIFFERENCE, item::Money};
 
 /// Whether a price is worth paying.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -23,7 +19,7 @@ pub struct Verdict {
     pub target: Option<Money>,
     /// The prices that it is compared with; null if there are none.
     pub recent: Option<PriceRange>,
-    /// For how long these were seen, up to 90 days. Pauses and long outages do not count.
+    /// For how long these were seen, up to 90 days. Pauses, long outages and times without an offer do not count.
     pub seen_ms: i64,
 }
 
@@ -31,7 +27,7 @@ pub struct Verdict {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Rating {
-    /// Below the target. This is a deal.
+    /// At or below the target. This is a deal.
     TargetReached,
     /// At least 5 % below the usual price. This is a deal.
     Good,
@@ -47,11 +43,11 @@ impl Verdict {
         let target = target.filter(|target| target.currency == price.currency);
         let recent = recent.filter(|recent| recent.usual.currency == price.currency);
 
-        let is_below_target = target.is_some_and(|target| price.compare(target) == Some(Ordering::Less));
+        let reaches_target = target.is_some_and(|target| price.compare(target).is_some_and(Ordering::is_le));
         let rating = match recent.and_then(|recent| price.change_from(&recent.usual)) {
-            _ if is_below_target => Rating::TargetReached,
-            Some(share) if share <= -CLEARLY => Rating::Good,
-            Some(share) if share >= CLEARLY => Rating::High,
+            _ if reaches_target => Rating::TargetReached,
+            Some(share) if share <= -CLEAR_DIFFERENCE => Rating::Good,
+            Some(share) if share >= CLEAR_DIFFERENCE => Rating::High,
             _ => Rating::Usual,
         };
         Self { rating, price: price.clone(), target: target.cloned(), recent: recent.cloned(), seen_ms }

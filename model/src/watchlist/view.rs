@@ -34,11 +34,11 @@ pub struct ProductRow {
 /// What is reported about a product.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct ProductAlert {
-    /// A price below this one.
+    /// A price at or below this one.
     pub target: Option<Money>,
-    /// A fall.
+    /// A fall. Without `least_fall`, mails and messages tell only those that make a deal.
     pub falls: bool,
-    /// The least fall in percent; null for any.
+    /// The least fall in percent; null for none.
     pub least_fall: Option<f64>,
     /// A rise.
     pub rises: bool,

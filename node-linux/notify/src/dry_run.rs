@@ -28,7 +28,7 @@ pub fn alerts(rule: &Rule, changes: &[Change], items: &HashMap<String, Item>) ->
         let mut events: Vec<_> = rule.events(&Examined::new(change)).collect();
         if new_low::may_repeat(&events) {
             let history = changes.iter().rev().filter(|other| other.id < change.id && other.item_id == change.item_id);
-            new_low::drop_repeats(&mut events, rule.target.as_ref(), change, history);
+            new_low::drop_repeats(&mut events, rule.target_limit().as_ref(), change, history);
         }
         let is_reported = !events.is_empty() && (!filters_items(rule) || is_chosen(change));
         is_reported.then(|| Alert { events, change: change.clone() })

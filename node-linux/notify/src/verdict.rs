@@ -30,7 +30,8 @@ pub fn verdict_label(verdict: &Verdict) -> &'static str {
 pub fn verdict_reasons(verdict: &Verdict) -> String {
     let mut sentences = Vec::new();
     if let Some(target) = verdict.target.as_ref().filter(|_| verdict.rating == Rating::TargetReached) {
-        sentences.push(format!("Below your target of {}.", plain(target)));
+        let side = if verdict.price.is_same(target) { "At" } else { "Below" };
+        sentences.push(format!("{side} your target of {}.", plain(target)));
     }
     let Some(recent) = &verdict.recent else { return sentences.join(" ") };
 
@@ -41,9 +42,11 @@ pub fn verdict_reasons(verdict: &Verdict) -> String {
     }
 
     let time = seen_time(verdict.seen_ms);
+    // The usual price may be one that was shown while the product was sold out.
+    let is_only_price = recent.lowest.is_same(&recent.highest) && recent.lowest.is_same(&recent.usual);
     sentences.push(if verdict.is_lowest() {
         format!("The lowest price {time}.")
-    } else if verdict.price.is_same(&recent.lowest) {
+    } else if is_only_price && verdict.price.is_same(&recent.lowest) {
         format!("No other price was seen {time}.")
     } else {
         format!("The lowest price {time} was {}.", plain(&recent.lowest))
@@ -55,10 +58,13 @@ pub fn verdict_reasons(verdict: &Verdict) -> String {
 pub(crate) fn headline(change: &Change, verdict: &Verdict) -> Option<&'static str> {
     let step = change.values.price_change().unwrap_or_default();
     let is_back = change.kind == ChangeKind::Back || new_stock(&change.values) == Some(Stock::InStock);
+    let opens_for_orders =
+        change.values.old_stock == Some(Stock::OutOfStock) && change.values.stock == Some(Stock::Preorder);
     let is_new = change.kind == ChangeKind::New;
     match verdict.rating {
         Rating::TargetReached | Rating::Good if step < 0 || is_new => Some(verdict_label(verdict)),
         _ if is_outdated(change, verdict) => Some("Up again"),
+        _ if opens_for_orders => Some("Open for pre-order"),
         _ if is_back => Some("Back in stock"),
         Rating::High if step < 0 => Some("Still high"),
         _ if step < 0 => Some("Cheaper"),
@@ -116,6 +122,7 @@ pub(crate) mod tests {
                 "Below your target of €280. 18 % below the usual €329. The lowest price in 35 days.",
             ),
             ("€379", 2 * DAY_MS - 1, "15 % above the usual €329. The lowest price in 47 hours was €299."),
+            ("€280", 0, "At your target of €280. 15 % below the usual €329. The lowest price so far."),
             ("€329", 10_000, "The lowest price so far was €299."),
         ] {
             assert_eq!(verdict_reasons(&verdict(price, seen_ms)), reasons);

@@ -32,6 +32,7 @@ promises![
     the_alerts_of_a_first_run_wait_for_its_end,
     a_summary_of_a_run_waits_for_its_items_and_is_written_once,
     a_site_that_breaks_or_recovers_causes_one_mail,
+    a_person_hears_of_a_price_again_only_after_it_was_clearly_higher,
 ];
 
 const CLAIM: Duration = Duration::from_secs(600);
@@ -324,16 +325,35 @@ async fn a_summary_of_a_run_waits_for_its_items_and_is_written_once(url: String)
 
 async fn a_site_that_breaks_or_recovers_causes_one_mail(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    // The fourth and the sixth message are late repetitions.
-    for (started_at_ms, broken) in [(1, false), (2, true), (3, true), (1, false), (4, false), (3, true), (5, false)] {
-        let result = RunResult { findings: vec![RunFinding { broken, text: "a\0".into() }], ..RunResult::default() };
-        let mail = (text(started_at_ms), Envelope::default());
-        database
-            .store_run_with_alerts(&token, &run(started_at_ms, &[], Some(result)), &Rules::default(), Some(mail))
-            .await
-            .unwrap();
+    let store_runs = async |runs: &[(i64, bool)]| {
+        for &(started_at_ms, broken) in runs {
+            let findings = vec![RunFinding { broken, text: "a\0".into() }];
+            let message = run(started_at_ms, &[], Some(RunResult { findings, ..RunResult::default() }));
+            let mail = (text(started_at_ms), Envelope::default());
+            database.store_run_with_alerts(&token, &message, &Rules::default(), Some(mail)).await.unwrap();
+        }
+        mails(&database, &token).await
+    };
+
+    // A message with an earlier start is a late repetition.
+    assert_eq!(store_runs(&[(1, false), (2, true), (3, true), (1, false)]).await, ["2"]);
+    assert_eq!(store_runs(&[(4, false), (3, true), (5, false)]).await, ["4"]);
+
+    // The first problem ends before its mail has left.
+    assert_eq!(store_runs(&[(6, true), (7, false), (8, true)]).await, ["8"]);
+}
+
+async fn a_person_hears_of_a_price_again_only_after_it_was_clearly_higher(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let rules = Rules::from_iter([rule("all", &[Event::AnyFall])]);
+    let mut times = 1..;
+    for (prices, count) in [(&["€60", "€54.99"][..], 1), (&["€56", "€54.99"], 0), (&["€70", "€56", "€55"], 1)]
+    {
+        let batch: Vec<_> = prices.iter().zip(&mut times).map(|(price, at_ms)| priced(at_ms, price)).collect();
+        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
+        assert_eq!(mails(&database, &token).await.len(), count, "{prices:?}");
     }
-    assert_eq!(mails(&database, &token).await, ["2", "4"]);
 }
 
 async fn a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit(url: String) {

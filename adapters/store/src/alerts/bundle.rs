@@ -239,12 +239,12 @@ impl<'a> Waiting<'a> {
             let change = alert.offer_change.clone().or_else(|| changes.remove(&alert.change_id))?;
             Some((change, &alert.events))
         });
+        let alerts = alerts.map(|(change, events)| Ok(Alert { events: row::parse(events)?, change }));
+        let alerts: Vec<_> = alerts.collect::<Result<_, DatabaseError>>()?;
         let bundles = if self.channel.webhook.is_some() {
-            let alerts = alerts.map(|(change, events)| Ok(Alert { events: row::parse(events)?, change }));
-            vec![(self.channel.clone(), Bundle::Webhook(alerts.collect::<Result<_, DatabaseError>>()?))]
+            vec![(self.channel.clone(), Bundle::Webhook(alerts))]
         } else {
-            let changes: Vec<_> = alerts.map(|(change, _)| change).collect();
-            let mails = told::tell(write, &self.channel, usual, &changes).await?;
+            let mails = told::tell(write, &self.channel, usual, &alerts).await?;
             mails.into_iter().map(|(channel, changes)| (channel, Bundle::Mail(changes))).collect()
         };
         Ok((bundles, self.alerts.len() as u64))

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::{Channel, new_low},
+    alert::{Channel, new_low, told},
     change::{Change, ChangeQuery},
     item::weight::Weight,
     update::Raised,
@@ -20,7 +20,7 @@ use crate::query::value::{self, batch_row};
 use crate::sites::{runs, tracked};
 use crate::write::Write;
 
-/// Earlier changes of an item that are read to tell a new low.
+/// Earlier changes of an item that are read to tell a new low or a repeat.
 const HISTORY_MAX: u32 = 200;
 
 const INSERT: &str = "
@@ -65,7 +65,7 @@ pub(crate) async fn drop_other_variants(
     Ok(())
 }
 
-/// Removes the alerts that only repeat an earlier one. Their `changes` must be stored.
+/// Removes the events `target` and `any_fall` that the history of their item rules out. Their `changes` must be stored.
 pub(crate) async fn drop_repeats(
     write: &mut Write,
     alerts: &mut Vec<Raised>,
@@ -78,21 +78,20 @@ pub(crate) async fn drop_repeats(
         let place = changes.partition_point(|change| change.id < alert.change_id);
         let Some(change) = changes.get(place).filter(|change| change.values.old_price.is_some()) else { continue };
 
-        let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
-        let earlier = history::between(
-            &mut write.session,
-            &query,
-            0,
-            change.id - 1,
-            First::Latest,
-            HISTORY_MAX,
-            Weight::PAGE_MAX,
-        )
-        .await?;
-        new_low::drop_repeats(&mut alert.events, alert.target.as_ref(), change, earlier.rows.iter());
+        let earlier = earlier_changes(write, change).await?;
+        new_low::drop_repeats(&mut alert.events, alert.target.as_ref(), change, earlier.iter());
     }
     alerts.retain(|alert| !alert.events.is_empty());
     Ok(())
+}
+
+/// Returns the changes of an item before this one, the latest first.
+pub(super) async fn earlier_changes(write: &mut Write, change: &Change) -> Result<Vec<Change>, DatabaseError> {
+    let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
+    let last_id = change.id - 1;
+    let earlier =
+        history::between(&mut write.session, &query, 0, last_id, First::Latest, HISTORY_MAX, Weight::PAGE_MAX);
+    Ok(earlier.await?.rows)
 }
 
 /// Stores alerts, once for each of their receivers. Some are held: those of tracked products, and those about new
@@ -153,8 +152,11 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
     let usual = channels::read(&mut write.session).await?;
     let mut rows = Vec::new();
     let mut receivers = HashMap::new();
-    // Of the alerts about one change, a person gets the first. Only that of their own rule can name a rival or a limit.
-    let has_details = |alert: &&Raised| alert.channel.rival.is_some() || !alert.channel.limits.is_empty();
+    // Of the alerts about one change, a person gets the first. Only that of their own rule can name a rival or a limit, and
+    // one about another field must not be taken for a repeated price.
+    let has_details = |alert: &&Raised| {
+        alert.channel.rival.is_some() || !alert.channel.limits.is_empty() || !told::may_repeat(&alert.events)
+    };
     let (with_details, others): (Vec<_>, Vec<_>) = alerts.iter().partition(has_details);
     for alert in with_details.into_iter().chain(others) {
         let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {

@@ -3,14 +3,14 @@
 use serde::Deserialize;
 use symphony_model::{
     alert::{
-        Channel,
+        Alert, Channel,
         told::{self, News},
     },
-    change::{Change, ChangeSummary},
+    change::ChangeSummary,
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::alerts::raised::short_hash;
+use crate::alerts::raised::{earlier_changes, short_hash};
 use crate::query::value::{self, batch_row};
 use crate::write::Write;
 
@@ -47,19 +47,21 @@ struct ToldRow {
     news: News,
 }
 
-/// Returns the mails or messages about some changes, and notes them as told. That is one for the whole channel, unless some of
+/// Returns the mails or messages about some alerts, and notes them as told. That is one for the whole channel, unless some of
 /// its receivers know some of the changes.
 pub(super) async fn tell(
     write: &mut Write,
     channel: &Channel,
     usual: &[String],
-    changes: &[Change],
+    alerts: &[Alert],
 ) -> Result<Vec<(Channel, ChangeSummary)>, DatabaseError> {
     let receivers: Vec<_> = channel.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
-    let news: Vec<_> = changes.iter().map(News::new).collect();
+    let mut news: Vec<_> = alerts.iter().map(|alert| News::new(&alert.change, &alert.events)).collect();
 
     let subjects = value::keys(news.iter().map(|news| short_hash(&news.subject)))?;
     let rows: Vec<ToldRow> = write.session.run(SELECT, &[&subjects]).await?.all()?;
+    add_histories(write, &mut news, alerts, &rows).await?;
+
     let told_to =
         |receiver: &String| rows.iter().filter(|row| row.receiver == *receiver).map(|row| &row.news).collect();
     let shares = told::share(&news, &receivers.iter().map(told_to).collect::<Vec<_>>());
@@ -83,12 +85,28 @@ pub(super) async fn tell(
         if share.receivers.len() < receivers.len() {
             own_channel.to = pick(channel.addresses(usual), &share.receivers).cloned().collect();
         }
-        mails.push((own_channel, pick(changes, &share.news).cloned().collect()));
+        mails.push((own_channel, pick(alerts, &share.news).map(|alert| alert.change.clone()).collect()));
     }
 
     write.session.run(FORGET, &[&write.now_ms.saturating_sub(KEPT_MS)]).await?;
     write.session.run(INSERT, &[&value::rows(&new_rows)?]).await?;
     Ok(mails)
+}
+
+/// Adds the item's history to each of the `news` that seems to repeat another. Few do, so most need no statement.
+async fn add_histories(
+    write: &mut Write,
+    news: &mut [News],
+    alerts: &[Alert],
+    rows: &[ToldRow],
+) -> Result<(), DatabaseError> {
+    let others: Vec<_> = rows.iter().map(|row| &row.news).chain(&*news).cloned().collect();
+    for (news, alert) in news.iter_mut().zip(alerts) {
+        if others.iter().any(|other| news.repeats(other)) {
+            news.add_history(&earlier_changes(write, &alert.change).await?);
+        }
+    }
+    Ok(())
 }
 
 fn pick<'a, T>(all: &'a [T], places: &[usize]) -> impl Iterator<Item = &'a T> {

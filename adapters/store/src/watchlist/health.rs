@@ -9,7 +9,8 @@ use symphony_model::{
     alert::{Channel, UsualChannel, Watch},
     text::fnv,
     watchlist::{
-        OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
+        Outage, OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView,
+        TrackedSite,
     },
 };
 use symphony_protocols::sql::DatabaseError;
@@ -51,7 +52,15 @@ impl ProductRun<'_> {
         let watches = watches(write, name).await?;
         let usual_watch = watches.iter().find(|watch| watch.recipient.is_empty());
         let alert = ProductAlert::new(self.products.rules.product_alert(name), usual_watch);
+
+        let currency_prefix = format!("currency-{name:.100}-");
+        let had_problem = product.has_problem();
         let currency_notice = product.currency_notice(alert.target.as_ref());
+        if had_problem && !product.has_problem() {
+            // The time and the shop follow, unless the notice is about a product with a longer name.
+            let is_own = |rest: &str| rest.split_once('-')?.1.starts_with(&format!("{shop:.100}-")).then_some(());
+            outbox::withdraw(write, &currency_prefix, is_own).await?;
+        }
         if currency_notice.is_none() && !product.may_affect_outages(before) {
             return Ok(false);
         }
@@ -59,7 +68,7 @@ impl ProductRun<'_> {
         let receivers = self.products.receivers(write, name, &watches, |usual| usual.problems).await?;
         let hashes = receivers.keys().copied().collect();
         let Reports { mut reports, others } = self.update_outages(write, product, before, &hashes).await?;
-        let key = format!("currency-{name:.100}-{now_ms}");
+        let key = format!("{currency_prefix}{now_ms}");
         reports.extend(currency_notice.map(|notice| OutageReport { notice, key, receivers: hashes }));
         if reports.is_empty() {
             return Ok(false);
@@ -119,6 +128,9 @@ impl ProductRun<'_> {
         }
 
         let mut outages = stored.clone();
+        for outage in outages.passed(product, &check) {
+            withdraw(write, outage, shop).await?;
+        }
         let reports = outages.apply(product, &check, disconnected.is_some());
         if outages.at_shop != stored.at_shop {
             preferences::set(write, &shop_preference, &outages.at_shop).await?;
@@ -166,6 +178,21 @@ impl Products<'_> {
         let with_hash = |receiver: Channel| Ok((fnv(value::json(&receiver)?.as_bytes()) as u32, receiver));
         recipients.iter().flat_map(split).map(with_hash).collect()
     }
+}
+
+/// Deletes the unsent notices about the start of an outage. Their keys end with a shop and a receiver.
+async fn withdraw(write: &mut Write, outage: &mut Outage, shop: &str) -> Result<(), DatabaseError> {
+    let own_shop = format!("{shop:.100}");
+    let is_of_all_shops = outage.is_of_all_shops();
+    let receiver = |rest: &str| {
+        let (shop, hash) = rest.rsplit_once('-')?;
+        u32::from_str_radix(hash, 16).ok().filter(|_| is_of_all_shops || shop == own_shop)
+    };
+
+    for receiver in outbox::withdraw(write, &format!("{}-", outage.start_key()), receiver).await? {
+        outage.withdraw(receiver);
+    }
+    Ok(())
 }
 
 /// Returns the watches of a product's items.

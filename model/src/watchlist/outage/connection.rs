@@ -1,24 +1,27 @@
 //! Tells the loss of our own connection from the outage of a shop: nearly all shops fail, and have begun to together.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 
-use super::{Cover, Outage, OutageCheck, OutageKind, OutageReport, Outages};
+use super::{Outage, OutageCheck, OutageKind, OutageReport, Outages};
 use crate::{
     run::product::ProblemCause,
     watchlist::{failing::Failing, product::Product, view::ProductRow},
 };
 
-/// Fewest shops that must fail.
+/// Fewest shops that must fail. A single one may be down itself.
 const FAILING_SHOPS_MIN: usize = 2;
 
-/// Failing shops that outweigh one that answers, which may be in the local network.
+/// Failing shops that outweigh one that answers, which may be in the local network. Three of four are a lost connection, and
+/// two of three are not.
 const FAILING_PER_ANSWERING: usize = 3;
 
 /// A shop that began to fail over this many intervals before a product, and at least this long, has a problem of its own.
+/// One that has been down since day 1 says nothing about another that fails from day 11 on.
 const TOGETHER_INTERVALS: i64 = 2;
 const TOGETHER_MIN_MS: i64 = 10 * 60_000;
 
-/// For an interval after the connection was down, within these limits, a failure is not blamed on its shop.
+/// For an interval after the connection was down, within these limits, a failure is not blamed on its shop. So the
+/// other products of that round need no look at all shops.
 const GRACE_MIN_MS: i64 = 10_000;
 const GRACE_MAX_MS: i64 = 24 * 3_600_000;
 
@@ -27,7 +30,7 @@ impl Outages {
     pub fn suspects_connection(&self, product: &Product, check: &OutageCheck<'_>) -> bool {
         let failing = product.summary.unread().filter(|failing| failing.failure.cause == ProblemCause::Failed);
         failing.is_some_and(Failing::needs_notice)
-            && self.cover(product, check) == Cover::None
+            && self.is_new_at_shop(product, check)
             && !self.blames_connection(product, check.now_ms)
     }
 
@@ -44,18 +47,19 @@ impl Outages {
         let earliest_ms = if is_down { i64::MIN } else { since_ms.saturating_sub(together_ms) };
 
         // A shop answers if any of its products has had an answer since this product's first failure.
-        let mut answers = HashMap::from([(shop, false)]);
+        let mut failing = HashSet::from([shop]);
+        let mut answering = HashSet::new();
         for (shop, row) in others {
-            match row.summary.unread().filter(|failing| failing.failure.cause == ProblemCause::Failed) {
-                Some(failing) if failing.since_ms >= earliest_ms => _ = answers.entry(shop).or_insert(false),
-                None if row.last_check_at_ms >= Some(since_ms) => _ = answers.insert(shop, true),
-                Some(_) | None => {}
+            let unanswered = row.summary.unread().filter(|failing| failing.failure.cause == ProblemCause::Failed);
+            if unanswered.is_some_and(|failing| failing.since_ms >= earliest_ms) {
+                failing.insert(shop);
+            } else if unanswered.is_none() && row.last_check_at_ms >= Some(since_ms) {
+                answering.insert(shop);
             }
         }
 
-        let answering = answers.values().filter(|has_answered| **has_answered).count();
-        let failing = answers.len() - answering;
-        answers.get(shop) == Some(&false) && failing >= FAILING_SHOPS_MIN.max(answering * FAILING_PER_ANSWERING)
+        let failing_min = FAILING_SHOPS_MIN.max(answering.len() * FAILING_PER_ANSWERING);
+        !answering.contains(shop) && failing.difference(&answering).count() >= failing_min
     }
 
     /// Returns whether the product's failure counts as that of the connection, without a look at the other shops.
@@ -69,47 +73,60 @@ impl Outages {
         self.connection.as_ref().filter(|outage| (0..grace_ms).contains(&now_ms.saturating_sub(outage.changed_at_ms)))
     }
 
-    /// Makes the product a part of the loss of the connection. `is_seen` says that the other shops have just shown it.
+    /// Notes that nearly all shops fail. A connection that flickers, down on days 3 and 4 and again on 6 and 7, is one outage.
+    pub(super) fn note_disconnection(&mut self, product: &Product, now_ms: i64) {
+        let Some(since_ms) = product.summary.unread().map(|failing| failing.since_ms) else { return };
+        let goes_on = |last: &Outage| !last.has_ended && (last.is_down || !last.is_calm(product, since_ms));
+
+        let mut outage = match self.connection.take() {
+            Some(last) if goes_on(&last) => last,
+            last => {
+                let is_recurring = last.as_ref().is_some_and(|last| last.returns_with(product, now_ms));
+                Outage::new(OutageKind::Connection, now_ms, is_recurring, last)
+            }
+        };
+        outage.is_down = true;
+        outage.changed_at_ms = now_ms;
+        self.connection = Some(outage);
+    }
+
+    /// Notes that the connection works, although a product has failed.
+    pub(super) fn note_other_shops_answer(&mut self) {
+        if let Some(outage) = &mut self.connection {
+            outage.is_down = false;
+        }
+    }
+
+    /// Makes the product a part of the loss of the connection, and returns the notice while the connection is down.
     ///
-    /// The failure does not count as told, so it gets a notice of its own if it outlasts the loss.
+    /// The failure does not count as told, so a shop that stays away when the connection is back gets a notice of its own.
     pub(super) fn report_disconnection(
         &mut self,
         product: &mut Product,
         check: &OutageCheck<'_>,
-        is_seen: bool,
     ) -> Option<OutageReport> {
-        let now_ms = check.now_ms;
-        if is_seen {
-            let since_ms = product.summary.unread()?.since_ms;
-            let lasts = |last: &Outage| !last.has_ended && (last.is_down || !last.is_calm(product, since_ms));
-            let outage = match self.connection.take() {
-                Some(last) if lasts(&last) => last,
-                last => {
-                    let is_recurring = last.as_ref().is_some_and(|last| last.returns_with(product, now_ms));
-                    Outage::new(OutageKind::Connection, now_ms, is_recurring, last)
-                }
-            };
-            let outage = self.connection.insert(outage);
-            outage.is_down = true;
-            outage.changed_at_ms = now_ms;
-        }
-
         let outage = self.connection.as_mut().filter(|outage| !outage.has_ended)?;
         product.join(OutageKind::Connection);
-        Some(outage.report_start(check.receivers))
+        outage.is_down.then(|| outage.report_start(check.receivers))
     }
 
     /// Notes that the product was read, and returns the notice if that ends the loss of the connection.
     pub(super) fn report_reconnection(&mut self, product: &Product, check: &OutageCheck<'_>) -> Option<OutageReport> {
-        let outage = self.connection.as_mut()?;
-        let has_failed = check.before.cause() == Some(ProblemCause::Failed);
-        if has_failed && std::mem::take(&mut outage.is_down) {
+        let outage = self.connection.as_mut().filter(|outage| is_back(outage, check))?;
+        if outage.is_down {
+            outage.is_down = false;
             outage.changed_at_ms = check.now_ms;
         }
-        if outage.is_down || !product.baseline.outages.contains(&OutageKind::Connection) {
+
+        if !product.is_part_of(OutageKind::Connection) {
             return None;
         }
         outage.end_if_calm(product, check.now_ms);
         outage.report_end(check.receivers)
     }
+}
+
+/// Returns whether the connection works after a good check. A shop in the local network, which has never failed, cannot show that.
+pub(super) fn is_back(outage: &Outage, check: &OutageCheck<'_>) -> bool {
+    !outage.is_down || check.before.cause() == Some(ProblemCause::Failed)
 }

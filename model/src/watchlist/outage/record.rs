@@ -9,13 +9,14 @@ use crate::{run::product::ProblemCause, watchlist::product::Product};
 
 const DAY_MS: i64 = 86_400_000;
 
-/// An outage that returns within this time comes and goes. It then ends only after as long a calm.
+/// An outage that returns within this time comes and goes. It then ends only after as long a calm. So a shop that is down
+/// every weekend causes a start, an end, one more start, and then nothing until it has worked for a month.
 const RELAPSE_WITHIN_MS: i64 = 30 * DAY_MS;
 
 /// Intervals of calm that end a refusal. A shop that refuses one request in three often lets a few rounds pass.
 const REFUSAL_CALM_INTERVALS: i64 = 10;
 
-/// Intervals of calm that end the loss of the connection.
+/// Intervals of calm that end the loss of the connection. One good round between two bad ones does not.
 const CONNECTION_CALM_INTERVALS: i64 = 2;
 
 /// Longest calm that an outage needs unless it has returned. Ten weekly checks would take too long.
@@ -51,6 +52,9 @@ pub struct Outage {
     told: BTreeSet<u32>,
     /// The receivers that have had that notice or an earlier one, and none of an end.
     awaiting_end: BTreeSet<u32>,
+    /// Those of them that have had an earlier one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    told_earlier: BTreeSet<u32>,
 }
 
 impl From<ProblemCause> for OutageKind {
@@ -60,9 +64,27 @@ impl From<ProblemCause> for OutageKind {
 }
 
 impl Outage {
+    /// Returns the [key](OutageReport::key) of the notice about its start.
+    pub fn start_key(&self) -> String {
+        self.key("unreadable")
+    }
+
+    /// Returns whether it is the loss of the connection, whose notice the check of any shop may have caused.
+    pub fn is_of_all_shops(&self) -> bool {
+        self.kind == OutageKind::Connection
+    }
+
+    /// Notes that the notice has not reached a receiver. That one hears of no end either, but of the next failure.
+    pub fn withdraw(&mut self, receiver: u32) {
+        self.told.remove(&receiver);
+        if !self.told_earlier.contains(&receiver) {
+            self.awaiting_end.remove(&receiver);
+        }
+    }
+
     /// Returns an outage that follows the `last` one of its kind.
     pub(super) fn new(kind: OutageKind, now_ms: i64, is_recurring: bool, last: Option<Self>) -> Self {
-        let lasting = last.filter(|last| !last.has_ended);
+        let told_earlier = last.filter(|last| !last.has_ended).map(|last| last.awaiting_end).unwrap_or_default();
         Self {
             kind,
             reported_at_ms: now_ms,
@@ -72,13 +94,14 @@ impl Outage {
             is_down: false,
             has_ended: false,
             told: BTreeSet::new(),
-            awaiting_end: lasting.map(|last| last.awaiting_end).unwrap_or_default(),
+            awaiting_end: told_earlier.clone(),
+            told_earlier,
         }
     }
 
     /// Returns whether a product's failure of this kind is the same problem. A wrong page is a problem of its own.
     pub(super) fn concerns(&self, product: &Product) -> bool {
-        !matches!(self.kind, OutageKind::Page(_)) || product.baseline.outages.contains(&self.kind)
+        !matches!(self.kind, OutageKind::Page(_)) || product.is_part_of(self.kind)
     }
 
     /// Returns whether a product's failure is a relapse.
@@ -125,7 +148,7 @@ impl Outage {
             OutageKind::Connection => HealthNotice::Disconnected { is_recurring },
             OutageKind::Access | OutageKind::Page(_) => HealthNotice::Unreadable { is_recurring },
         };
-        OutageReport { notice, key: self.key("unreadable"), receivers: self.tell(receivers) }
+        OutageReport { notice, key: self.start_key(), receivers: self.tell(receivers) }
     }
 
     /// Returns the notice of its end, for those receivers that wait for it; none while it lasts.

@@ -38,6 +38,8 @@ struct World {
     now_ms: i64,
     /// Each with its day and its receiver.
     notices: Vec<(i64, HealthNotice, u32)>,
+    /// While the mail server is away: the notices that wait for it.
+    unsent: Option<Vec<OutageReport>>,
 }
 
 impl World {
@@ -51,7 +53,7 @@ impl World {
         };
         let products = shops.iter().map(tracked).collect();
         let at_shops = vec![Vec::new(); shops.len()];
-        let mut world = Self { products, at_shops, connection: None, now_ms: 0, notices: Vec::new() };
+        let mut world = Self { products, at_shops, connection: None, now_ms: 0, notices: Vec::new(), unsent: None };
         (0..shops.len()).for_each(|place| world.check(place, None));
         world
     }
@@ -82,7 +84,17 @@ impl World {
             let mut outages = Outages { at_shop: at_shop.clone(), connection: self.connection.take() };
             let is_disconnected = outages.suspects_connection(&own.product, &check)
                 && outages.is_disconnected(&own.product, shop, others.iter().map(|(shop, row)| (*shop, row)));
+            for outage in outages.passed(&own.product, &check) {
+                let key = outage.start_key();
+                for report in self.unsent.iter_mut().flat_map(|unsent| unsent.extract_if(.., |it| it.key == key)) {
+                    report.receivers.iter().for_each(|receiver| outage.withdraw(*receiver));
+                }
+            }
             for report in outages.apply(&mut own.product, &check, is_disconnected) {
+                if let Some(unsent) = &mut self.unsent {
+                    unsent.push(report);
+                    continue;
+                }
                 self.notices.extend(report.receivers.iter().map(|to| (now_ms / DAY_MS, report.notice, *to)));
             }
             *at_shop = outages.at_shop;
@@ -256,4 +268,32 @@ fn an_outage_that_the_release_before_has_told_is_not_told_again_and_has_its_end(
     }
     world.live(1..=5, |day, _| (day < 3).then_some(Failed));
     assert_eq!(world.told(OWNER), [(3, Recovered)]);
+}
+
+#[test]
+fn an_outage_that_is_over_before_its_notice_could_leave_has_no_start_and_no_end() {
+    for (shops, cause) in [(&[0, 0][..], Failed), (&[0, 0], Blocked), (&[0, 0], NoPrice), (&[0, 1, 2], Failed)] {
+        let mut world = World::new(shops);
+        world.unsent = Some(Vec::new());
+        world.live(1..=3, |_, _| Some(cause));
+        assert_eq!(world.unsent.as_ref().unwrap().len(), 1);
+
+        world.live(4..=4, |_, _| None);
+        assert_eq!(world.unsent.take().unwrap(), []);
+        world.live(5..=20, |_, _| None);
+        assert_eq!(world.told(OWNER), []);
+    }
+}
+
+#[test]
+fn a_notice_waits_while_one_product_fails_and_comes_again_with_a_relapse() {
+    let mut world = World::new(&[0, 0]);
+    world.unsent = Some(Vec::new());
+    world.live(1..=4, |day, place| (day < 3 || place == 1).then_some(Blocked));
+    assert_eq!(world.unsent.as_ref().unwrap().len(), 1);
+
+    world.live(5..=5, |_, _| None);
+    assert_eq!(world.unsent.take().unwrap(), []);
+    world.live(6..=7, |_, _| Some(Blocked));
+    assert_eq!(world.told(OWNER), [(7, UNREADABLE)]);
 }

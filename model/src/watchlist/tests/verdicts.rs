@@ -48,13 +48,14 @@ fn a_deal_is_a_reached_target_or_a_price_clearly_below_the_usual_one() {
         (&["€289"], Rating::Usual),
         (&["€284"], Rating::Good),
         (&["€255", "€260"], Rating::Good),
-        (&["€200", "€249"], Rating::TargetReached),
+        (&["€200", "€250"], Rating::TargetReached),
     ] {
         let mut vacuum = Tracked::with_target("€250");
         vacuum.stays("€299", 10);
         vacuum.reported(pages);
         assert_eq!(vacuum.verdict().unwrap().rating, rating, "{pages:?}");
         assert_eq!(Show::Deals.has(&vacuum.view()), rating <= Rating::Good, "{pages:?}");
+        assert!(rating != Rating::TargetReached || !Show::Near.has(&vacuum.view()), "{pages:?}");
     }
 }
 
@@ -83,12 +84,70 @@ fn a_pause_is_no_time_that_was_seen() {
 }
 
 #[test]
-fn a_person_hears_of_a_price_again_only_after_it_was_5_percent_higher() {
-    let pages = ["€100", "€98", "€100", "€98", "€102.80", "€99", "€98", "€97", "€101.85", "€97"];
-    assert_eq!(Tracked::with_falls().reported(&pages), ["€98", "€97", "€97"]);
+fn without_a_percentage_a_person_hears_of_the_falls_that_make_a_deal() {
+    for (pages, told) in [
+        (&["€99.90", "€96", "€120", "€100", "€150", "€127"][..], &[][..]),
+        (&["€110", "€97", "€95"], &["€95"]),
+        (&["€80", "€79.90", "€78", "€76", "€100", "€90"], &["€80", "€76", "€90"]),
+    ] {
+        let mut rug = Tracked::with_falls();
+        rug.stays("€100", 20);
+        assert_eq!(rug.reported(pages), told);
+    }
+}
 
-    let pages = ["€281", "€279", "€281", "€279", "€285", "€278", "€292", "€278"];
-    assert_eq!(Tracked::with_target("€280").reported(&pages), ["€279", "€278", "€278"]);
+#[test]
+fn a_few_days_of_a_sale_are_not_the_usual_price_whether_they_come_first_or_second() {
+    for stays in [[("€300", 1), ("€225", 10)], [("€225", 2), ("€300", 4)]] {
+        let mut monitor = Tracked::default();
+        for (price, days) in stays {
+            monitor.stays(price, days);
+        }
+        assert_eq!(monitor.lowest_and_usual(), [money("€225"), money("€300")]);
+    }
+}
+
+#[test]
+fn days_without_an_offer_are_not_seen_and_make_no_price_the_usual_one() {
+    let mut card = Tracked::default();
+    card.stays("!€499", 10);
+    card.sees("€1299");
+    let verdict = card.verdict().unwrap();
+    assert_eq!((verdict.rating, verdict.seen_ms), (Rating::High, 0));
+
+    card.stays("!€1299", 10);
+    let sold_out = card.product.clone();
+    card.sees("!€1299");
+    assert_eq!(card.product, sold_out);
+    card.sees("€1299");
+    assert_eq!(card.verdict().unwrap().seen_ms, DAY_MS);
+}
+
+#[test]
+fn a_person_hears_when_a_product_becomes_buyable_and_a_webhook_keeps_its_events() {
+    let price = json!({"price": money("€50")});
+    let preorder = json!({"price": money("€50"), "availability": "preorder"});
+    let sold_out = json!({"availability": "out_of_stock"});
+    for (before, after) in [(&sold_out, &preorder), (&sold_out, &price), (&json!({}), &price)] {
+        for (webhook, events) in [(None, &[Event::BackInStock][..]), (Some("https://hook.example/"), &[])] {
+            let mut rug = Tracked::with(Rule { events: vec![Event::BackInStock], ..Rule::default() });
+            rug.rule.channel.webhook = webhook.map(Into::into);
+            rug.store(vec![item("0", "u", "Rug", before)]);
+            rug.check(&rug.result(None));
+
+            rug.store(vec![item("0", "u", "Rug", after)]);
+            assert_eq!(rug.check(&rug.result(None)), events, "{before} {after}");
+        }
+    }
+}
+
+#[test]
+fn a_price_that_the_user_has_picked_is_no_arrival() {
+    let mut rug = Tracked::with(Rule { events: vec![Event::BackInStock], ..Rule::default() });
+    rug.store(vec![item("0", "u", "Rug", &json!({}))]);
+    rug.check(&rug.result(None));
+    rug.site.is_picked = true;
+    assert_eq!(rug.sees("€50"), []);
 }
 
 #[test]
@@ -96,7 +155,7 @@ fn a_webhook_keeps_the_falls_that_a_phone_is_spared() {
     let mut rug = Tracked::with_falls();
     rug.rule.channel.webhook = Some("https://hook.example/".into());
     rug.rule.channel.notify = vec!["ntfy://topic".into()];
-    let alerts = ["€100", "€98", "€100", "€98"].map(|page| rug.sees(page).len());
+    let alerts = ["€100", "€90", "€100", "€98"].map(|page| rug.sees(page).len());
     assert_eq!(alerts, [0, 2, 0, 1]);
 }
 

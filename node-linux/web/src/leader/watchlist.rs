@@ -16,6 +16,9 @@ const SEARCH_EVERY: Duration = Duration::from_secs(60);
 /// The preference that is set while a notice about overdue checks holds.
 const OVERDUE_REPORTED: &str = "overdue_reported";
 
+/// Begins the key of that notice.
+const OVERDUE_PREFIX: &str = "overdue-";
+
 /// The products whose check has begun and has no result, each with the start of the check before.
 type OpenChecks = HashMap<String, Option<i64>>;
 
@@ -85,11 +88,12 @@ async fn report_overdue(web: &WebState, token: &Token, count_before: usize) -> R
     let is_reported = database.preference::<bool>(OVERDUE_REPORTED).await?.is_some();
 
     if is_reported && overdue.is_empty() {
+        database.withdraw_reports(token, OVERDUE_PREFIX).await?;
         database.remove_preference(token, OVERDUE_REPORTED).await?;
     } else if !is_reported && (1..=overdue.len()).contains(&count_before) {
         let since_ms = overdue.iter().filter_map(|product| product.checked_at_ms).min().unwrap_or_default();
         let notice = web.alerting.notices().overdue_products(&overdue);
-        database.report(token, &format!("overdue-{since_ms}"), &notice, &Channel::default()).await?;
+        database.report(token, &format!("{OVERDUE_PREFIX}{since_ms}"), &notice, &Channel::default()).await?;
         database.set_preference(token, OVERDUE_REPORTED, &true).await?;
     }
     Ok(overdue.len())

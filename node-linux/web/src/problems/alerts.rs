@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use symphony_model::definition::{Kind, State};
+use symphony_model::definition::{Definition, Kind, State};
 use symphony_notify::{encoded, many};
 use symphony_pipeline::preferences::MailServer;
 use symphony_store::{DatabaseError, Store, StuckNotices};
@@ -37,6 +37,14 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
     // Another program may send items of a site that nobody has defined.
     let unknown = database.sites_without_items(&undefined).await?;
 
+    // The alert of a removed site or product needs no repair. It works again if that is added again.
+    let names: Vec<_> = unknown.iter().map(String::as_str).collect();
+    let former = if names.is_empty() { Vec::new() } else { database.catalog(Kind::Site, &names).await?.rows };
+    let is_resting = |rule: &Definition, site: &str| {
+        let is_removed = former.iter().any(|row| row.name == site && row.state == State::Removed);
+        is_removed && defined.own_rule(site).is_some_and(|own| own.id == rule.id)
+    };
+
     let entry = |title, cause, page| ProblemEntry {
         kind: ProblemKind::Rule,
         title,
@@ -48,12 +56,8 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
         detail: None,
     };
     let for_no_site = rules().filter_map(|rule| {
-        let site = defined.sites_in(rule).find(|site| unknown.contains(*site))?;
+        let site = defined.sites_in(rule).find(|site| unknown.contains(*site) && !is_resting(rule, site))?;
         let page = format!("/app/rules/{}", encoded(&rule.name));
-        if defined.own_rule(site).is_some_and(|own| own.id == rule.id) {
-            let cause = "It can never fire, because the product or site that it was added with is removed.";
-            return Some(entry("An alert that is left over".to_owned(), cause.to_owned(), page));
-        }
         let cause = format!("It can never fire, because no site or price list has the name “{site}”.");
         Some(entry(format!("Rule “{}”", rule.name), cause, page))
     });

@@ -17,7 +17,7 @@ use super::writer::Writer;
 use crate::WebState;
 
 /// Most products in one request.
-const PRODUCTS_MAX: usize = 200;
+pub(crate) const PRODUCTS_MAX: usize = 200;
 
 /// What is done to products.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -55,9 +55,9 @@ pub(crate) struct ProductPatch {
 pub(crate) struct AlertRequest {
     /// A price such as `50`, `€50` or `50 EUR`. It reports the crossing, and each new low below it.
     pub(crate) target: Option<String>,
-    /// Reports any fall, but not a flapping cent.
+    /// Reports falls. Without `least_fall`, mails and messages tell only those that make a deal.
     pub(crate) falls: bool,
-    /// With `falls`: the least fall in percent, or 0 for any. If it is left out, the percentage stays.
+    /// With `falls`: the least fall in percent, or 0 for none. If it is left out, the percentage stays.
     #[schemars(range(min = 0, max = 100))]
     pub(crate) least_fall: Option<f64>,
     /// Reports any rise.
@@ -73,7 +73,7 @@ pub(crate) fn own_title(text: &str) -> Option<String> {
     (!title.is_empty()).then_some(title)
 }
 
-/// Reads the least fall of an alert. An empty text stands for any fall.
+/// Reads the least fall of an alert. An empty text stands for none.
 pub(crate) fn parse_least_fall(text: &str) -> Result<f64, Problem> {
     let percent = if text.is_empty() { Ok(0.0) } else { typed_percentage(text) };
     percent.map_err(|reason| Problem::unprocessable(format!("least_fall: {reason}")))

@@ -69,7 +69,7 @@ const SITE: [Input; 2] = [
 
 const RISES: Input = Input::new("rises", "the price rises", Control::Checkbox, "");
 const BACK: Input = Input::new("back", "it is back in stock", Control::Checkbox, "");
-const BELOW: Input = Input::new("below", "Only when it is below", Control::Text, "");
+const BELOW: Input = Input::new("below", "Only when it is at or below", Control::Text, "");
 
 /// `GET /app/add`, perhaps with a shared URL.
 pub(crate) async fn page(operator: Operator, Query(query): Query<Vec<(String, String)>>) -> Page {
@@ -180,7 +180,7 @@ async fn choices(operator: &Operator, data: &FormData, currency: Option<&str>) -
                 (falls(data))
                 @if let Some(currency) = currency {
                     span.amount {
-                        label for=(BELOW.key) { "only below" }
+                        label for=(BELOW.key) { "only at or below" }
                         input id=(BELOW.key) type="text" name=(BELOW.key) value=(data.verbatim(BELOW.key))
                             inputmode="decimal" autocomplete="off" aria-describedby="unit";
                         span #unit { (currency) }

@@ -17,7 +17,7 @@ use symphony_protocols::http::Problem;
 
 use super::done::Done;
 use crate::{
-    api::watchlist::actions::{ActionReport, ActionRequest, ProductAction},
+    api::watchlist::actions::{ActionReport, ActionRequest, PRODUCTS_MAX, ProductAction},
     ui::{
         forms::{
             form::FormData,
@@ -72,6 +72,11 @@ pub(super) fn toolbar(csrf: &Markup, product: &ProductView) -> Markup {
     }
 }
 
+/// Returns the name of the hidden fields with the other offers in the row of a product.
+pub(super) fn other_offers_key(name: &str) -> String {
+    format!("with:{name}")
+}
+
 fn button(action: &str, label: &str) -> Markup {
     html! { button.small name="action" value=(action) { (label) } }
 }
@@ -88,7 +93,7 @@ async fn run(operator: &Operator, data: &FormData) -> Result<Response, Problem> 
     let next = own_page(data.filled("next").or(Some(PATH)));
     let action = ProductAction::deserialize(json!(data.get("action")))
         .map_err(|_| Problem::bad_request("there is no such button"))?;
-    let products: Vec<_> = data.all("product").map(str::to_owned).collect();
+    let products: Vec<_> = ticked(data).map(str::to_owned).collect();
     if products.is_empty() {
         return Err(Problem::unprocessable("tick at least one product first"));
     }
@@ -96,9 +101,13 @@ async fn run(operator: &Operator, data: &FormData) -> Result<Response, Problem> 
         return question(operator, &products, next).await;
     }
 
-    let request = ActionRequest { action, products, tag: data.filled("tag").map(str::to_owned) };
-    let report: ActionReport = operator.send(Method::POST, "/v1/watchlist/actions", &request).await?;
-    if report.products.is_empty() {
+    let mut done = Vec::new();
+    for products in products.chunks(PRODUCTS_MAX) {
+        let request = ActionRequest { action, products: products.to_vec(), tag: data.filled("tag").map(str::to_owned) };
+        let report: ActionReport = operator.send(Method::POST, "/v1/watchlist/actions", &request).await?;
+        done.extend(report.products);
+    }
+    if done.is_empty() {
         return Err(Problem::unprocessable("a paused product is not checked; resume it, and it is checked at once"));
     }
     Ok(match action {
@@ -108,6 +117,11 @@ async fn run(operator: &Operator, data: &FormData) -> Result<Response, Problem> 
         ProductAction::Tag | ProductAction::Untag => Done::Saved.redirect(next),
         ProductAction::Remove => Done::Removed.redirect(if next.starts_with(PATH) { next } else { PATH }),
     })
+}
+
+/// Returns the products of the ticked rows, with their offers at other shops.
+fn ticked(data: &FormData) -> impl Iterator<Item = &str> {
+    data.all("product").flat_map(|name| [name].into_iter().chain(data.all(&other_offers_key(name))))
 }
 
 /// Asks before products are removed.
@@ -131,4 +145,18 @@ async fn question(operator: &Operator, names: &[String], next: &str) -> Result<R
         }
     };
     Ok(operator.page(Section::Watchlist, &title, main, None).await.into_response())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tick_covers_the_other_offers_of_its_row_only() {
+        let mut data = FormData::default();
+        data.set("product", "drill");
+        data.set(&other_offers_key("drill"), "dearer drill");
+        data.set(&other_offers_key("saw"), "dearer saw");
+        assert_eq!(Vec::from_iter(ticked(&data)), ["drill", "dearer drill"]);
+    }
 }

@@ -61,8 +61,7 @@ pub(super) fn change(product: &ProductView) -> Markup {
 pub(super) fn distance(product: &ProductView) -> Markup {
     html! {
         @match product.above_target() {
-            Some(..0) => small.share.good { "reached" },
-            Some(0) => small { "not below yet" },
+            Some(..=0) => small.share.good { "reached" },
             Some(share) => small { (size(share)) " above" },
             None => {}
         }

@@ -9,7 +9,7 @@ use symphony_model::{
 };
 use symphony_notify::product_page;
 
-use super::{facts, picture};
+use super::{actions, facts, picture};
 use crate::ui::{products::chart, widgets::time};
 
 /// The latest steps of a price that its small chart shows.
@@ -47,6 +47,9 @@ fn row(product: &ProductView, steps: &[PriceStep], ticked: Option<bool>, now_ms:
                         input type="checkbox" name="product" value=(product.name) checked[is_ticked] aria-label={ "Choose " (product.title) };
                         (picture::thumbnail(product))
                     }
+                    @for other in &product.other_offers {
+                        input type="hidden" name=(actions::other_offers_key(&product.name)) value=(other.name);
+                    }
                 } @else {
                     (picture::thumbnail(product))
                 }
@@ -67,7 +70,7 @@ fn description(product: &ProductView) -> Markup {
     html! {
         a href=(product_page(&product.name)) { (product.title) }
         p {
-            (product.shop)
+            a.outward href=(product.url) rel="noopener noreferrer nofollow" { (product.shop) }
             @for tag in &product.tags { " " span.tag { (tag) } }
             @if facts::is_unusual(product) { " " (facts::state(product)) }
             @if let Some(verdict) = &product.verdict { " " (facts::verdict_badge(verdict)) }

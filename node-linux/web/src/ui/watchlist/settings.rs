@@ -83,9 +83,10 @@ pub(crate) fn falls(data: &FormData) -> Markup {
         span.amount.least {
             label for=(LEAST_FALL.key) { "by at least" }
             input id=(LEAST_FALL.key) type="text" name=(LEAST_FALL.key) value=(data.verbatim(LEAST_FALL.key))
-                inputmode="decimal" placeholder="0" autocomplete="off" maxlength="8";
+                inputmode="decimal" autocomplete="off" maxlength="8" aria-describedby="fall-hint";
             "%"
         }
+        span.hint #fall-hint { "Without a percentage, a product tells you when it becomes a deal." }
     }
 }
 
@@ -103,7 +104,7 @@ pub(super) fn form(
             fieldset {
                 legend { "Tell me when…" }
                 div.sentence {
-                    label for=(TARGET.key) { "the price is below" }
+                    label for=(TARGET.key) { "the price is at most" }
                     span.amount {
                         input id=(TARGET.key) type="text" name=(TARGET.key) value=(data.verbatim(TARGET.key)) inputmode="decimal"
                             placeholder=[product.price.as_ref().map(|price| &price.currency)] autocomplete="off" maxlength="30"
