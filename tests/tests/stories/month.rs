@@ -95,7 +95,7 @@ async fn a_month_tells_every_target_and_sale_in_a_third_of_the_mails() {
         for product in products {
             let target = TARGETS.iter().find(|(own, _)| *own == product).map(|(_, target)| *target);
             let verdict = if target.is_some() { "Target reached" } else { "Good price" };
-            let is_wanted = target.is_none_or(|target| percent < target);
+            let is_wanted = target.is_none_or(|target| percent <= target);
             let is_told = verdicts(&mails, product, percent).any(|line| line.contains(verdict));
             assert_eq!(is_told, is_wanted, "{} at {percent} %", THINGS[product]);
         }

@@ -1,5 +1,7 @@
 //! Reads the notices of a story from the mails, and compares them with those that the oracle expects.
 
+use std::collections::BTreeSet;
+
 use symphony_tests::mailbox::{Mail, Mailbox};
 
 use crate::{
@@ -50,8 +52,11 @@ impl Notice {
         Expected { notice: self, is_required: false }
     }
 
-    fn is_about_outage(self) -> bool {
-        matches!(self, Self::Unreadable { .. } | Self::Readable { .. })
+    fn outage_at(self) -> Option<usize> {
+        match self {
+            Self::Unreadable { shop } | Self::Readable { shop } => Some(shop),
+            _ => None,
+        }
     }
 
     fn is_alert(self) -> bool {
@@ -71,6 +76,9 @@ pub(crate) struct Notices {
     /// Whether a mail has blamed the connection. That depends on the shops of all stories of the machine, so from then on
     /// the notices about outages are left to the program.
     is_connection_blamed: bool,
+    /// The shops that were read while a notice about them had not arrived. The program may have withdrawn it, so their later
+    /// notices about outages are left to it, too.
+    overtaken_shops: BTreeSet<usize>,
 }
 
 impl Notices {
@@ -82,13 +90,24 @@ impl Notices {
         self.awaited.sort_by_key(|expected| !expected.is_required);
     }
 
+    /// Notes a good check at a shop. A notice about a problem that has ended before its mail could leave is not sent.
+    pub(crate) fn allow_withdrawal(&mut self, shop: usize) {
+        for expected in &mut self.awaited {
+            if expected.notice == (Notice::Unreadable { shop }) {
+                self.overtaken_shops.insert(shop);
+            } else if expected.notice == (Notice::Currency { shop }) {
+                expected.is_required = false;
+            }
+        }
+    }
+
     /// Reads the new mails. Fails at a notice that is not awaited.
     pub(crate) fn receive(&mut self, mailbox: &Mailbox, shops: &[Shop], pages: &[Page]) -> Outcome {
         for mail in mailbox.mails_after(self.mails.len()) {
             let mut notices = Vec::new();
             self.is_connection_blamed |= mail.subject.contains("is the connection down");
             for (notice, words) in parse(&mail, shops, pages)? {
-                if self.is_connection_blamed && notice.is_about_outage() {
+                if self.is_left_to_program(notice) {
                     continue;
                 }
                 let place = self.awaited.iter().position(|expected| expected.notice == notice);
@@ -102,8 +121,8 @@ impl Notices {
 
     /// Fails if a notice is missing, or a round was told in several mails. The program must have sent everything.
     pub(crate) fn close(&mut self) -> Outcome {
-        self.awaited.retain(|expected| !(self.is_connection_blamed && expected.notice.is_about_outage()));
-        if let Some(missing) = self.awaited.drain(..).find(|expected| expected.is_required) {
+        let awaited = std::mem::take(&mut self.awaited);
+        if let Some(missing) = awaited.iter().find(|it| it.is_required && !self.is_left_to_program(it.notice)) {
             return Err(format!("a notice is missing: {:?}", missing.notice).into());
         }
         let shares_mail = |round: &[Notice]| self.mails.iter().any(|mail| round.iter().all(|it| mail.contains(it)));
@@ -111,6 +130,10 @@ impl Notices {
             Some(round) => Err(format!("one round of checks has caused several mails: {round:?}").into()),
             None => Ok(()),
         }
+    }
+
+    fn is_left_to_program(&self, notice: Notice) -> bool {
+        notice.outage_at().is_some_and(|shop| self.is_connection_blamed || self.overtaken_shops.contains(&shop))
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     notices::{Expected, Notice},
     page::{Currency, Fault, Page, Price, Style},
-    series::{Series, Wishes},
+    series::{Series, Told, Wishes},
 };
 
 /// Checks in a row after which a failure is told. An early retry is none of them.
@@ -114,6 +114,14 @@ impl Oracle {
         };
         notices.extend(self.recover(product));
         notices
+    }
+
+    /// Notes that a week has passed.
+    pub(crate) fn note_week(&mut self) {
+        for tracked in self.products.values_mut() {
+            tracked.history.series.note_week();
+            tracked.history.by_currency.values_mut().for_each(Series::note_week);
+        }
     }
 
     /// Pauses, resumes or removes a product.
@@ -251,13 +259,14 @@ impl Tracked {
         }
         self.history.offers.push(offer);
 
-        let mut alert = offer.price.filter(|_| offer.is_in_stock).and_then(|price| {
-            let is_back = was_sold_out && self.wishes.back;
-            let by_recent = self.history.series.push(price, self.wishes);
-            let by_all = self.history.by_currency.entry(price.currency).or_default().push(price, self.wishes);
-            let notice = Notice::Offer { product, price };
-            (is_back || by_recent || by_all)
-                .then_some(Expected { notice, is_required: is_back || (by_recent && by_all) })
+        let mut alert = offer.price.and_then(|price| {
+            let is_back = was_sold_out || self.history.is_gone;
+            let all = self.history.by_currency.entry(price.currency).or_default();
+            let by_all = all.push(price, offer.is_in_stock, is_back, self.wishes);
+            let by_recent = self.history.series.push(price, offer.is_in_stock, is_back, self.wishes);
+            let is_required = by_all.min(by_recent) == Told::Always;
+            (by_all.max(by_recent) != Told::Never)
+                .then_some(Expected { notice: Notice::Offer { product, price }, is_required })
         });
         if std::mem::take(&mut self.history.is_gone) {
             alert = Some(Notice::Returned { product }.required());

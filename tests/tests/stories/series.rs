@@ -13,23 +13,63 @@ pub(crate) struct Wishes {
     pub(crate) back: bool,
 }
 
+/// Whether the user must hear of a price. The strongest comes last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Told {
+    Never,
+    /// It depends on how long each price has lasted, or on which optional alerts were sent.
+    Maybe,
+    Always,
+}
+
 /// Prices in one currency, the oldest first.
 #[derive(Clone, Default)]
 pub(crate) struct Series {
     cents: Vec<u32>,
     /// The place of the price that held when the target was set.
     target_since: usize,
+    /// The first price that the page has shown, even while sold out. It is the usual one.
+    first: Option<u32>,
+    /// Whether a week has passed, after which a higher price may be the usual one. No story lasts two.
+    has_aged: bool,
+    /// The prices that the user may have heard of.
+    told: Vec<u32>,
 }
 
 impl Series {
-    /// Adds a price, and returns whether the user wants to hear of it.
-    pub(crate) fn push(&mut self, price: Price, wishes: Wishes) -> bool {
+    /// Adds an offer, and returns whether the user hears of it. `is_back` says that it was sold out or gone before.
+    pub(crate) fn push(&mut self, price: Price, is_in_stock: bool, is_back: bool, wishes: Wishes) -> Told {
+        let cents = price.cents;
+        self.first.get_or_insert(cents);
+        if !is_in_stock {
+            return Told::Never;
+        }
+
         let target = wishes.target.filter(|target| target.currency == price.currency);
-        let is_wanted = target.is_some_and(|target| self.meets_target(price.cents, target.cents))
-            || (wishes.falls && self.is_fall(price.cents))
-            || (wishes.rises && self.cents.last().is_some_and(|last| price.cents > *last));
-        self.cents.push(price.cents);
-        is_wanted
+        let meets_target = target.is_some_and(|target| self.meets_target(cents, target.cents));
+        let has_risen = self.cents.last().is_some_and(|last| cents > *last);
+        let mut told = if meets_target || (wishes.rises && has_risen) || (wishes.back && is_back) {
+            Told::Always
+        } else if wishes.falls {
+            self.judge_fall(cents)
+        } else {
+            Told::Never
+        };
+        if self.may_repeat(cents) {
+            told = told.min(Told::Maybe);
+        }
+
+        if told != Told::Never || is_back {
+            self.told.push(cents);
+        }
+        if self.cents.last() != Some(&cents) {
+            self.cents.push(cents);
+        }
+        told
+    }
+
+    pub(crate) fn note_week(&mut self) {
+        self.has_aged = true;
     }
 
     pub(crate) fn note_new_target(&mut self) {
@@ -40,16 +80,38 @@ impl Series {
         self.cents.iter().copied().min()
     }
 
-    /// Returns whether a price is below the target, and no better one was told since the price was above it and 5 % higher.
+    /// Returns whether a price is at or below the target, and the lowest since the price was above it.
     fn meets_target(&self, cents: u32, target: u32) -> bool {
-        let mut below =
-            self.cents[self.target_since..].iter().rev().take_while(|it| **it < target || **it * 100 < cents * 105);
-        cents < target && below.all(|earlier| cents < *earlier)
+        let mut reached = self.cents[self.target_since..].iter().rev().take_while(|earlier| **earlier <= target);
+        cents <= target && reached.all(|earlier| cents < *earlier)
     }
 
-    /// Returns whether a price falls, unless it has been this low before and not 5 % above that since.
-    fn is_fall(&self, cents: u32) -> bool {
-        let mut near = self.cents.iter().rev().take_while(|earlier| **earlier * 100 < cents * 105);
-        !self.cents.is_empty() && near.all(|earlier| cents < *earlier)
+    fn judge_fall(&self, cents: u32) -> Told {
+        let first = self.first.unwrap_or(cents);
+        let higher = self.cents.iter().copied().filter(|earlier| self.has_aged && *earlier > first);
+        let answers: Vec<_> = higher.chain([first]).map(|usual| self.makes_deal(cents, usual)).collect();
+        match (answers.contains(&true), answers.contains(&false)) {
+            (false, _) => Told::Never,
+            (true, true) => Told::Maybe,
+            (true, false) => Told::Always,
+        }
+    }
+
+    /// Returns whether a price falls to 5 % below the usual one, or takes a deal another 5 % down.
+    fn makes_deal(&self, cents: u32, usual: u32) -> bool {
+        let is_clearly_below = |lower: u32, higher: u32| lower * 100 <= higher * 95;
+        if self.cents.last().is_none_or(|last| cents >= *last) || !is_clearly_below(cents, usual) {
+            return false;
+        }
+
+        let deals = self.cents.rsplit(|earlier| !is_clearly_below(*earlier, usual)).next().unwrap();
+        let step = |highest: u32, next: u32| if is_clearly_below(next, highest) { next } else { highest.max(next) };
+        deals.iter().copied().reduce(step).is_none_or(|highest| is_clearly_below(cents, highest))
+    }
+
+    /// Returns whether this price and the one before are less than 5 % above one that the user may have heard of.
+    fn may_repeat(&self, cents: u32) -> bool {
+        let higher = cents.max(self.cents.last().copied().unwrap_or_default());
+        self.told.iter().any(|told| *told <= cents && higher * 100 < told * 105)
     }
 }

@@ -154,6 +154,9 @@ impl Story {
         if incident == Incident::Restore {
             self.oracle = self.backup.clone();
         }
+        if incident == Incident::NextWeek {
+            self.oracle.note_week();
+        }
         for shop in 0..self.shops.len() {
             if matches!(incident, Incident::ClockStep(1..)) {
                 self.follow_retries(machine, shop).await?;
@@ -227,7 +230,7 @@ impl Story {
         let mut notices: Vec<_> = notices.into_iter().map(|expected| expected.notice.optional()).collect();
 
         let price = self.oracle.product(product).price().unwrap();
-        if notices.is_empty() && wishes.target.is_some_and(|target| price.cents < target.cents) {
+        if notices.is_empty() && wishes.target.is_some_and(|target| price.cents <= target.cents) {
             notices.push(Notice::Offer { product, price }.optional());
         }
         self.expect(&notices);
@@ -303,6 +306,9 @@ impl Story {
         for product in visited {
             let page = &self.pages[product];
             self.log.push(format!("    serves product {product}: {}", served(page, &self.oracle.products[&product])));
+            if self.oracle.products[&product].cause(page).is_none() {
+                self.notices.allow_withdrawal(shop);
+            }
             round.extend(self.oracle.check(product, page));
         }
         self.expect(&round);

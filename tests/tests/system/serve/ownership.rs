@@ -40,6 +40,18 @@ async fn renames() {
         set(&serve, "/v1/rules/desk", "site", site).await;
         assert_eq!(has_target("table").await, stays, "{site}");
     }
+
+    // The rule of a product that is removed as a site is no problem. One that names no site is.
+    let stool = json!({"site": product("stool"), "rule": {"target": "90 EUR"}, "paused": true});
+    serve.send(Method::POST, "/v1/imports", &json!({"sites": [stool]})).await;
+    serve.send(Method::DELETE, "/v1/sites/stool", &json!({})).await;
+    serve.send(Method::PUT, "/v1/rules/typo", &json!({"site": "typo", "new": true})).await;
+    let pages = until("the problem of the last rule", async || {
+        let status = serve.get("/v1/status").await;
+        let pages: Vec<_> = status["problems"]["entries"].as_array()?.iter().map(|it| it["page"].clone()).collect();
+        pages.contains(&json!("/app/rules/typo")).then_some(pages)
+    });
+    assert!(!pages.await.contains(&json!("/app/rules/stool")));
 }
 
 async fn set(serve: &Serve, path: &str, key: &str, value: &str) {
