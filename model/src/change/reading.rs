@@ -12,10 +12,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0x23ef_23d3;
+pub const PAGE_READER: u32 = 0x9f8c_56ba;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x8565_c648;
+pub const LIST_READER: u32 = 0x287b_8e60;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -99,6 +99,11 @@ impl RecentPrices {
         Some(Self { range, first_at_ms, unseen_ms })
     }
 
+    /// Returns for how much longer the first price may count as the usual one.
+    pub(super) fn young_for_ms(&self, end_ms: i64) -> i64 {
+        LOWER_PRICE_USUAL_AFTER_MS.saturating_sub(self.seen_ms(end_ms)).max(0)
+    }
+
     /// Returns for how long the prices were seen, if the last good check was at `end_ms`.
     pub(super) fn seen_ms(&self, end_ms: i64) -> i64 {
         end_ms.saturating_sub(self.first_at_ms).min(RECENT_MS).saturating_sub(self.unseen_ms).max(0)
