@@ -83,7 +83,7 @@ mod sites {
 mod alerts {
     pub(crate) mod bundle;
     pub(crate) mod raised;
-    mod told;
+    pub(crate) mod told;
     pub(crate) mod watches;
 }
 

@@ -80,8 +80,7 @@ impl News {
     /// Returns the news of a change that is reported for these events.
     pub fn new(change: &Change, events: &[Event]) -> Self {
         let Change { id, kind, item_id, site, at_ms, values, .. } = change;
-        let page = Url::parse(&values.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-        let subject = page.map_or_else(|| item_id.clone(), |url| page_url::key(&url) + " " + &fold(&values.title));
+        let subject = subject(item_id, &values.url, &values.title);
 
         let price = values.price.as_ref().map(|price| (price.micros(), &price.currency));
         let stock = values.implied_stock().unwrap_or(Stock::InStock);
@@ -124,7 +123,7 @@ impl News {
             return false;
         }
 
-        // Who has set a target since the last news waits for its alert.
+        // A first target must cause its alert. For a changed one, the store forgets the earlier news.
         if offer.is_target && !told_offer.is_target {
             return false;
         }
@@ -165,6 +164,10 @@ impl News {
 
 impl EarlierPrice {
     fn before(change: &Change) -> Option<Self> {
+        // A page may show the list price while the product is sold out.
+        if change.values.old_stock == Some(Stock::OutOfStock) {
+            return None;
+        }
         Some(Self { price: change.values.old_price.clone()?, until_id: change.id })
     }
 }
@@ -192,6 +195,12 @@ impl Channel {
             addresses => addresses.iter().map(without_name).collect(),
         }
     }
+}
+
+/// Returns the [subject](News::subject) of an item's news.
+pub fn subject(item_id: &str, url: &str, title: &str) -> String {
+    let page = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    page.map_or_else(|| item_id.to_owned(), |url| page_url::key(&url) + " " + &fold(title))
 }
 
 /// Returns whether an alert with these events may be left out because it repeats other news.

@@ -168,6 +168,11 @@ impl Product {
         }
     }
 
+    /// Returns the target that the latest check has seen.
+    pub fn target(&self) -> Option<&Money> {
+        self.baseline.target.as_ref()
+    }
+
     /// Lets the next check accept whichever product it finds, if the last one has found another.
     pub fn accept_successor(&mut self) {
         if self.summary.cause() == Some(ProblemCause::OtherProduct) {

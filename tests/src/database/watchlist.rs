@@ -27,6 +27,7 @@ promises![
     a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
+    reaching_a_changed_target_is_no_repeat,
     the_list_has_the_latest_steps_of_a_history,
     the_text_of_a_row_changes_with_each_check,
     a_question_about_a_sale_waits_and_is_one_mail,
@@ -175,6 +176,19 @@ async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
     tracked.release().await;
     assert_eq!(mails(database, token).await, ["Unreadable"]);
     assert!(tracked.store.held().await.unwrap().is_empty());
+}
+
+async fn reaching_a_changed_target_is_no_repeat(url: String) {
+    let mut tracked = Tracked::open(&url).await;
+    let sees = async |tracked: &Tracked, at_ms: i64, price: &str| {
+        tracked.store.store_items(&tracked.token, &[priced(at_ms + 1, price)], &tracked.rules).await.unwrap();
+        tracked.check(at_ms, None).await.len()
+    };
+    assert_eq!([sees(&tracked, 10, "€89").await, sees(&tracked, 20, "€93").await], [1, 0]);
+
+    let rule = tracked.rules.product_alert("shop").unwrap().clone();
+    tracked.rules = Rules::from_iter([Rule { target: Limit::from_price(&"€92".parse().unwrap()), ..rule }]);
+    assert_eq!(sees(&tracked, 30, "€91").await, 1);
 }
 
 async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {

@@ -31,6 +31,12 @@ const FORGET: &str = "
     DELETE FROM told_news WHERE (subject, receiver, change_id) IN (
         SELECT subject, receiver, change_id FROM told_news WHERE told_at_ms < $1 ORDER BY told_at_ms LIMIT 5000)";
 
+const ITEMS: &str = "
+    SELECT id, url, title FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+const FORGET_SUBJECTS: &str = "
+    DELETE FROM told_news WHERE subject = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
 batch_row! {
     struct NewRow<'a> for INSERT {
         subject: String,
@@ -91,6 +97,19 @@ pub(super) async fn tell(
     write.session.run(FORGET, &[&write.now_ms.saturating_sub(KEPT_MS)]).await?;
     write.session.run(INSERT, &[&value::rows(&new_rows)?]).await?;
     Ok(mails)
+}
+
+/// Forgets the news about some items, so that reaching a changed target is no repeat.
+pub(crate) async fn forget(write: &mut Write, item_ids: &[&str]) -> Result<(), DatabaseError> {
+    #[derive(Deserialize)]
+    struct ItemRow {
+        id: String,
+        url: String,
+        title: String,
+    }
+    let items: Vec<ItemRow> = write.session.run(ITEMS, &[&value::keys(item_ids.iter())?]).await?.all()?;
+    let subjects = value::keys(items.iter().map(|item| short_hash(&told::subject(&item.id, &item.url, &item.title))))?;
+    write.session.run(FORGET_SUBJECTS, &[&subjects]).await.map(drop)
 }
 
 /// Adds the item's history to each of the `news` that seems to repeat another. Few do, so most need no statement.

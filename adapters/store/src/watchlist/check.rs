@@ -10,6 +10,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised;
+use crate::alerts::told;
 use crate::items::update;
 use crate::query::value;
 use crate::sites::tracked;
@@ -76,6 +77,9 @@ impl ProductRun<'_> {
             changes: &changes,
             rule,
         });
+        if before.target().is_some() && product.target() != before.target() {
+            told::forget(write, &items.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await?;
+        }
         raised::insert_after_check(write, &alerts).await?;
         if before.arrives_with(self.result) {
             same_product::move_watches(write, &before, &product, &items).await?;
