@@ -241,7 +241,7 @@ def test_only_an_operator_can_retry_problems(browser):
             inspect(page, "login")
             page.get_by_label("API token").fill(roles.token)
             activate(page, "Log in")
-            reload_until(page, "#mails b:text-matches('Dead letter|huge')", 3)
+            reload_until(page, "#mails b:text-matches('huge')", 1)
             expect(page.locator("#letters li").last).to_contain_text("<b>secondThe content type is text/csv")
             expect(page.locator("#mails li").first).to_contain_text("no such mailbox")
             expect(page.locator("#files li")).to_contain_text("huge.csv")

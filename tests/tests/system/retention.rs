@@ -82,8 +82,8 @@ async fn everything_gets_old(case: Case) {
     // A sparse file above the leader's size limit.
     File::create(ftp.home().join("large.csv")).unwrap().set_len(65 << 20).unwrap();
     let (mut web, mut manager) = (cluster.start_node(1), cluster.start("manager", &[]));
-    // The five mails are about the leader, two files, a dead file and a dead letter.
-    let all = json!({"items": ITEMS, "files": 2, "mails_sent": 5, "mails_waiting": 0, "mails_dead": 0});
+    // The four mails of the outbox are about the leader, two files and a dead file.
+    let all = json!({"items": ITEMS, "files": 2, "mails_sent": 4, "mails_waiting": 0, "mails_dead": 0});
     until("everything to be stored and sent", || async {
         let status: Value = visitor.try_json(&format!("{node}/v1/status")).await?;
         (status["counts"] == all).then_some(())
