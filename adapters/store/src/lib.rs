@@ -128,13 +128,14 @@ mod preferences;
 
 /// Tracked products.
 mod watchlist {
-    pub(crate) mod check;
+    mod check;
     pub(crate) mod edit;
     mod health;
     pub(crate) mod held;
     pub(crate) mod list;
     mod pictures;
     mod row;
+    pub(crate) mod run;
     mod same_product;
 }
 
@@ -210,9 +211,9 @@ pub use self::{
         copy::copy,
     },
     watchlist::{
-        check::{ProductRun, Products},
         edit::ProductEdit,
         held::Held,
         list::{ProductLabel, ProductSet, ProductTexts},
+        run::{ProductRun, Products},
     },
 };

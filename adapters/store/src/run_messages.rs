@@ -17,7 +17,7 @@ use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::sites::summary;
 use crate::store::Store;
-use crate::watchlist::check::ProductRun;
+use crate::watchlist::run::ProductRun;
 use crate::work::schedule;
 use crate::write::Write;
 

@@ -15,7 +15,7 @@ use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 pub const PAGE_READER: u32 = 0x9f8c_56ba;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x287b_8e60;
+pub const LIST_READER: u32 = 0x2a18_8f59;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -280,6 +280,12 @@ impl History {
         let is_same_at = |hour: i64| self.recent(hour.saturating_mul(HOUR_MS)) == present;
         let mut same_hour = now_ms.div_euclid(HOUR_MS);
         let mut other_hour = same_hour + SETTLED_HOURS;
+
+        // The first price can become the usual one again, which the search below would miss.
+        let young_hours = present.as_ref().map_or(0, |recent| recent.young_for_ms(now_ms) / HOUR_MS);
+        if let Some(hour) = (same_hour + 1..=same_hour + young_hours).find(|hour| !is_same_at(*hour)) {
+            return (hour - 1).saturating_mul(HOUR_MS);
+        }
         if is_same_at(other_hour) {
             return i64::MAX;
         }

@@ -10,8 +10,12 @@ use crate::item::Money;
 const RECENT_MS: i64 = 90 * DAY_MS;
 
 /// The first price stays the usual one until prices were seen for this long. A product that is added at €300 on the day
-/// before a sale of a week is a deal for the whole sale. One that rises to €350 for three days is no deal at €300.
-const MEDIAN_AFTER_MS: i64 = 14 * DAY_MS;
+/// before a sale of a week is a deal for the whole sale.
+const LOWER_PRICE_USUAL_AFTER_MS: i64 = 14 * DAY_MS;
+
+/// A higher price replaces the first one sooner, because the product may have been added during a sale. But one that was sold
+/// out at €499 and returns at €1,299 has a high price at first.
+const HIGHER_PRICE_USUAL_AFTER_MS: i64 = 3 * DAY_MS;
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
@@ -95,6 +99,11 @@ impl RecentPrices {
         Some(Self { range, first_at_ms, unseen_ms })
     }
 
+    /// Returns for how much longer the first price may count as the usual one.
+    pub(super) fn young_for_ms(&self, end_ms: i64) -> i64 {
+        LOWER_PRICE_USUAL_AFTER_MS.saturating_sub(self.seen_ms(end_ms)).max(0)
+    }
+
     /// Returns for how long the prices were seen, if the last good check was at `end_ms`.
     pub(super) fn seen_ms(&self, end_ms: i64) -> i64 {
         end_ms.saturating_sub(self.first_at_ms).min(RECENT_MS).saturating_sub(self.unseen_ms).max(0)
@@ -110,7 +119,9 @@ fn usual_price<'a>(first: &'a Money, spans: &[Span<'a>]) -> Option<&'a Money> {
         half_ms < 0
     })?;
 
-    Some(if seen_ms < MEDIAN_AFTER_MS { first } else { median.price })
+    let is_lower = median.price.micros() < first.micros();
+    let needed_ms = if is_lower { LOWER_PRICE_USUAL_AFTER_MS } else { HIGHER_PRICE_USUAL_AFTER_MS };
+    Some(if seen_ms < needed_ms { first } else { median.price })
 }
 
 /// Returns how much of a time lies in gaps.

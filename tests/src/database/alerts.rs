@@ -85,7 +85,11 @@ async fn close_summaries(database: &Database, token: &Token) {
         database.close_digest(token, &summary, mail.clone()).await.unwrap();
         database.close_digest(token, &summary, mail).await.unwrap();
     }
-    let store: symphony_store::Store = database.clone().into();
+    release(&database.clone().into(), token).await;
+}
+
+/// Releases the alerts whose first run has ended.
+pub(super) async fn release(store: &symphony_store::Store, token: &Token) {
     let word = &|_, _: &_, _: &_| unreachable!("no product is tracked");
     let products = symphony_store::Products { sites: &[].into(), rules: &Rules::default(), word };
     store.release(token, &store.held().await.unwrap(), &products).await.unwrap();

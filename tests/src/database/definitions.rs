@@ -173,6 +173,7 @@ async fn a_renamed_site_keeps_its_items_its_history_and_its_late_messages(url: S
     let summary = database.due_summaries().await.unwrap().pop().unwrap();
     assert_eq!((summary.changes.total(), database.due_channels().await.unwrap().len()), (1_202, 0));
     database.close_summary(&token, &summary, None).await.unwrap();
+    super::alerts::release(&database, &token).await;
     assert_eq!(database.due_channels().await.unwrap().len(), 1, "the alert of the first run");
 }
 

@@ -1,12 +1,6 @@
 //! Stores the result of a tracked product's run, with the product's new state, its alert and its notices.
 
-use std::{collections::BTreeMap, sync::Arc};
-
-use symphony_model::{
-    alert::{Notice, Rules},
-    run::{RunMessage, RunResult},
-    watchlist::{Check, HealthNotice, ProductAlert, ProductView, TrackedSite},
-};
+use symphony_model::watchlist::{Check, ProductAlert};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised;
@@ -16,31 +10,9 @@ use crate::query::value;
 use crate::sites::tracked;
 use crate::watchlist::health;
 use crate::watchlist::row;
+use crate::watchlist::run::ProductRun;
 use crate::watchlist::same_product;
 use crate::write::Write;
-
-/// The last message of a tracked product's run, and what its effects depend on.
-pub struct ProductRun<'a> {
-    /// The message.
-    pub message: &'a RunMessage,
-    /// The result in the message.
-    pub result: &'a RunResult,
-    /// The product.
-    pub site: &'a TrackedSite,
-    /// All products.
-    pub products: Products<'a>,
-}
-
-/// The tracked products, and what their notices depend on.
-#[derive(Clone, Copy)]
-pub struct Products<'a> {
-    /// Their sites, by their names.
-    pub sites: &'a BTreeMap<String, Arc<TrackedSite>>,
-    /// All rules.
-    pub rules: &'a Rules,
-    /// Words a notice about a product, and the other products that it may name.
-    pub word: &'a (dyn Fn(HealthNotice, &ProductView, &[ProductView]) -> Notice + Sync),
-}
 
 impl ProductRun<'_> {
     /// Applies the result to the product, and returns whether the product has changed or caused a notice.

@@ -18,8 +18,8 @@ use symphony_protocols::sql::DatabaseError;
 use crate::mails::{channels, outbox};
 use crate::preferences;
 use crate::query::value;
-use crate::watchlist::check::{ProductRun, Products};
 use crate::watchlist::list::{self, ProductSet};
+use crate::watchlist::run::{ProductRun, Products};
 use crate::write::Write;
 
 /// The outages of a shop are a preference, whose name is this and the shop.

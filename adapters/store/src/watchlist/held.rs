@@ -17,7 +17,7 @@ use crate::changes::history;
 use crate::query::value;
 use crate::sites::runs;
 use crate::store::Store;
-use crate::watchlist::check::Products;
+use crate::watchlist::run::Products;
 use crate::watchlist::same_product::{self, Questions};
 
 /// An alert is due at once, unless it is for a digest.

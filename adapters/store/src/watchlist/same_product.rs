@@ -12,9 +12,9 @@ use symphony_protocols::sql::DatabaseError;
 use crate::mails::outbox;
 use crate::preferences;
 use crate::query::session::Session;
-use crate::watchlist::check::Products;
 use crate::watchlist::health;
 use crate::watchlist::list::{self, ProductSet};
+use crate::watchlist::run::Products;
 use crate::write::Write;
 
 /// The preference with the [`Questions`].

@@ -96,7 +96,7 @@ fn inherit(product: &[Member], variant: Vec<Member>) -> Vec<Member> {
             None => row.push((heading, cell)),
             Some(_) if cell.text.is_empty() => {}
             Some((_, name)) if matches!(heading.trim_start_matches("node/"), "name" | "title") => {
-                *name = full_name(name, cell)
+                *name = full_name(name, cell);
             }
             Some((_, inherited)) => *inherited = cell,
         }
