@@ -12,9 +12,11 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
+# Releases before 0.2.3 read no JSON.
+JSON_SAMPLES = "tests/releases/samples/json/*"
 SAMPLES = [
     "tests/releases/samples/*/*.csv",
-    "tests/releases/samples/json/*",
+    JSON_SAMPLES,
     "node-linux/feed/tests/files/*.*",
     "node-linux/shop/*.csv",
 ]
@@ -59,7 +61,7 @@ def lists_keep_their_ids_and_fields(old: Path, new: Path, folder: Path) -> None:
             after = read(new, sample, folder)
             items += len(before)
             found += [f"{sample.name}: {it}" for it in differences(before, after, sample.stem)]
-        assert items, f"the release reads nothing of {pattern}"
+        assert items or pattern == JSON_SAMPLES, f"the release reads nothing of {pattern}"
         print(f"  {items} items of {pattern}", flush=True)
     assert not found, "lists are read differently:\n" + "\n".join(found)
 
