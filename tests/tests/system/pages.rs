@@ -42,7 +42,6 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Fuzzed packets", Scripts(&[".ci/steps/features"])),
     ("README.md", "Install the program", Scripts(&[".ci/steps/install"])),
     ("README.md", "Track prices", Here(&["curl"], reader::serves)),
-    ("README.md", "Run a job on one machine at a time", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     (
         "CONTRIBUTING.md",
         "",
