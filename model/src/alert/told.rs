@@ -112,6 +112,18 @@ impl News {
         }
     }
 
+    /// Takes the item's own change for the news of a tracked product. If the cheapest variant has come back, the product's
+    /// price falls, but the news is a return to stock.
+    pub fn add_cause(&mut self, cause: &Change) {
+        let is_own = subject(&cause.item_id, &cause.values.url, &cause.values.title) == self.subject;
+        let has_returned = is_own && cause.values.old_stock == Some(Stock::OutOfStock);
+        if let Some(offer) = self.offer.as_mut().filter(|offer| has_returned && !offer.is_return) {
+            offer.is_return = true;
+            // The price before was that of another variant.
+            self.earlier.clear();
+        }
+    }
+
     /// Returns whether it only repeats `told`: the price is no lower, and has not been clearly higher since. That may turn
     /// false with [`News::add_history`].
     ///
@@ -236,7 +248,11 @@ mod tests {
     use crate::change::ChangedValues;
 
     /// Returns the news that a site has seen €249 on one day, and another price on a later one.
-    fn fall(id: i64, site: &str, price: &str, [old_at_ms, at_ms]: [i64; 2]) -> News {
+    fn fall(id: i64, site: &str, price: &str, times_ms: [i64; 2]) -> News {
+        News::new(&falling_change(id, site, price, times_ms), &[Event::AnyFall])
+    }
+
+    fn falling_change(id: i64, site: &str, price: &str, [old_at_ms, at_ms]: [i64; 2]) -> Change {
         let values = ChangedValues {
             title: "Table".into(),
             url: format!("https://shop.example/table?utm_source={site}"),
@@ -247,7 +263,7 @@ mod tests {
         };
         let kind = ChangeKind::Changed;
         let item_id = format!("{site}-1");
-        News::new(&Change { id, kind, item_id, site: site.into(), at_ms, stored_at_ms: 0, values }, &[Event::AnyFall])
+        Change { id, kind, item_id, site: site.into(), at_ms, stored_at_ms: 0, values }
     }
 
     /// Returns the places of the pages that a person hears of. The pages are some hours apart, and `!` marks one that is sold
@@ -290,6 +306,19 @@ mod tests {
         let flapping = "!79 79 !79 79 !79 79 !79 78";
         assert_eq!(heard(flapping, 1, Event::BackInStock), [1, 7]);
         assert_eq!(heard(flapping, 12, Event::BackInStock), [1, 3, 5, 7]);
+    }
+
+    #[test]
+    fn a_cheap_variant_that_comes_and_goes_is_told_once_a_day() {
+        let returns_at = |hour: i64| {
+            let at_ms = hour * 3_600_000;
+            let mut change = falling_change(hour, "product", "€199", [at_ms - 1, at_ms]);
+            let mut news = News::new(&change, &[Event::AnyFall]);
+            change.values.old_stock = Some(Stock::OutOfStock);
+            news.add_cause(&change);
+            news
+        };
+        assert_eq!(share(&[1, 3, 5, 26].map(returns_at), &[vec![]])[0].news, [0, 3]);
     }
 
     #[test]

@@ -244,7 +244,7 @@ impl<'a> Waiting<'a> {
         let bundles = if self.channel.webhook.is_some() {
             vec![(self.channel.clone(), Bundle::Webhook(alerts))]
         } else {
-            let mails = told::tell(write, &self.channel, usual, &alerts).await?;
+            let mails = told::tell(write, &self.channel, usual, &alerts, &changes).await?;
             mails.into_iter().map(|(channel, changes)| (channel, Bundle::Mail(changes))).collect()
         };
         Ok((bundles, self.alerts.len() as u64))

@@ -1,12 +1,14 @@
 //! Remembers what each person has been told, and leaves that out of later mails and messages.
 
+use std::collections::HashMap;
+
 use serde::Deserialize;
 use symphony_model::{
     alert::{
         Alert, Channel,
         told::{self, News},
     },
-    change::ChangeSummary,
+    change::{Change, ChangeSummary},
 };
 use symphony_protocols::sql::DatabaseError;
 
@@ -54,15 +56,21 @@ struct ToldRow {
 }
 
 /// Returns the mails or messages about some alerts, and notes them as told. That is one for the whole channel, unless some of
-/// its receivers know some of the changes.
+/// its receivers know some of the changes. `causes` has the stored change of each alert that reports another one.
 pub(super) async fn tell(
     write: &mut Write,
     channel: &Channel,
     usual: &[String],
     alerts: &[Alert],
+    causes: &HashMap<i64, Change>,
 ) -> Result<Vec<(Channel, ChangeSummary)>, DatabaseError> {
     let receivers: Vec<_> = channel.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
     let mut news: Vec<_> = alerts.iter().map(|alert| News::new(&alert.change, &alert.events)).collect();
+    for news in &mut news {
+        if let Some(cause) = causes.get(&news.change_id) {
+            news.add_cause(cause);
+        }
+    }
 
     let subjects = value::keys(news.iter().map(|news| short_hash(&news.subject)))?;
     let rows: Vec<ToldRow> = write.session.run(SELECT, &[&subjects]).await?.all()?;
