@@ -137,6 +137,7 @@ mod watchlist {
     mod row;
     pub(crate) mod run;
     mod same_product;
+    mod unsent;
 }
 
 /// Files from the FTP server.

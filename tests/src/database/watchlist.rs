@@ -1,6 +1,6 @@
 //! Tracked products: a check, its alert and its notices are one transaction.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use serde_json::json;
 use symphony_adapters::database::{Database, Token};
@@ -9,7 +9,7 @@ use symphony_model::{
     definition::Definition,
     health::Condition,
     run::{
-        RunResult,
+        RunMessage, RunResult,
         product::{ProblemCause, ProductResult},
     },
     watchlist::{Health, HealthNotice, Identity, ProductAlert, ProductView, TrackedSite},
@@ -27,6 +27,8 @@ promises![
     a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
     a_product_begins_with_the_history_of_its_item,
     a_repeated_result_is_one_check,
+    the_unsent_notice_of_a_removed_product_is_withdrawn,
+    a_notice_about_the_connection_waits_only_after_a_failed_check,
     reaching_a_changed_target_is_no_repeat,
     the_list_has_the_latest_steps_of_a_history,
     the_text_of_a_row_changes_with_each_check,
@@ -38,6 +40,8 @@ promises![
 fn word(_: HealthNotice, product: &ProductView, _: &[ProductView]) -> Notice {
     text(format!("{:?}", product.health)).into()
 }
+
+type Sites = BTreeMap<String, Arc<TrackedSite>>;
 
 struct Tracked {
     database: Database,
@@ -79,12 +83,19 @@ impl Tracked {
     }
 
     async fn store_result(&self, at_ms: i64, product: ProductResult) {
-        let Self { store, token, site, rules, .. } = self;
+        self.store_result_of(&self.site, &self.sites(), at_ms, product).await;
+    }
+
+    fn sites(&self) -> Sites {
+        [(self.site.name.clone(), Arc::new(self.site.clone()))].into()
+    }
+
+    async fn store_result_of(&self, site: &TrackedSite, sites: &Sites, at_ms: i64, product: ProductResult) {
+        let Self { store, token, rules, .. } = self;
         let product = ProductResult { settings: site.hashes, ..product };
         let result =
             &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
-        let message = &run(at_ms, &[], Some(result.clone()));
-        let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
+        let message = &RunMessage { site: site.name.clone(), ..run(at_ms, &[], Some(result.clone())) };
         let products = Products { sites, rules, word: &word };
         for _ in 0..2 {
             let report = RunReport::Product(ProductRun { message, result, site, products });
@@ -93,8 +104,8 @@ impl Tracked {
     }
 
     async fn release(&self) {
-        let Self { store, token, site, rules, .. } = self;
-        let sites = &[(site.name.clone(), Arc::new(site.clone()))].into();
+        let Self { store, token, rules, .. } = self;
+        let sites = &self.sites();
         store.release(token, &store.held().await.unwrap(), &Products { sites, rules, word: &word }).await.unwrap();
     }
 
@@ -159,6 +170,42 @@ async fn a_repeated_result_is_one_check(url: String) {
         assert_eq!(tracked.view(ProductSet::Suspect(0)).await.map(|product| product.health), problem, "{at_ms}");
     }
     assert!(tracked.store.product_variants("shop").await.unwrap().is_empty());
+}
+
+async fn the_unsent_notice_of_a_removed_product_is_withdrawn(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { store, token, .. } = &tracked;
+    assert_eq!(tracked.check(10, Some(ProblemCause::Blocked)).await, [""; 0]);
+    tracked.end_run(11, Some(ProblemCause::Blocked)).await;
+
+    for (sites, is_waiting) in [(tracked.sites(), true), (Sites::new(), false)] {
+        store.withdraw_stale_notices(token, &sites, Duration::ZERO).await.unwrap();
+        assert_eq!(tracked.database.has_due_mails().await.unwrap(), is_waiting);
+    }
+}
+
+async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { database, store, token, .. } = &tracked;
+    let other = TrackedSite::from_settings("other", &json!({"start": ["https://b.example/1"], "products_only": true}));
+    let mut sites = tracked.sites();
+    sites.insert("other".into(), Arc::new(other.unwrap()));
+    let all_fail = async |at_ms| {
+        for site in sites.values() {
+            let failure = Some(ProblemCause::Failed.into());
+            tracked.store_result_of(site, &sites, at_ms, ProductResult { failure, ..ProductResult::default() }).await;
+        }
+    };
+    all_fail(10).await;
+    assert_eq!(mails(database, token).await, [""; 0]);
+    all_fail(11).await;
+
+    for (patience_s, is_waiting) in [(3600, true), (0, false)] {
+        store.withdraw_stale_notices(token, &sites, Duration::from_secs(patience_s)).await.unwrap();
+        assert_eq!(database.has_due_mails().await.unwrap(), is_waiting);
+    }
+    all_fail(12).await;
+    assert_eq!(mails(database, token).await, ["Unreadable"]);
 }
 
 async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {

@@ -102,14 +102,14 @@ async fn one_mail() {
         let read = "SELECT COUNT(*) FROM price_lists WHERE state <> 'waiting'";
         until("the refusal", async || (fleet.sql(read).await == [1 + visit]).then_some(())).await;
     }
-    assert_eq!(fleet.sql(counts).await, [1, 1, 1, 4]);
+    assert_eq!(fleet.sql(counts).await, [0, 1, 1, 4], "the unsent mail about the link is withdrawn");
     assert!(!fleet.visitor.get(&problems).await.text().await.unwrap().contains("404 Not Found"));
 
     for (version, bad) in (5..).zip(["-1,00 €", "-1,00 €", "-2,00 €"]) {
         supplier.lock().list = Some(format!("{}P3;Plug;{bad}\n", list(200 + version)));
         costs(&fleet, "acme", 200 + version).await;
     }
-    assert_eq!(fleet.sql(counts).await, [1, 3, 0, 7], "each bad row causes one mail");
+    assert_eq!(fleet.sql(counts).await, [0, 3, 0, 7], "each bad row causes one mail");
 
     // The supplier's address is private, and the feed is from the API.
     fleet.stop("web-1");

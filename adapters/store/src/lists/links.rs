@@ -93,9 +93,13 @@ impl Store {
         let due_at_ms = value::after(write.now_ms, wait);
         let noted =
             write.session.run(NOTE, &[feed, defined_at_ms, &due_at_ms, &validators, &sha256, failures, &error]).await?;
+        let mail_prefix = format!("link-{}-", hex::encode(Sha256::digest(feed)));
         if let Some(mail) = mail.filter(|_| noted.changed() > 0) {
-            let key = format!("link-{}-{}", hex::encode(Sha256::digest(feed)), write.now_ms);
+            let key = format!("{mail_prefix}{}", write.now_ms);
             outbox::report(&mut write, &key, &mail.into(), &Channel::default()).await?;
+        } else if *failures == 0 {
+            // The link works again before the mail about it could leave.
+            outbox::withdraw(&mut write, &mail_prefix, |_| Some(())).await?;
         }
         write.commit().await
     }

@@ -9,8 +9,7 @@ use symphony_model::{
     alert::{Channel, UsualChannel, Watch},
     text::fnv,
     watchlist::{
-        Outage, OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView,
-        TrackedSite,
+        OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
     },
 };
 use symphony_protocols::sql::DatabaseError;
@@ -20,13 +19,14 @@ use crate::preferences;
 use crate::query::value;
 use crate::watchlist::list::{self, ProductSet};
 use crate::watchlist::run::{ProductRun, Products};
+use crate::watchlist::unsent;
 use crate::write::Write;
 
 /// The outages of a shop are a preference, whose name is this and the shop.
-const SHOP_PREFIX: &str = "outages:";
+pub(super) const SHOP_PREFIX: &str = "outages:";
 
 /// The preference with the latest loss of the connection.
-const CONNECTION: &str = "connection_outage";
+pub(super) const CONNECTION: &str = "connection_outage";
 
 const WATCHES: &str = "
     SELECT item_id, recipient, price_below, back_in_stock FROM watches
@@ -129,7 +129,7 @@ impl ProductRun<'_> {
 
         let mut outages = stored.clone();
         for outage in outages.passed(product, &check) {
-            withdraw(write, outage, shop).await?;
+            unsent::withdraw_start(write, outage, shop).await?;
         }
         let reports = outages.apply(product, &check, disconnected.is_some());
         if outages.at_shop != stored.at_shop {
@@ -178,21 +178,6 @@ impl Products<'_> {
         let with_hash = |receiver: Channel| Ok((fnv(value::json(&receiver)?.as_bytes()) as u32, receiver));
         recipients.iter().flat_map(split).map(with_hash).collect()
     }
-}
-
-/// Deletes the unsent notices about the start of an outage. Their keys end with a shop and a receiver.
-async fn withdraw(write: &mut Write, outage: &mut Outage, shop: &str) -> Result<(), DatabaseError> {
-    let own_shop = format!("{shop:.100}");
-    let is_of_all_shops = outage.is_of_all_shops();
-    let receiver = |rest: &str| {
-        let (shop, hash) = rest.rsplit_once('-')?;
-        u32::from_str_radix(hash, 16).ok().filter(|_| is_of_all_shops || shop == own_shop)
-    };
-
-    for receiver in outbox::withdraw(write, &format!("{}-", outage.start_key()), receiver).await? {
-        outage.withdraw(receiver);
-    }
-    Ok(())
 }
 
 /// Returns the watches of a product's items.

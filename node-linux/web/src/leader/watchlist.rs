@@ -1,4 +1,5 @@
-//! Gives the products of earlier releases their rows, repeats lost checks, and reports when checks have stopped.
+//! Gives the products of earlier releases their rows, repeats lost checks, reports when checks have stopped, and withdraws stale
+//! notices.
 
 use std::{collections::HashMap, time::Duration};
 
@@ -12,6 +13,9 @@ use crate::{WebState, watchlist};
 /// Time between the task's rounds, and between its searches for lost and overdue checks.
 const EVERY: Duration = Duration::from_secs(1);
 const SEARCH_EVERY: Duration = Duration::from_secs(60);
+
+/// A notice that has not left within this time has met a server that is out of reach.
+const NOTICE_STALE_AFTER: Duration = Duration::from_secs(60);
 
 /// The preference that is set while a notice about overdue checks holds.
 const OVERDUE_REPORTED: &str = "overdue_reported";
@@ -41,6 +45,8 @@ pub(crate) async fn run(web: WebState) {
                 searched_at = Instant::now();
                 open_checks = repeat_lost_checks(&web, &token, &open_checks).await?;
                 overdue = report_overdue(&web, &token, overdue).await?;
+                let defined = web.definitions.current().await?;
+                web.database.withdraw_stale_notices(&token, &defined.products, NOTICE_STALE_AFTER).await?;
             }
             Ok(())
         };
