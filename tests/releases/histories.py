@@ -54,7 +54,7 @@ PRODUCTS: dict[str, list[str | int]] = {
     "other-currency": [page(100), page(80, currency="USD"), page(85)],
     "outage": [page(100), 403, 403, page(85)],
     "deleted": [page(100), 404, 404, page(85)],
-    "new-title": [page(100), page(85, name="Sale: hand grinder"), page(100)],
+    "new-title": [page(100), page(100), page(85, name="Sale: hand grinder"), page(100)],
     "new-sku": [page(100, sku="7025"), page(100, sku="HG-01"), page(85, sku="HG-01")],
     "new-sku-and-jump": [page(100, sku="7025"), page(20, sku="B-1")],
     "new-sku-and-title": [page(100, sku="7025", name="Grinder S+"), page(80, sku="7024", name="Grinder S")],
