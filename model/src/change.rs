@@ -101,7 +101,7 @@ pub struct ChangedValues {
     /// The last price before the change, also if it is the same, or if the item showed none in between.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_price: Option<Money>,
-    /// Stock after the change, if a field tells it.
+    /// Stock after the change, if a field states it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stock: Option<Stock>,
     /// The last known stock before the change.
@@ -116,13 +116,13 @@ pub struct ChangedValues {
     /// Offers of other shops for the same product that the item has become cheaper than.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undercuts: Vec<Offer>,
-    /// Those that have become cheaper than the item by this change.
+    /// Offers of other shops that this change has made cheaper than the item.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undercut_by: Vec<Offer>,
     /// Why values after the change may be wrong, by the names of their fields.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub doubts: BTreeMap<String, Doubt>,
-    /// Another version of Symphony has read the state before, so the source may not have changed.
+    /// Another version of Symphony has read the previous state, so the source may not have changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reading_changed: bool,
     /// Only the reading has changed, with the version of Symphony. A correction raises no alert.
@@ -306,7 +306,7 @@ impl ChangeSummary {
 pub struct ChangeFeed {
     /// The changes after the cursor, the oldest first.
     pub rows: Vec<Change>,
-    /// Cursor of the next request. Every answer has one.
+    /// Id of the last change so far. It also works as a cursor, but can miss a restore of the database.
     pub next: String,
     /// Whether more changes are stored already.
     pub more: bool,

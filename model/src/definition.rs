@@ -34,7 +34,7 @@ pub enum Kind {
     Rule,
 }
 
-/// Where a definition stands.
+/// The state of a site, a feed or a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "DefinitionState")]
@@ -58,7 +58,7 @@ pub struct Definition {
     pub id: String,
     /// Name in items, pages and commands.
     pub name: String,
-    /// Where it stands.
+    /// Whether it is active, paused or removed.
     pub state: State,
     /// A [`SiteTable`], [`FeedTable`] or [`RuleTable`] as it is stored. Null for a site that is known only by its items.
     pub settings: Value,

@@ -24,11 +24,11 @@ pub struct ListedItem {
     pub stored: StoredItem,
     /// When the item was found to have left its site; null while it is there.
     pub gone_at_ms: Option<i64>,
-    /// Whether it can be bought, if a field tells it.
+    /// Whether it can be bought, if a field states it.
     pub stock: Option<Stock>,
     /// The last price that differs from the present one.
     pub old_price: Option<Money>,
-    /// When that price ended.
+    /// When `old_price` ended.
     pub price_changed_at_ms: Option<i64>,
 }
 

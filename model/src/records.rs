@@ -96,7 +96,7 @@ pub struct ItemQuery {
     pub limit: Option<u32>,
 }
 
-/// One page of rows, the latest first.
+/// One page of rows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "{T}Page")]
 pub struct Page<T> {

@@ -63,9 +63,9 @@ pub struct RunResult {
     pub complete: bool,
     /// Items that the run has seen.
     pub items_seen: u64,
-    /// Those of them that are new.
+    /// Seen items that are new.
     pub items_new: u64,
-    /// Those of them that have changed or are back.
+    /// Seen items that have changed or are back.
     pub items_changed: u64,
     /// Items that this run was the first to miss.
     pub items_gone: u64,
@@ -75,7 +75,7 @@ pub struct RunResult {
     pub findings: Vec<RunFinding>,
     /// File names of the run's reports.
     pub reports: Vec<String>,
-    /// Known items that the run has tried to read in vain, those of start pages first.
+    /// Known items that the run could not read. Those of start pages come first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = RunMessage::GONE_MAX))]
     pub unread: Vec<UnreadItem>,

@@ -20,9 +20,9 @@ pub struct DefinitionView {
     pub name: String,
     /// The permanent id of a site.
     pub id: Option<String>,
-    /// Where it stands.
+    /// Whether it is active, paused or removed.
     pub state: State,
-    /// Whether a new name or the removal has not reached all items yet.
+    /// Whether a new name or the removal is still being applied to its items.
     pub busy: bool,
     /// Rises with each change of the settings. In quotes, it is the `ETag`.
     pub version: u64,
@@ -32,7 +32,7 @@ pub struct DefinitionView {
     pub declared_by: Vec<DeclaredBy>,
     /// Start of a run that has not ended.
     pub running_since_ms: Option<i64>,
-    /// How far that run has come. Only the leader knows.
+    /// Progress of the current run. Only the leader knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<RunProgress>,
     /// The result of the latest run that has ended.
@@ -52,7 +52,7 @@ pub struct DeclaredBy {
     pub source: String,
     /// Its name for people.
     pub label: String,
-    /// Whether its file has the content that counts.
+    /// Whether the settings in its file are the ones in force.
     pub counts: bool,
 }
 

@@ -50,7 +50,7 @@ pub struct Comparison {
     pub sources: Vec<String>,
     /// Number of the products on all pages.
     pub total: u64,
-    /// Number of those at which `mine` is undercut.
+    /// Number of the products at which `mine` is undercut.
     pub undercut: u64,
     /// The products, by their `difference_percent`. Those without one come last.
     pub rows: Vec<ComparedProduct>,
@@ -69,7 +69,7 @@ pub struct ComparedProduct {
     pub offers: Vec<ComparedOffer>,
     /// The price of `mine` minus the lowest of the others in stock. Without `mine`, the highest in stock minus the lowest.
     pub difference: Option<Money>,
-    /// The same in percent of that lowest price.
+    /// `difference` in percent of the lowest price.
     pub difference_percent: Option<f64>,
 }
 
@@ -84,9 +84,9 @@ pub struct ComparedOffer {
     pub url: String,
     /// Its price.
     pub price: Option<Money>,
-    /// Whether it can be bought, if a field tells it.
+    /// Whether it can be bought, if a field states it.
     pub stock: Option<Stock>,
-    /// Whether it is the cheapest in its currency of the current offers that are in stock, or tell no stock.
+    /// Whether it is the cheapest current offer in its currency. Only offers in stock, or with an unknown stock, count.
     pub cheapest: bool,
     /// Why price and stock are only the last known ones. A current offer lacks this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]

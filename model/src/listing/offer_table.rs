@@ -69,7 +69,7 @@ struct Place {
 pub struct Ranking {
     /// Their number.
     pub total: u64,
-    /// Number of those at which `mine` is undercut.
+    /// Number of the products at which `mine` is undercut.
     pub undercut: u64,
     /// The first ones after a position, in their order.
     pub positions: Vec<Position>,

@@ -39,7 +39,7 @@ pub struct Failure {
     pub detail: String,
 }
 
-/// Why a tracked product needs a person.
+/// The cause of a tracked product's problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProblemCause {

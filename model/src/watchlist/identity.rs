@@ -22,21 +22,26 @@ const TITLES_MAX: usize = 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Identity {
+    /// The GTINs of the variants.
     gtins: BTreeSet<String>,
+    /// The shop's article numbers.
     skus: BTreeSet<String>,
+    /// The manufacturer's part numbers.
     mpns: BTreeSet<String>,
-    /// That of the cheapest variant.
+    /// The price of the cheapest variant.
     price: Option<Money>,
-    /// Those of some dearer variants.
+    /// The prices of some dearer variants.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     other_prices: Vec<Money>,
     /// The price that the page has crossed out.
     #[serde(skip_serializing_if = "Option::is_none")]
     crossed_out: Option<Money>,
+    /// The titles of the variants.
     pub(super) titles: BTreeSet<String>,
     /// The titles that the product has had before, the latest first. They return at the end of a campaign.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     former_titles: Vec<String>,
+    /// The pages that show the variants.
     pages: BTreeSet<String>,
 }
 

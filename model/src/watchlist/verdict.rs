@@ -19,7 +19,7 @@ pub struct Verdict {
     pub target: Option<Money>,
     /// The prices that it is compared with; null if there are none.
     pub recent: Option<PriceRange>,
-    /// For how long these were seen, up to 90 days. Pauses, long outages and times without an offer do not count.
+    /// For how long prices were observed, up to 90 days. Pauses, long outages and times without an offer do not count.
     pub seen_ms: i64,
 }
 

@@ -36,7 +36,7 @@ pub struct ProductRow {
 pub struct ProductAlert {
     /// A price at or below this one.
     pub target: Option<Money>,
-    /// A fall. Without `least_fall`, mails and messages tell only those that make a deal.
+    /// A fall. Without `least_fall`, mails and channels get only the falls that make the price a deal.
     pub falls: bool,
     /// The least fall in percent; null for none.
     pub least_fall: Option<f64>,
@@ -77,7 +77,7 @@ pub struct ProductView {
     pub item_id: Option<String>,
     /// The price.
     pub price: Option<Money>,
-    /// Whether that item has a doubt about its price.
+    /// Whether the price may be misread.
     pub is_price_doubted: bool,
     /// Whether the user has chosen to ignore this price.
     pub is_price_ignored: bool,
@@ -85,7 +85,7 @@ pub struct ProductView {
     pub stock: Option<Stock>,
     /// The price before.
     pub old_price: Option<Money>,
-    /// When that price ended.
+    /// When `old_price` ended.
     pub price_changed_at_ms: Option<i64>,
     /// The lowest price for which it could be bought.
     pub lowest: Option<Money>,

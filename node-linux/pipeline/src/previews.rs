@@ -20,7 +20,7 @@ pub struct Upload {
     pub path: String,
 }
 
-/// Whom a sample goes to.
+/// The recipient of a test alert.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub struct SampleRequest {
     /// Name of a rule. Without this and `channel`, the usual recipients get a mail.
@@ -67,7 +67,7 @@ pub fn link_operation() -> Operation {
 
 /// Returns the operation that sends a test alert.
 pub fn sample_operation() -> Operation {
-    Operation::change::<SentSample>(HttpMethod::Post, "/v1/samples", "Send an invented alert")
+    Operation::change::<SentSample>(HttpMethod::Post, "/v1/samples", "Send a test alert")
         .takes::<SampleRequest>()
         .fails(404, "There is no such rule or channel.")
         .fails(424, "There is no mail server, or the receiver does not take it.")

@@ -62,7 +62,8 @@ To read a value such as a secret from another file, add _file to its key:
   SYMPHONY_DATABASE__URL_FILE=/run/secrets/database
 
 Exit codes: 0 success, 1 failure, 2 invalid command line, 78 invalid
-configuration, 130 or 143 after a second signal.";
+configuration, 130 or 143 after a second signal. `status` also has 3 and 4, and
+`replay` has 3: see their help.";
 
 /// Keeps at most one leader among a set of machines, and runs a data pipeline that only the leader can write to.
 #[derive(Debug, Parser)]

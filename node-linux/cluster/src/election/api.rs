@@ -26,10 +26,15 @@ use super::{directory::AddressBook, members, state::Election};
 /// Response to `GET /v1/election`.
 #[derive(Debug, Serialize, schemars::JsonSchema)]
 struct View {
+    /// Id of this node.
     id: u16,
+    /// Its role in the election, such as `leader` or `follower`.
     role: String,
+    /// The latest term that it knows.
     term: u64,
+    /// Id of the leader of that term.
     leader: Option<u16>,
+    /// Why the node has its role, in words.
     reason: String,
 }
 

@@ -84,7 +84,7 @@ fn public_routes() -> Routes<Cluster> {
 
 /// Returns the routes that need the API token.
 fn protected_routes() -> Routes<Cluster> {
-    let refusal = "The cluster refuses it, for the reason in the response. If it is only not over yet, `resume` has a \
+    let refusal = "The cluster refuses it, for the reason in the response. If it is still in progress, `resume` has the \
                    path to wait at.";
     let refusable = |operation: Operation| operation.fails(409, refusal);
     let for_node = |operation| refusable(operation).segment::<u16>("id", "Id of the node.");

@@ -92,7 +92,7 @@ pub struct MemberReport {
     pub version: Option<String>,
     /// Its alarms and failed dependencies.
     pub alarms: Vec<String>,
-    /// The same with their kinds. Earlier releases give none.
+    /// Its alarms with their kinds. Earlier releases give none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub alarm_details: Vec<AlarmDetail>,
     /// Why it does not answer over HTTP. A board never does.
@@ -122,7 +122,7 @@ pub enum MemberState {
     Leader,
     /// It follows a leader, or waits for one.
     Follower,
-    /// It hears no leader, and asks for votes.
+    /// It knows no leader, and asks for votes.
     Candidate,
     /// It has no vote yet.
     Joining,

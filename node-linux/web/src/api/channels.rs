@@ -38,11 +38,11 @@ pub(crate) struct ChannelView {
 #[derive(Clone, Copy, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct ChannelUses {
-    /// The alerts of rules and watches without recipients of their own.
+    /// Whether it gets the alerts of rules and watches that have no recipients of their own.
     pub(crate) alerts: bool,
-    /// Sites, products and lists that cannot be read.
+    /// Whether it is notified of sites, products and lists that cannot be read.
     pub(crate) problems: bool,
-    /// Whether those are no longer mailed.
+    /// Whether the channel gets its notifications in place of a mail.
     pub(crate) instead_of_mail: bool,
 }
 

@@ -39,7 +39,7 @@ pub(crate) struct ComparisonQuery {
 /// What an item matches.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub(crate) struct MatchRequest {
-    /// Id of an item that is the same product. Null parts the item from all that it matches.
+    /// Id of an item that is the same product. Null separates the item from all its matches.
     #[schemars(required, extend("type" = ["string", "null"]))]
     #[serde(deserialize_with = "Option::deserialize")]
     pub(crate) with: Option<String>,
@@ -93,10 +93,10 @@ pub(crate) fn routes() -> Routes<WebState> {
             compare,
         )
         .route(
-            change(HttpMethod::Put, "Join an item with another, or part it from its product").takes::<MatchRequest>(),
+            change(HttpMethod::Put, "Join an item with another, or separate it from its match").takes::<MatchRequest>(),
             set_match,
         )
-        .route(change(HttpMethod::Delete, "Let an item's numbers decide again what it matches"), remove_match)
+        .route(change(HttpMethod::Delete, "Match an item by its GTIN or part number again"), remove_match)
         .route(Operation::get::<SourceList>(SOURCES_PATH, "List the shops and feeds with their roles"), list_sources)
         .route(change_role(HttpMethod::Put, "Choose the role of a shop or feed").takes::<RoleRequest>(), set_role)
         .route(change_role(HttpMethod::Delete, "Forget the role of a shop or feed"), remove_role)

@@ -26,7 +26,7 @@ pub(crate) struct MoveDecision {
 
 pub(crate) fn routes() -> Routes<WebState> {
     let operation =
-        Operation::new(HttpMethod::Post, "/v1/item-moves", "End the problem that two sites use the same ids")
+        Operation::new(HttpMethod::Post, "/v1/item-moves", "Dismiss the problem that two sites use the same ids")
             .needs_token()
             .takes::<MoveDecision>()
             .responds(204, "The decision is stored.")

@@ -55,9 +55,9 @@ pub(crate) struct ListRequest {
 pub(crate) struct RuleTrial {
     /// Number of the latest changes that were tried.
     pub(crate) tried: usize,
-    /// Number of those that it reports.
+    /// Number of the tried changes that the rule reports.
     pub(crate) reported: usize,
-    /// The latest of them, the latest first.
+    /// The latest of the reported changes, the latest first.
     pub(crate) changes: Vec<Change>,
 }
 

@@ -83,7 +83,7 @@ pub(crate) fn routes() -> Routes<WebState> {
             Operation::change::<Option<MailServer>>(
                 HttpMethod::Get,
                 mail,
-                "Get the mail server; null if `[mail]` counts",
+                "Get the mail server; null if `[mail]` applies",
             ),
             get_mail,
         )

@@ -35,14 +35,18 @@ pub(crate) fn routes() -> Routes<WebState> {
 /// Response to `GET /v1/status`.
 #[derive(Debug, Serialize, schemars::JsonSchema)]
 struct Status {
+    /// Id of the node that answers.
     node: u16,
+    /// The latest term that it knows.
     term: u64,
+    /// Id of the leader that it knows.
     leader: Option<u16>,
+    /// Base URL of that leader.
     leader_url: Option<String>,
     /// Whether this node may write.
     promoted: bool,
     readiness: Readiness,
-    /// None while the database is unavailable.
+    /// Numbers of rows in the database. Null while the database is unavailable.
     counts: Option<Counts>,
     /// A random value in this node's database, which the leader keeps changing. Nodes that share a database read the
     /// same one. None while the database is unavailable.
@@ -53,10 +57,10 @@ struct Status {
     problems: ProblemList,
 }
 
-/// Everything that needs a person, as on the Problems page.
+/// The entries of the Problems page.
 #[derive(Debug, Serialize, schemars::JsonSchema)]
 struct ProblemList {
-    /// The number in the menu.
+    /// The number of all problems, as in the menu.
     total: u64,
     /// The first 20, the gravest first.
     entries: Vec<ProblemEntry>,

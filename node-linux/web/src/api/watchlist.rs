@@ -79,7 +79,7 @@ struct ProductPrices {
     steps: Vec<PriceStep>,
     /// Null if it could not be bought in the 90 days before its last good check.
     recent: Option<PriceRange>,
-    /// The prices among the steps that count for nothing.
+    /// The prices in `steps` that count as neither the lowest nor the usual price.
     ignored: Vec<IgnoredPrice>,
 }
 
@@ -144,7 +144,7 @@ pub(crate) fn routes() -> Routes<WebState> {
         .route(Operation::get::<WatchlistPage>(PATH, "List the tracked products").query::<WatchlistQuery>(), list)
         .route(named(Operation::get::<ProductView>("/v1/watchlist/{name}", "Get a tracked product")), one)
         .route(
-            named(Operation::get::<ProductPrices>("/v1/watchlist/{name}/prices", "Get the prices that it has had")),
+            named(Operation::get::<ProductPrices>("/v1/watchlist/{name}/prices", "Get the prices of a product")),
             prices,
         )
         .route(leading(named(patch)).takes::<ProductPatch>(), edit::patch)

@@ -11,7 +11,7 @@ pub(crate) enum ProblemKind {
     Damage,
     /// A member, a server or a certificate has a lasting fault.
     Fault,
-    /// Mails, or messages to channels, do not leave.
+    /// Mails, or messages to channels, cannot be sent.
     Notices,
     /// A tracked product cannot be read, or its target cannot be met.
     Product,
@@ -29,12 +29,13 @@ pub(crate) enum ProblemKind {
     Dead,
 }
 
-/// Something that needs a person.
+/// A problem that needs the user's attention.
 #[derive(Clone, Debug, Serialize, schemars::JsonSchema)]
 pub(crate) struct ProblemEntry {
     pub(crate) kind: ProblemKind,
     /// What is affected.
     pub(crate) title: String,
+    /// What has happened.
     pub(crate) cause: String,
     /// What the user can do.
     pub(crate) remedy: String,

@@ -27,15 +27,15 @@ pub(crate) enum ProductAction {
     Check,
     /// Stops their checks.
     Pause,
-    /// Lets their checks go on.
+    /// Resumes their checks.
     Resume,
     /// Adds `tag`.
     Tag,
     /// Removes `tag`.
     Untag,
-    /// Takes the other product that is at the address as the successor.
+    /// Accepts the other product that the page now shows as the successor.
     Accept,
-    /// Says that the other product at the address is this one, under a new title or number. The history goes on.
+    /// Confirms that the page still shows this product, under a new title or number. The history goes on.
     Same,
     /// Removes their sites and their alerts. The history stays.
     Remove,

@@ -55,7 +55,7 @@ pub(crate) struct ProductPatch {
 pub(crate) struct AlertRequest {
     /// A price such as `50`, `€50` or `50 EUR`. It reports the crossing, and each new low below it.
     pub(crate) target: Option<String>,
-    /// Reports falls. Without `least_fall`, mails and messages tell only those that make a deal.
+    /// Reports falls. Without `least_fall`, mails and channels get only the falls that make the price a deal.
     pub(crate) falls: bool,
     /// With `falls`: the least fall in percent, or 0 for none. If it is left out, the percentage stays.
     #[schemars(range(min = 0, max = 100))]
