@@ -1,11 +1,14 @@
 //! Checks the documentation: its commands run, its links resolve, and the files and functions that it names exist.
 
 mod alerts;
+mod api_reference;
 mod commands;
 mod feeds;
+mod generated;
 mod limits;
 mod markdown;
 mod reader;
+mod settings;
 mod tutorial;
 
 use std::{collections::BTreeSet, fs};
@@ -48,7 +51,6 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
         Scripts(&[".ci/steps/newcomer", ".ci/steps/test", ".ci/steps/timed", ".ci/steps/format", ".ci/steps/lint"]),
     ),
     ("docs/alerts.md", "A first rule", Here(&["aiosmtpd", "python3"], alerts::on_sqlite)),
-    ("docs/alerts.md", "With PostgreSQL", Here(&["aiosmtpd", "python3", "initdb", "postgres"], alerts::on_postgresql)),
     ("docs/cluster.md", "", Here(&["openssl"], reader::founds_a_cluster)),
     ("docs/compose.md", "Log in", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Add a product", Reads("tests/browser/compose.py")),
@@ -79,6 +81,11 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/serve.md", "With Docker", Scripts(&["tests/compose/serve"])),
     ("docs/serve.md", "With Debian", Scripts(&["tests/debian/package"])),
     ("docs/serve.md", "Backup", Here(&[], reader::backs_up)),
+    (
+        "docs/serve.md",
+        "Move to PostgreSQL",
+        Here(&["aiosmtpd", "python3", "initdb", "postgres"], alerts::on_postgresql),
+    ),
     ("docs/servers.md", "", Here(&[], reader::tries_servers)),
     ("docs/tracking.md", "Start", Here(&["curl"], reader::serves)),
     // In the order of the manual's index.
@@ -120,6 +127,8 @@ pub(crate) fn trials() -> Vec<Trial> {
         trial("pages: the tutorial and its tasks work in one folder", &["curl", "jq", "python3"], || {
             tutorial::follow(&tutorial_sections());
         }),
+        check("generated settings are those of the program", settings::the_settings_are_those_of_the_program),
+        check("generated routes are those of the program", api_reference::the_routes_are_those_of_the_program),
         check("every link leads somewhere", every_link_leads_somewhere),
         check("every file that is named exists", every_file_that_is_named_exists),
         check("every function of a walk exists", every_function_of_a_walk_exists),

@@ -81,7 +81,7 @@ impl Place {
     }
 
     /// Starts `symphony dev`, and returns the addresses that it prints.
-    fn dev(&self) -> RunningPipeline {
+    pub(super) fn dev(&self) -> RunningPipeline {
         self.dev_as("symphony dev")
     }
 
@@ -112,7 +112,7 @@ pub(super) struct RunningPipeline {
 
 impl RunningPipeline {
     /// Waits for a leader other than `old`, and returns its id and address.
-    async fn leader(&self, old: Option<u64>) -> (u64, String) {
+    pub(super) async fn leader(&self, old: Option<u64>) -> (u64, String) {
         let url = format!("http://{}/v1/dev/nodes", self.control);
         until("a leader", async || {
             let nodes: serde_json::Value = Visitor::new().try_json(&url).await?;
