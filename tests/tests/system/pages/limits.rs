@@ -1,28 +1,24 @@
 //! Compares the tables of docs/limits.md with the constants of the source and the defaults of the settings.
 
-use symphony_tests::sources::rust_below;
-
 use super::{markdown::Page, reader::Place};
 
-/// The folders whose constants the table may name.
-const SOURCES: [&str; 6] = ["adapters", "core", "model", "node-linux", "node-mcu/ffi", "node-mcu/src"];
-
-/// Several files may have a constant of one name. One of them must have the table's value.
+/// A row names a setting, or a constant with a link to its file.
 pub(crate) fn every_limit_is_that_of_the_source() {
-    let source = rust_below(&SOURCES, "target");
     let settings = Place::new().run("symphony config example");
     let page = Page::read("docs/limits.md");
     let rows = page.rows();
     assert!(rows.len() > 30, "{rows:?}");
     for row in rows {
-        let [what, limit, name, _] = row.as_slice() else { panic!("{row:?}") };
-        let name = name.trim_matches('`');
-        let definitions = match name.rsplit_once('.') {
-            Some((_, key)) => definitions(&settings, &format!("{key} = "), "\n"),
-            None => definitions(&source, &format!("const {name}:"), ";"),
+        let [what, limit, _, source] = row.as_slice() else { panic!("{row:?}") };
+        let name = source.split('`').nth(1).expect(source);
+        let file = source.split_once("](../").map(|(_, link)| Page::read(link.trim_end_matches(')')));
+        let definitions = match (&file, name.rsplit_once('.')) {
+            (Some(file), _) => definitions(&file.text, &format!("const {name}:"), ";"),
+            (None, Some((_, key))) => definitions(&settings, &format!("{key} = "), "\n"),
+            (None, None) => panic!("{what}: {name} has no link to its file"),
         };
         let agrees = definitions.iter().any(|definition| evaluate(definition) == quantity(limit));
-        assert!(agrees, "{what}: the page says {limit}, but {name} is one of {definitions:?}");
+        assert!(agrees, "{what}: the page says {limit}, but {source} is {definitions:?}");
     }
 }
 
