@@ -35,7 +35,7 @@ pub const DOS_ENCODING: &str = "cp850";
 /// The value of [`FeedSettings::sheet`] for all visible sheets. Spreadsheets allow no such name.
 pub const ALL_SHEETS: &str = "*";
 
-/// A table of `[[feeds]]`. `docs/feeds.md` describes its keys. The database stores it with each list, as JSON.
+/// A table of `[[feeds]]`. `docs/settings.md` lists its keys. The database stores it with each list, as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FeedSettings {

@@ -15,7 +15,7 @@ use symphony_model::{
 
 use crate::Secret;
 
-/// A rule. `docs/alerts.md` describes its keys.
+/// A rule. `docs/settings.md` lists its keys.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct AlertSettings {

@@ -9,8 +9,9 @@
 //! Values of variables and flags are plain text for text keys, and TOML for others. `KEY_file`
 //! (`SYMPHONY_SECTION__KEY_FILE`) names a file with such a value.
 //!
-//! A new setting is a field of its section with a default, a check in `validate`, and a line in
-//! `symphony.example.toml`. A new list of tables is a `Vec` in [`Config`]. The loader finds both through serde.
+//! A new setting is a field of its section with a default, a check in `validate`, and a line with a comment in
+//! `symphony.example.toml`, from which `docs/settings.md` is generated. A new list of tables is a `Vec` in [`Config`].
+//! The loader finds both through serde.
 //!
 //! - `section`, `alerts`: every setting, with its default.
 //! - `validate`: the checks of values.
