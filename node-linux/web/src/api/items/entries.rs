@@ -57,7 +57,13 @@ pub(super) enum EntryError {
 #[derive(Deserialize)]
 struct Outline {
     items: RawEntries,
+    #[serde(default, deserialize_with = "present")]
     readings: Option<Box<RawValue>>,
+}
+
+/// Takes `null` for a value, so that it is refused as the schema says.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawValue>>, D::Error> {
+    Box::deserialize(deserializer).map(Some)
 }
 
 /// A request has room for millions of short entries. Those beyond the limit are only counted.
