@@ -253,7 +253,7 @@ def test_only_an_operator_can_retry_problems(browser):
                 roles.leader()
                 activate(page, f"Retry {button}")
                 expect(page.get_by_role("status")).to_contain_text(re.compile(rf"Retried {retried}\."))
-            wait_for("the mails", lambda: b"huge.csv" in mailbox.received and b"Dead letter first" in mailbox.received)
+            wait_for("the mails", lambda: b"huge.csv" in mailbox.received and b"Subject: Dead letter" in mailbox.received)
 
             roles.kill(roles.leader()["node"])
             roles.leader()
