@@ -2,6 +2,19 @@
 //!
 //! A reader is the code that turns pages or price lists into items. Its version is a checksum of that code: a test in
 //! `tests/tests/program/readers.rs` fails after each edit, and names the new value.
+//!
+//! The first reading of a source by a new version tells these differences apart:
+//!
+//! | difference | in the history | alert |
+//! |---|---|---|
+//! | anything in a source that is known to be unchanged | correction | none |
+//! | a further field of an item, or a further variant of a known product page | correction | none |
+//! | another price, stock or value in a source that may have changed | change, with a note | yes, with a note |
+//! | a product that the shop or supplier has added | new | yes |
+//!
+//! A page is unchanged if it has the same bytes. A row of a price list is unchanged if the feed's last list has it too.
+//! If retention has deleted that file, the whole list must be the same. A correction is in no summary, and not among
+//! the largest falls.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,4 +1,7 @@
 //! Decides which items a bad row without a usable key may be about. Only those are kept from being gone.
+//!
+//! A row with a name or a number keeps the item that has it. A row with neither keeps the items with its price. Such
+//! rows also keep all missing items if these are few enough: with three such rows, up to three missing items stay.
 
 use std::collections::HashSet;
 

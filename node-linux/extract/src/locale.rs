@@ -1,4 +1,8 @@
 //! Infers the currency and the decimal separator from a site's settings, a page and its URL.
+//!
+//! The first of these decides the currency: the amount's own text, the setting `currency`, the page's structured data,
+//! the region of its language, and its domain. A shared sign takes only a currency that uses it, so `$` on a Canadian
+//! page is CAD. Without any hint, `$` is USD, `£` is GBP and `¥` is JPY.
 
 mod currency;
 pub(crate) mod sign;

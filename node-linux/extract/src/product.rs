@@ -7,6 +7,11 @@
 //! - `structured`, `scripts`, `visible`, `metadata`: read one source each.
 //! - `entry`: the values that a source gives for one product or variant.
 //! - `evidence`, `reconcile`: hold the results of the sources, and combine them.
+//!
+//! The price is that of one new piece, for everybody, today. Protection plans, bundles, used offers, and prices for
+//! members, large quantities or another time give way to it. Postage, thresholds, savings, coupons, rewards,
+//! instalments, unit prices, services and approximate conversions are never the price. Of several sellers, the shown
+//! one counts, or else the cheapest. A giveaway has no price, and takes none from another offer.
 
 mod entry;
 mod evidence;

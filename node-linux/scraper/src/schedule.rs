@@ -1,7 +1,7 @@
 //! Scrapes sites: publishes new and changed items, and uploads the data of each run.
 //!
-//! `docs/scraping.md` describes which pages a run visits, and when an item counts as gone. `dispatch` decides which
-//! runs start, by the orders that `poller` gets from the leader, or else by the file. `slots` runs them.
+//! `dispatch` decides which runs start, by the orders that `poller` gets from the leader, or else by the file. `slots`
+//! runs them. `fetch::crawl::explore` describes which pages a run visits, and `state::absence` when an item is gone.
 
 mod dispatch;
 mod poller;

@@ -1,6 +1,13 @@
 //! Finds fields that come from other columns than in the last list, or are written in another way.
 //!
 //! A column that a setting names by its heading is trusted. One named by its letter is not, because columns move.
+//!
+//! A list is held if:
+//!
+//! - a field comes from another column, although the former one is still there;
+//! - the price has another heading or divisor, and most prices differ;
+//! - a column such as "per 100" appears or vanishes, and a price jumps;
+//! - the key or the decimal separator has changed.
 
 use super::{Findings, SheetPair};
 use crate::{

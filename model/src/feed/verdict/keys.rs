@@ -1,4 +1,11 @@
 //! Finds keys that stand for other goods than in the last list, and goods that have other keys.
+//!
+//! | the list is held if | it is stored with a notice if |
+//! |---|---|
+//! | names have moved to other keys, as when the key counts the rows | the prices seem to have been sorted alone |
+//! | most keys have another name and another price | some keys have |
+//! | a number is only written differently, as `17` for `0017` | |
+//! | a tenth of the goods, and at least five, have new numbers | fewer goods have |
 
 use std::collections::HashSet;
 

@@ -1,4 +1,11 @@
 //! Finds columns and sheets with prices that have appeared beside those that are read.
+//!
+//! A new column such as "Price 2027", or a new sheet with the same goods, holds the list if most of the read prices
+//! have stayed. It causes only a notice if the read prices have changed too, or if its meaning is unknown. So does a
+//! column that was empty or a copy, and now has prices of its own.
+//!
+//! A list is also held if a sheet is still there but no longer read, or if columns without headings change their number
+//! or order while most prices differ.
 
 use super::Findings;
 use crate::feed::{

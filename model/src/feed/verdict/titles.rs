@@ -1,4 +1,8 @@
 //! Finds titles and notes that give the prices another meaning than in the last list.
+//!
+//! A list is held if it names another currency, tax, unit or audience. A statement that only appears or vanishes
+//! matters if most prices differ, and then causes a notice. A first statement of the currency holds such a list instead
+//! if the setting `currency` would overrule it.
 
 use super::{Findings, SheetPair};
 use crate::feed::{

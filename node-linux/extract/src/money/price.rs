@@ -1,4 +1,7 @@
 //! Gives each amount its value and currency, and chooses the price among them.
+//!
+//! `1.234` and `1,234` are thousands, unless the currency has three decimal digits, or the language and the currency
+//! say otherwise. An amount that stays ambiguous is in doubt. A range gives its lower end.
 
 use std::collections::HashSet;
 

@@ -1,4 +1,7 @@
 //! Finds the sheets of a file that are read, each with its own headings and layout.
+//!
+//! If all sheets are read, an item keeps its id when it moves to a sheet with the same key. Of rows with the same key,
+//! name and price, the first counts. Another name or price makes them bad.
 
 use std::collections::{BTreeSet, HashSet};
 

@@ -1,4 +1,8 @@
 //! Finds the columns with the time at which the supplier has written the file: all rows have the same day in them.
+//!
+//! Such a column stays a field, but a new time alone changes no item. So an item has the time of the list that last
+//! changed it. A future day and a heading such as "Valid from" rule a column out. Lists of changes, and tables with
+//! neither price nor stock, are not searched.
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
 use time::{Date, OffsetDateTime};

@@ -1,6 +1,16 @@
 //! Finds the columns for the roles that no known heading names, by single words of the headings and by the cells.
 //!
 //! A feed that has items gets no further role in this way, so its fields and ids stay.
+//!
+//! Without any heading, the cells alone can show a role:
+//!
+//! | cells | role |
+//! |---|---|
+//! | codes or signs of currencies | `currency` |
+//! | GTINs with valid check digits | `gtin` |
+//! | a different code in every row, but no position such as `001` and no size | `sku` |
+//! | mostly different texts | `name` |
+//! | the only amounts, apart from counts and known subjects such as weights | `price`, with a warning |
 
 pub(super) mod heading_row;
 mod profile;

@@ -1,4 +1,14 @@
 //! Chooses the columns that identify an item, and makes its id from them.
+//!
+//! A feed's first list decides its key. That is the first of these which is filled and unique in the sample:
+//!
+//! 1. An article number, or the EAN.
+//! 2. The article number or Shopify's handle, with the columns of variants, such as size and colour.
+//! 3. The article number, and the EAN or the name in rows without one.
+//! 4. The name, unless the article number has only a few faults.
+//!
+//! If many rows still share the key, columns of text left of the price are added to it. The feed keeps its key until
+//! the setting `key` or `columns` names another.
 
 use std::collections::{BTreeMap, HashSet};
 

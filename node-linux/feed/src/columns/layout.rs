@@ -1,4 +1,7 @@
 //! Detects the layout of a list: the meaning of each column, and the notation of the prices.
+//!
+//! The currency of a price comes from its cell, its number format or the column of currencies. Otherwise it comes from
+//! the heading, the setting, the title rows, a note, or the other cells, in this order.
 
 pub(crate) mod skipped_rows;
 

@@ -1,4 +1,8 @@
 //! Chooses the columns with the buyer's price, by their headings and their cells.
+//!
+//! The order of preference is: the buyer's own price, a dealer's price, the plain price, a purchase price, the list
+//! price, a recommended price. Among equals, a new price wins, then a net one, then that for the smallest quantity. A
+//! hidden column comes last. Empty columns, weights, percentages and former prices never count.
 
 use std::ops::RangeInclusive;
 

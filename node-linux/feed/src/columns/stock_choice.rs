@@ -1,4 +1,6 @@
 //! Chooses the columns with the availability and the number in stock.
+//!
+//! A quantity beside a total, or one that is always empty or 0, belongs to an order form and is no stock.
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 

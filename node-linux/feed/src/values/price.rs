@@ -1,4 +1,7 @@
 //! Reads the price of a row. Its decimal separator is that of the whole column, unless the column has both.
+//!
+//! One `5,50` makes `1,234` a price of 1.234. In a column with both separators, `5,50` and `7.50` are read with a
+//! warning, and `1,234` makes its row bad.
 
 use symphony_extract::locale::{Currency, Separator, Sign};
 use symphony_model::item::Money;

@@ -3,6 +3,17 @@
 //! The browser has no network of its own. `tab` catches each request of a page, and `relay` sends it through the site's
 //! HTTP client, under the same rules as any other. What cannot be caught, such as a WebSocket, goes to a proxy that
 //! does not exist. Each page has a `process` of its own, or a context of its own in the browser at a `devtools` URL.
+//!
+//! A page is read when its requests have ended, and the timers of its first five seconds have fired. Images, fonts and
+//! frames are not loaded. A request of a script that fails has these effects:
+//!
+//! | request | effect |
+//! |---|---|
+//! | to the shop: no response, 408, 429 or 5xx | the page fails |
+//! | to the shop: another error, such as 403 | the prices are in doubt, and the run warns |
+//! | to the shop, but not sent: a `PUT`, or one that robots.txt excludes | the same |
+//! | refused, but about the visitor, such as `/cart.js` | none: see `side_requests` |
+//! | to another host: no response | the run warns |
 
 mod devtools;
 mod integrity;

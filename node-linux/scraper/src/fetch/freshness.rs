@@ -1,6 +1,10 @@
 //! Decides how long a shop is believed when it says that a page has not changed, by a 304 or by `lastmod`.
 //!
 //! Many shops take both from the last edit of a product's text, so a sale changes neither.
+//!
+//! If a page has changed in spite of its `lastmod`, later runs request every page. If it has changed in spite of its
+//! validators, later runs of all sites of that shop send none. A run that a user has asked for fetches every page in
+//! full.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -3,6 +3,10 @@
 //!
 //! The queue keeps the order of messages. Once the start of the run is stored, every earlier message is stored or lost,
 //! and the database is what the run must compare with. The grant of a routine run has that already.
+//!
+//! Without a leader, a run compares with its folder. It then cannot tell the database that a product has moved to
+//! another URL. If another scraper takes the site before the next regular run, it may report that product as gone, and
+//! as new.
 
 use std::{
     collections::{BTreeMap, HashSet},

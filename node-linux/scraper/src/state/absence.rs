@@ -2,6 +2,15 @@
 //!
 //! Where the crawl looks for products by itself, only the answer of a product's own page counts. Where the user has
 //! selected the lists or links, an item is also absent when a list that works no longer leads to it.
+//!
+//! | the product's own page | the product is |
+//! |---|---|
+//! | answers 404 or 410, shows only other products, or redirects permanently to a list | gone |
+//! | shows no product, redirects temporarily to a page without one, or leads to another host | unconfirmed |
+//! | fails, or shows a challenge | unconfirmed, however long that lasts |
+//!
+//! An unconfirmed product stays as it is stored. In the second case, it is gone once runs have missed it for a day and
+//! nothing links to it. That takes a run which no limit cuts, and which reads at least half of the products.
 
 use super::{
     ledger::{Published, Sighting},

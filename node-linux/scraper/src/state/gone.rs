@@ -1,4 +1,8 @@
 //! Decides which of the items that a run has not seen are gone.
+//!
+//! A run that finds no item at all marks none as gone. With selectors, `follow`, `next` or `products_only`, the run
+//! must also be complete. A missing start page makes it incomplete, with one exception: the page is one of several with
+//! `products_only`, and has led to no other page. Its product is then gone, provided that the other pages can be read.
 
 use std::collections::{BTreeSet, HashSet};
 

@@ -1,5 +1,9 @@
 //! Detects fields that vanish because a site's layout has changed, and restores their stored values. So a broken
 //! selector erases nothing.
+//!
+//! A field counts as lost if it vanishes from more than half of the known items. `old_price`, the automatic
+//! `availability`, and the price of a sold-out product may always vanish. On a site with one item, only the price is
+//! restored.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Lines of a state file that this program does not understand. A rewrite of the file keeps them.
+//!
+//! Such lines in a site's `journal.jsonl` cause a warning until the user removes them. Only a torn last line is
+//! dropped.
 
 use std::{
     fs,

@@ -1,4 +1,14 @@
 //! Completes the variants from the buy box, after all other sources have had their say.
+//!
+//! If neither data nor words state the stock, the buttons decide:
+//!
+//! | the page has | stock |
+//! |---|---|
+//! | "Notify me" in place of the buy button | sold out |
+//! | a disabled buy button | sold out; in doubt if the page has scripts, which may enable the button |
+//! | a clear "Sold out", and a working buy button | sold out, in doubt |
+//! | a working buy button, and a second button that says "Sold out" | in stock, in doubt |
+//! | only a buy button that works, or waits for a size | in stock |
 
 use symphony_model::{item::Reason, stock::Stock};
 

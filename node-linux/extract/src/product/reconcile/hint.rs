@@ -1,4 +1,10 @@
 //! Applies a user's selector to the candidates for the price.
+//!
+//! | the selector matches | the price is |
+//! |---|---|
+//! | an amount of the product | that amount, even if the page's data declare another |
+//! | an amount that is crossed out, or a former price | the reduced price beside it |
+//! | nothing, or only amounts of other products | the automatic one, in doubt; a sold-out product may have none |
 
 use scraper::Selector;
 use serde_json::Value;

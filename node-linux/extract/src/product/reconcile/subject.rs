@@ -1,4 +1,7 @@
 //! Decides whether a page is about one product, and which of the described products that is.
+//!
+//! Without structured data, a product needs a heading, a price, and a further sign such as a buy button. A list is no
+//! product, even if it features one offer.
 
 use crate::{
     html::{Deadline, Unreadable},
