@@ -80,9 +80,10 @@ impl OfferMove {
         }
     }
 
+    /// An unknown stock is no return, unless [`implied_stock`](crate::change::ChangedValues::implied_stock) knows better.
     fn is_back_in_stock(&self, rule: &Rule) -> bool {
         match (self.old_stock, self.stock) {
-            // Who waits for the stock wants to order. A webhook keeps its released event.
+            // A person who waits for the stock wants to order. A webhook keeps its released event.
             (Some(Stock::OutOfStock), Some(Stock::Preorder)) => rule.is_for_people(),
             (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
             (_, Some(Stock::InStock) | None) => self.kind == ChangeKind::Back && !self.is_resumed,

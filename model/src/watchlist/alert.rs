@@ -106,7 +106,8 @@ impl Product {
             events.retain(|event| !matches!(event, Event::AnyFall | Event::PriceFell | Event::Target));
         }
 
-        // Who has heard that the product is gone hears of its return: as `out_of_stock`, or else whatever the rule asks for.
+        // A product that was reported as gone fires `back_in_stock` when it returns, even if the rule does not ask for that.
+        // If it returns sold out, a rule with `out_of_stock` fires that instead.
         let is_told = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);
         if moved.kind == ChangeKind::Back && !moved.is_resumed && !is_told {
             events.push(Event::BackInStock);

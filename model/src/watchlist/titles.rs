@@ -1,4 +1,16 @@
 //! Compares the titles of products.
+//!
+//! A product without a GTIN or an SKU is known by its title. For "Blanket" at €100:
+//!
+//! | the page now shows | it is |
+//! |---|---|
+//! | "Wool blanket" at €70 to €130 | the same product: a title may gain or lose words while the price moves by at most 30 % |
+//! | "Blanket - Black Friday" at any price | the same product: a few campaigns and words such as "sale" do not count |
+//! | "Blanket – Mellandagsrea" at €60, with €100 crossed out | the same product: the page names the last price |
+//! | "Blanket – Mellandagsrea" at €60, or "Blanket bag" at €6 | a sale or another product: the user is asked |
+//! | "Gift card" | another product |
+//!
+//! If a word is replaced or a number is added, the price must stay the same.
 
 use std::collections::BTreeSet;
 

@@ -20,7 +20,8 @@ const TITLE_LEN_MAX: usize = 80;
 const REFUSAL: &str =
     "Refusals often come and go. Symphony keeps trying, and tells you when they have stayed away for a while.";
 
-const RECURRING: &str = "This problem comes and goes. You will hear of its end when it has stayed away for 30 days.";
+const RECURRING: &str =
+    "This problem comes and goes. You will be notified of its end when it has stayed away for 30 days.";
 
 /// Returns the path of a tracked product's page.
 pub fn product_page(name: &str) -> String {
@@ -123,7 +124,7 @@ impl Notices {
             ],
             entries: [product].into_iter().chain(others).take(LISTED_MAX).map(entry).collect(),
             notes: vec![Note {
-                text: "If it is, press “This is the same product”. Its history and its target stay.".to_owned(),
+                text: "If it is your product, press “This is the same product”. Its history and its target stay.".to_owned(),
                 label: "Watchlist",
                 url: self.link("/app/watchlist?show=problems"),
             }],

@@ -252,7 +252,7 @@ impl<'a> Waiting<'a> {
 }
 
 /// Counts and deletes the waiting alerts of a channel, and reads the best changes of each kind. The change `known` has
-/// one of them.
+/// one of them. Such a mail stands for over [`FEW`] alerts, and is not compared with what its recipients know already.
 async fn long_mail(write: &mut Write, channel_hash: &str, known: i64) -> Result<(Bundle, u64), DatabaseError> {
     let rows: Vec<ExampleRow> =
         write.session.run(EXAMPLES, &[&channel_hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;
