@@ -19,14 +19,8 @@ use crate::preferences;
 use crate::query::value;
 use crate::watchlist::list::{self, ProductSet};
 use crate::watchlist::run::{ProductRun, Products};
-use crate::watchlist::unsent;
+use crate::watchlist::unsent::{self, CONNECTION, SHOP_PREFIX};
 use crate::write::Write;
-
-/// The outages of a shop are a preference, whose name is this and the shop.
-pub(super) const SHOP_PREFIX: &str = "outages:";
-
-/// The preference with the latest loss of the connection.
-pub(super) const CONNECTION: &str = "connection_outage";
 
 const WATCHES: &str = "
     SELECT item_id, recipient, price_below, back_in_stock FROM watches

@@ -12,9 +12,14 @@ use crate::changes::history;
 use crate::mails::outbox;
 use crate::preferences;
 use crate::store::Store;
-use crate::watchlist::health::{CONNECTION, SHOP_PREFIX};
 use crate::watchlist::list::{self, ProductSet};
 use crate::write::Write;
+
+/// The outages of a shop are a preference, whose name is this and the shop.
+pub(super) const SHOP_PREFIX: &str = "outages:";
+
+/// The preference with the latest loss of the connection.
+pub(super) const CONNECTION: &str = "connection_outage";
 
 /// The notices about the start of an outage that have waited since `$1`.
 const WAITING: &str =
