@@ -116,7 +116,9 @@ impl News {
     /// price falls, but the news is a return to stock.
     pub fn add_cause(&mut self, cause: &Change) {
         let is_own = subject(&cause.item_id, &cause.values.url, &cause.values.title) == self.subject;
-        let has_returned = is_own && cause.values.old_stock == Some(Stock::OutOfStock);
+        // Some shops mark a variant that is sold out, and others take it off the page.
+        let was_missing = matches!(cause.kind, ChangeKind::New | ChangeKind::Back);
+        let has_returned = is_own && (was_missing || cause.values.old_stock == Some(Stock::OutOfStock));
         if let Some(offer) = self.offer.as_mut().filter(|offer| has_returned && !offer.is_return) {
             offer.is_return = true;
             // The price before was that of another variant.
@@ -310,15 +312,19 @@ mod tests {
 
     #[test]
     fn a_cheap_variant_that_comes_and_goes_is_told_once_a_day() {
-        let returns_at = |hour: i64| {
+        let returns_at = |hour: i64, kind: ChangeKind| {
             let at_ms = hour * 3_600_000;
             let mut change = falling_change(hour, "product", "€199", [at_ms - 1, at_ms]);
             let mut news = News::new(&change, &[Event::AnyFall]);
-            change.values.old_stock = Some(Stock::OutOfStock);
+            change.kind = kind;
+            change.values.old_stock = (kind == ChangeKind::Changed).then_some(Stock::OutOfStock);
             news.add_cause(&change);
             news
         };
-        assert_eq!(share(&[1, 3, 5, 26].map(returns_at), &[vec![]])[0].news, [0, 3]);
+        for (first, later) in [(ChangeKind::Changed, ChangeKind::Changed), (ChangeKind::New, ChangeKind::Back)] {
+            let news = [returns_at(1, first), returns_at(3, later), returns_at(5, later), returns_at(26, later)];
+            assert_eq!(share(&news, &[vec![]])[0].news, [0, 3], "{first:?}");
+        }
     }
 
     #[test]
