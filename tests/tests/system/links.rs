@@ -120,6 +120,10 @@ async fn one_mail() {
     let before = supplier.lock().requests.len();
     until("further attempts", async || fleet.sql(refused).await.pop().filter(|failures| *failures > 3)).await;
     assert_eq!(supplier.lock().requests.len(), before);
+
+    until("the mail about the link", async || (fleet.sql(counts).await[0] == 1).then_some(())).await;
+    fleet.command(&["feed", "remove", "acme"]).await;
+    until("the withdrawal of that mail", async || (fleet.sql(counts).await[0] == 0).then_some(())).await;
 }
 
 async fn previews() {

@@ -52,7 +52,8 @@ pub struct FailingLink {
 }
 
 impl Store {
-    /// Replaces all links by those of these feeds. One that has not changed keeps its state.
+    /// Replaces all links by those of these feeds. One that has not changed keeps its state. An unsent mail about a
+    /// removed one is withdrawn.
     pub async fn define_links(&self, token: &Token, links: &[(&FeedSettings, ListLink)]) -> Result<(), DatabaseError> {
         let known: Vec<String> = self.read("SELECT feed FROM list_links", &[]).await?.column()?;
         if known.is_empty() && links.is_empty() {
@@ -61,6 +62,7 @@ impl Store {
         let mut write = self.write(token).await?;
         for name in known.iter().filter(|name| !links.iter().any(|(feed, _)| feed.name == **name)) {
             write.session.run("DELETE FROM list_links WHERE feed = $1", &[name]).await?;
+            outbox::withdraw(&mut write, &mail_prefix(name), |_| Some(())).await?;
         }
         for (feed, link) in links {
             write.session.run(LIMIT_WAIT, &[&feed.name, &value::after(write.now_ms, link.every)]).await?;
@@ -93,13 +95,12 @@ impl Store {
         let due_at_ms = value::after(write.now_ms, wait);
         let noted =
             write.session.run(NOTE, &[feed, defined_at_ms, &due_at_ms, &validators, &sha256, failures, &error]).await?;
-        let mail_prefix = format!("link-{}-", hex::encode(Sha256::digest(feed)));
         if let Some(mail) = mail.filter(|_| noted.changed() > 0) {
-            let key = format!("{mail_prefix}{}", write.now_ms);
+            let key = format!("{}{}", mail_prefix(feed), write.now_ms);
             outbox::report(&mut write, &key, &mail.into(), &Channel::default()).await?;
         } else if *failures == 0 {
             // The link works again before the mail about it could leave.
-            outbox::withdraw(&mut write, &mail_prefix, |_| Some(())).await?;
+            outbox::withdraw(&mut write, &mail_prefix(feed), |_| Some(())).await?;
         }
         write.commit().await
     }
@@ -114,4 +115,9 @@ impl Store {
     pub async fn failing_links(&self) -> Result<Vec<FailingLink>, DatabaseError> {
         self.read(FAILING, &[]).await?.all()
     }
+}
+
+/// Returns how the keys of the mails about a feed's link begin.
+fn mail_prefix(feed: &str) -> String {
+    format!("link-{}-", hex::encode(Sha256::digest(feed)))
 }
