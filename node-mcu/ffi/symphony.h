@@ -75,7 +75,7 @@
 // - No function blocks. Use a node from one task at a time.
 // - With the default sizes, sy_start() takes 6 KiB of stack and later calls 4.5 KiB. Give the task 8 KiB.
 //
-// Sizes, codes, structs and functions follow, in this order. docs/firmware.md in the repository covers timings, keys and flash.
+// Sizes, codes, structs and functions follow, in this order. docs/boards.md in the repository covers timings, keys and flash.
 //
 // cbindgen makes this file from cbindgen.toml and src: edit those.
 // SPDX-License-Identifier: MIT OR Apache-2.0
@@ -442,7 +442,7 @@ typedef struct {
     sy_key accept;
 } sy_keys;
 
-// The timing of elections. docs/firmware.md has values for Ethernet, Wi-Fi, Thread and CAN.
+// The timing of elections. docs/boards.md has values for Ethernet, Wi-Fi, Thread and CAN.
 typedef struct {
     // The time between two heartbeats of a leader.
     uint64_t heartbeat_us;
