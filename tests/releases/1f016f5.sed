@@ -2,3 +2,5 @@
 s/is_product_alert: true, per_product: true/scope: symphony_model::alert::Scope::Product/
 s/broken_or_overdue_sites(&\[&site\])/suspect_sites(\&[\&site], 0)/
 /ProductResult {/s/named_variant: None }/named_variant: None, ..ProductResult::default() }/
+# Empties a private function that needs lettre's own TLS, which today's workspace does not build.
+/^fn parameters(host: &str, .*TlsParameters/,/^}/{s/Certificate::from_der(authority.to_vec())?/unimplemented!()/;s/builder.build()/unimplemented!()/}
