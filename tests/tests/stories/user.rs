@@ -102,16 +102,33 @@ impl User {
 
     /// Opens a page, and returns its form with this control.
     pub(crate) async fn open(&self, path: &str, control: &str) -> Outcome<Form> {
-        let request = self.browser.client().get(format!("{}{path}", self.base_url)).timeout(PATIENCE);
-        let response = accepted(request.header(header::COOKIE, &self.cookie).send().await?).await?;
-        Form::parse(&response.text().await?, control)
+        Form::parse(&self.load(path).await?.text().await?, control)
     }
 
     pub(crate) async fn submit(&self, form: Form) -> Outcome<Response> {
         let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(&form.values).finish();
         let request = self.browser.client().post(format!("{}{}", self.base_url, form.action)).timeout(PATIENCE);
         let request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        accepted(request.header(header::COOKIE, &self.cookie).body(body).send().await?).await
+        let response = accepted(request.header(header::COOKIE, &self.cookie).body(body).send().await?).await?;
+
+        // On a busy machine, the program reads a pasted page in the background.
+        let location = response.headers().get(header::LOCATION).and_then(|location| location.to_str().ok());
+        match location.filter(|path| path.starts_with("/app/add/reading/")) {
+            Some(path) => self.wait_for_reading(path).await,
+            None => Ok(response),
+        }
+    }
+
+    /// Reloads the page about a reading until it shows the result.
+    async fn wait_for_reading(&self, path: &str) -> Outcome<Response> {
+        let is_reading = async || -> Outcome<bool> { Ok(self.load(path).await?.text().await?.contains("<progress")) };
+        until("the end of the reading", async || (!is_reading().await.unwrap_or(false)).then_some(())).await;
+        self.load(path).await
+    }
+
+    async fn load(&self, path: &str) -> Outcome<Response> {
+        let request = self.browser.client().get(format!("{}{path}", self.base_url)).timeout(PATIENCE);
+        accepted(request.header(header::COOKIE, &self.cookie).send().await?).await
     }
 
     fn blank(&self, action: &str) -> Form {
