@@ -117,8 +117,8 @@ impl News {
     pub fn add_cause(&mut self, cause: &Change) {
         let is_own = subject(&cause.item_id, &cause.values.url, &cause.values.title) == self.subject;
         // Some shops mark a variant that is sold out, and others take it off the page.
-        let was_missing = matches!(cause.kind, ChangeKind::New | ChangeKind::Back);
-        let has_returned = is_own && (was_missing || cause.values.old_stock == Some(Stock::OutOfStock));
+        let was_unavailable = cause.values.old_stock == Some(Stock::OutOfStock) || cause.kind == ChangeKind::Back;
+        let has_returned = is_own && was_unavailable;
         if let Some(offer) = self.offer.as_mut().filter(|offer| has_returned && !offer.is_return) {
             offer.is_return = true;
             // The price before was that of another variant.
@@ -321,9 +321,9 @@ mod tests {
             news.add_cause(&change);
             news
         };
-        for (first, later) in [(ChangeKind::Changed, ChangeKind::Changed), (ChangeKind::New, ChangeKind::Back)] {
-            let news = [returns_at(1, first), returns_at(3, later), returns_at(5, later), returns_at(26, later)];
-            assert_eq!(share(&news, &[vec![]])[0].news, [0, 3], "{first:?}");
+        for kind in [ChangeKind::Changed, ChangeKind::Back] {
+            let news = [1, 3, 5, 26].map(|hour| returns_at(hour, kind));
+            assert_eq!(share(&news, &[vec![]])[0].news, [0, 3], "{kind:?}");
         }
     }
 
