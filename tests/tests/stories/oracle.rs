@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     notices::{Expected, Notice},
     page::{Currency, Fault, Page, Price, Style},
-    series::{Series, Told, Wishes},
+    series::{Finding, Series, Told, Wishes},
 };
 
 /// Checks in a row after which a failure is told. An early retry is none of them.
@@ -34,6 +34,9 @@ pub(crate) struct Offer {
     /// None on a sold-out page that shows no price.
     pub(crate) price: Option<Price>,
     pub(crate) is_in_stock: bool,
+    /// The place of its variant on the page.
+    pub(crate) variant: usize,
+    pub(crate) has_new_layout: bool,
 }
 
 /// A product that the user has added.
@@ -44,6 +47,8 @@ pub(crate) struct Tracked {
     pub(crate) shop: usize,
     pub(crate) title: String,
     pub(crate) variant: Option<usize>,
+    /// Whether the page had its new layout when the user picked the price. None if the page declares it.
+    pub(crate) picked_in_new_layout: Option<bool>,
     pub(crate) wishes: Wishes,
     pub(crate) tracking: Tracking,
     pub(crate) history: History,
@@ -94,6 +99,15 @@ impl Cause {
     /// Returns the cause that stands for all that are one problem with this one.
     fn kind(self) -> Self {
         if self == Self::Blocked { Self::Failed } else { self }
+    }
+}
+
+impl History {
+    fn note_trusted(&mut self, price: Price) {
+        self.series.note_trusted(Some(price.cents));
+        for (currency, series) in &mut self.by_currency {
+            series.note_trusted((*currency == price.currency).then_some(price.cents));
+        }
     }
 }
 
@@ -232,6 +246,11 @@ impl Tracked {
         }
     }
 
+    /// Notes that the user has pointed at the price on this page, if it needs that.
+    pub(crate) fn note_pick(&mut self, page: &Page) {
+        self.picked_in_new_layout = (page.style == Style::Plain).then_some(page.has_new_layout);
+    }
+
     /// Returns the last known price.
     pub(crate) fn price(&self) -> Option<Price> {
         self.history.offers.iter().rev().find_map(|offer| offer.price)
@@ -253,17 +272,25 @@ impl Tracked {
     /// Returns the notices that a good check causes.
     pub(crate) fn read(&mut self, product: usize, offer: Offer) -> Vec<Expected> {
         let was_muted = self.is_target_muted();
-        let was_sold_out = self.history.offers.last().is_some_and(|last| !last.is_in_stock);
+        let last = self.history.offers.last();
+        let finding = Finding {
+            is_in_stock: offer.is_in_stock,
+            is_back: self.history.is_gone || last.is_some_and(|last| !last.is_in_stock),
+            is_other_variant: last.is_some_and(|last| last.variant != offer.variant),
+            may_be_doubted: self.picked_in_new_layout.is_some_and(|picked| picked != offer.has_new_layout),
+        };
         if self.price().zip(offer.price).is_some_and(|(old, new)| old.currency != new.currency) {
             self.history.series = Series::default();
         }
         self.history.offers.push(offer);
 
         let mut alert = offer.price.and_then(|price| {
-            let is_back = was_sold_out || self.history.is_gone;
+            if !finding.may_be_doubted {
+                self.history.note_trusted(price);
+            }
             let all = self.history.by_currency.entry(price.currency).or_default();
-            let by_all = all.push(price, offer.is_in_stock, is_back, self.wishes);
-            let by_recent = self.history.series.push(price, offer.is_in_stock, is_back, self.wishes);
+            let by_all = all.push(price, finding, self.wishes);
+            let by_recent = self.history.series.push(price, finding, self.wishes);
             let is_required = by_all.min(by_recent) == Told::Always;
             (by_all.max(by_recent) != Told::Never)
                 .then_some(Expected { notice: Notice::Offer { product, price }, is_required })
@@ -284,9 +311,10 @@ impl Tracked {
 
 /// Returns the chosen variant if the page lists it. Without a choice: the cheapest in stock, else the cheapest.
 pub(crate) fn offer(page: &Page, chosen: Option<usize>) -> Option<Offer> {
-    let variants = chosen.map_or(&page.variants[..], |place| &page.variants[place..=place]);
-    let listed = variants.iter().filter(|variant| variant.is_listed);
-    let best = listed.min_by_key(|variant| (!variant.is_in_stock, variant.cents))?;
+    let variants = page.variants.iter().enumerate();
+    let listed = variants.filter(|(place, variant)| variant.is_listed && chosen.is_none_or(|chosen| chosen == *place));
+    let (variant, best) = listed.min_by_key(|(_, variant)| (!variant.is_in_stock, variant.cents))?;
     let shows_price = best.is_in_stock || page.style != Style::Plain;
-    Some(Offer { price: shows_price.then(|| page.price(best.cents)), is_in_stock: best.is_in_stock })
+    let price = shows_price.then(|| page.price(best.cents));
+    Some(Offer { price, is_in_stock: best.is_in_stock, variant, has_new_layout: page.has_new_layout })
 }

@@ -2,6 +2,8 @@
 //!
 //! Each answer comes from the whole series, as the manual words it.
 
+use std::collections::BTreeSet;
+
 use crate::page::Price;
 
 /// What the user wants to hear of.
@@ -22,6 +24,18 @@ pub(crate) enum Told {
     Always,
 }
 
+/// How a check has found a price.
+#[derive(Clone, Copy)]
+pub(crate) struct Finding {
+    pub(crate) is_in_stock: bool,
+    /// The product was sold out or gone before.
+    pub(crate) is_back: bool,
+    /// The price before was that of another variant.
+    pub(crate) is_other_variant: bool,
+    /// The page has another layout than when the user picked the price.
+    pub(crate) may_be_doubted: bool,
+}
+
 /// Prices in one currency, the oldest first.
 #[derive(Clone, Default)]
 pub(crate) struct Series {
@@ -34,38 +48,39 @@ pub(crate) struct Series {
     has_aged: bool,
     /// The prices that the user may have heard of.
     told: Vec<u32>,
+    /// The places of the prices since the last trusted one that the program may doubt.
+    doubted: Vec<usize>,
+    /// The places of such prices that a trusted one has replaced. If the program has doubted them, they do not count.
+    passing: BTreeSet<usize>,
 }
 
 impl Series {
-    /// Adds an offer, and returns whether the user hears of it. `is_back` says that it was sold out or gone before.
-    pub(crate) fn push(&mut self, price: Price, is_in_stock: bool, is_back: bool, wishes: Wishes) -> Told {
+    /// Adds an offer, and returns whether the user hears of it.
+    pub(crate) fn push(&mut self, price: Price, finding: Finding, wishes: Wishes) -> Told {
         let cents = price.cents;
         self.first.get_or_insert(cents);
-        if !is_in_stock {
+        if !finding.is_in_stock {
             return Told::Never;
         }
 
-        let target = wishes.target.filter(|target| target.currency == price.currency);
-        let meets_target = target.is_some_and(|target| self.meets_target(cents, target.cents));
-        let has_risen = self.cents.last().is_some_and(|last| cents > *last);
-        let mut told = if meets_target || (wishes.rises && has_risen) || (wishes.back && is_back) {
-            Told::Always
-        } else if wishes.falls {
-            self.judge_fall(cents)
-        } else {
-            Told::Never
-        };
-        if self.may_repeat(cents) {
-            told = told.min(Told::Maybe);
-        }
+        let by_all = self.judge(price, finding, wishes);
+        let by_counted = self.without_passing().judge(price, finding, wishes);
+        let told = if by_all == by_counted { by_all } else { Told::Maybe };
 
-        if told != Told::Never || is_back {
+        if told != Told::Never || finding.is_back {
             self.told.push(cents);
         }
         if self.cents.last() != Some(&cents) {
+            self.doubted.extend(finding.may_be_doubted.then_some(self.cents.len()));
             self.cents.push(cents);
         }
         told
+    }
+
+    /// Notes that a price was read without a doubt. `cents` is none if it is in another currency.
+    pub(crate) fn note_trusted(&mut self, cents: Option<u32>) {
+        let replaced = self.doubted.drain(..).filter(|place| Some(self.cents[*place]) != cents);
+        self.passing.extend(replaced);
     }
 
     pub(crate) fn note_week(&mut self) {
@@ -76,8 +91,35 @@ impl Series {
         self.target_since = self.cents.len().saturating_sub(1);
     }
 
+    /// Returns the lowest price that certainly counts.
     pub(crate) fn lowest(&self) -> Option<u32> {
-        self.cents.iter().copied().min()
+        self.without_passing().cents.into_iter().min()
+    }
+
+    fn without_passing(&self) -> Self {
+        let counted = (0..self.cents.len()).filter(|place| !self.passing.contains(place));
+        Self {
+            cents: counted.map(|place| self.cents[place]).collect(),
+            target_since: self.target_since - self.passing.range(..self.target_since).count(),
+            doubted: Vec::new(),
+            passing: BTreeSet::new(),
+            ..self.clone()
+        }
+    }
+
+    fn judge(&self, price: Price, finding: Finding, wishes: Wishes) -> Told {
+        let cents = price.cents;
+        let target = wishes.target.filter(|target| target.currency == price.currency);
+        let meets_target = target.is_some_and(|target| self.meets_target(cents, target.cents));
+        let has_risen = self.cents.last().is_some_and(|last| cents > *last);
+        let told = if meets_target || (wishes.rises && has_risen) || (wishes.back && finding.is_back) {
+            Told::Always
+        } else if wishes.falls {
+            self.judge_fall(cents)
+        } else {
+            Told::Never
+        };
+        if self.may_repeat(cents, finding) { told.min(Told::Maybe) } else { told }
     }
 
     /// Returns whether a price is at or below the target, and the lowest since the price was above it.
@@ -110,8 +152,10 @@ impl Series {
     }
 
     /// Returns whether this price and the one before are less than 5 % above one that the user may have heard of.
-    fn may_repeat(&self, cents: u32) -> bool {
-        let higher = cents.max(self.cents.last().copied().unwrap_or_default());
+    fn may_repeat(&self, cents: u32, finding: Finding) -> bool {
+        // A cheap variant that comes and goes has not become dearer in between.
+        let before = self.cents.last().filter(|_| !finding.is_other_variant);
+        let higher = cents.max(before.copied().unwrap_or_default());
         self.told.iter().any(|told| *told <= cents && higher * 100 < told * 105)
     }
 }

@@ -209,11 +209,20 @@ impl Story {
 
         if let Entry::Vacant(entry) = self.oracle.products.entry(product) {
             let title = page.title().to_owned();
-            let tracked =
-                Tracked { name, shop, title, variant, wishes, tracking: Tracking::Active, history: History::default() };
-            entry.insert(tracked);
+            let tracked = Tracked {
+                name,
+                shop,
+                title,
+                variant,
+                picked_in_new_layout: None,
+                wishes,
+                tracking: Tracking::Active,
+                history: History::default(),
+            };
+            entry.insert(tracked).note_pick(&page);
         } else {
             self.expect_name(product, &name)?;
+            self.oracle.product(product).note_pick(&page);
             self.track_again(product, wishes);
         }
         if picks_wrongly {
@@ -239,7 +248,9 @@ impl Story {
     /// Picks the right price after the first check has read a wrong one. The right price takes its place in silence.
     async fn correct(&mut self, machine: &Machine, product: usize, wrong: Price) -> Outcome {
         machine.wait_for_checks(&self.shops[SHOP_OF[product]].host).await?;
-        let notices = self.oracle.product(product).read(product, Offer { price: Some(wrong), is_in_stock: true });
+        let has_new_layout = self.pages[product].has_new_layout;
+        let offer = Offer { price: Some(wrong), is_in_stock: true, variant: 0, has_new_layout };
+        let notices = self.oracle.product(product).read(product, offer);
         // The correction may overtake the alert about the wrong price.
         self.expect(&notices.into_iter().map(|expected| expected.notice.optional()).collect::<Vec<_>>());
         self.compare_rows(machine, SHOP_OF[product]).await?;
@@ -258,8 +269,9 @@ impl Story {
         self.expect_name(product, &product_name(&response)?)
     }
 
-    async fn pick(&self, machine: &Machine, product: usize) -> Outcome {
+    async fn pick(&mut self, machine: &Machine, product: usize) -> Outcome {
         let page = &self.pages[product];
+        self.oracle.product(product).note_pick(page);
         let form =
             machine.user.open(&format!("/app/sites/{}/price", self.oracle.products[&product].name), "price").await?;
         machine.user.submit(form.with_pick(page.price(page.variants[0].cents))?).await.map(drop)
@@ -381,7 +393,7 @@ fn served(page: &Page, tracked: &Tracked) -> String {
         (Some(cause), _) => format!("{cause:?}"),
         (None, None) => "only other variants".to_owned(),
         (None, Some(Offer { price: None, .. })) => "sold out, without a price".to_owned(),
-        (None, Some(Offer { price: Some(price), is_in_stock })) => {
+        (None, Some(Offer { price: Some(price), is_in_stock, .. })) => {
             format!("{price:?}{}", if is_in_stock { "" } else { ", sold out" })
         }
     }
