@@ -111,6 +111,14 @@ pub enum CertError {
         /// The defect in the files.
         source: IssuerError,
     },
+    /// A certificate could not be made.
+    #[error("cannot make the certificate of {name}: {source}")]
+    Make {
+        /// Its name.
+        name: String,
+        /// Error of the library.
+        source: rcgen::Error,
+    },
     /// The authority has expired, so no client would accept a certificate from it.
     #[error(
         "the authority in {} has expired on {}; delete it with all certificates and their copies, run this command \
@@ -123,14 +131,6 @@ pub enum CertError {
         folder: PathBuf,
         /// End of its validity.
         until: OffsetDateTime,
-    },
-    /// A certificate could not be made.
-    #[error("cannot make the certificate of {name}: {source}")]
-    Make {
-        /// Its name.
-        name: String,
-        /// Error of the library.
-        source: rcgen::Error,
     },
 }
 
