@@ -21,7 +21,7 @@ pub use self::{
 };
 pub use crate::compat::Update;
 use crate::{
-    item::{Doubt, Item, Money, Source},
+    item::{Doubt, Item, Money, Source, kind::PRICE},
     stock::Stock,
 };
 
@@ -176,8 +176,14 @@ impl ChangedValues {
             old_title: old.filter(|old| old.title != new.title).map(|old| old.title.clone()),
             old_url: old.filter(|old| old.url != new.url).map(|old| old.url.clone()),
             fields,
-            price: new.price().map(|(_, price)| price),
-            old_price: old.and_then(Item::price).map(|(_, price)| price),
+            price: new
+                .price()
+                .filter(|(field, _)| !old.is_some_and(|old| is_other_amount(old, field)))
+                .map(|(_, price)| price),
+            old_price: old
+                .and_then(Item::price)
+                .filter(|(field, _)| !is_other_amount(new, field))
+                .map(|(_, price)| price),
             stock: Stock::from_item(new),
             old_stock: old.and_then(Stock::from_item),
             no_longer_sold_out: old.is_some_and(|old| is_no_longer_sold_out(old, new)),
@@ -227,6 +233,14 @@ impl Change {
         let fall = self.values.price_change().unwrap_or_default().min(0);
         fall.saturating_mul(2).saturating_sub((self.kind == ChangeKind::Back || has_arrived).into())
     }
+}
+
+/// Returns whether a field is an amount beside the item's `price`, such as that for shipping. It is no price in the
+/// state before or after either, even if it is the only amount there.
+fn is_other_amount(item: &Item, field: &str) -> bool {
+    field != PRICE
+        && item.fields.get(field).and_then(Money::of).is_some()
+        && item.fields.get(PRICE).is_some_and(|price| price.is_null() || Money::of(price).is_some())
 }
 
 /// Returns whether a page has dropped its "Sold out". Declared data that lose their stock tell nothing.

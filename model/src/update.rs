@@ -371,6 +371,26 @@ mod tests {
     }
 
     #[test]
+    fn another_amount_does_not_take_the_place_of_a_missing_price() {
+        let euros = |amount: &str| json!({"amount": amount, "currency": "EUR"});
+        let rules = Rules::default();
+        for missing in [None, Some(json!("on request")), Some(json!(null))] {
+            let mut update = stored(&rules, &[]);
+            let states = [(Some(euros("10")), "5"), (missing, "5"), (None, "4"), (Some(euros("9")), "4")];
+            for (at_ms, (price, shipping)) in (200..).zip(states) {
+                let mut item = lamp(None, at_ms);
+                item.fields.insert("shipping".into(), euros(shipping));
+                item.fields.extend(price.map(|price| ("price".into(), price)));
+                update.apply(item, MessageKind::New);
+            }
+
+            let prices: Vec<_> =
+                update.changes.iter().map(|it| (it.values.price.is_some(), it.values.price_change())).collect();
+            assert_eq!(prices, [(true, None), (false, None), (false, None), (true, Some(-1000))]);
+        }
+    }
+
+    #[test]
     fn an_item_follows_a_clock_that_was_ahead_on_scraper_and_database() {
         let rules = Rules::default();
         for lead_ms in [7_200_000, 100_000_000_000] {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Change, ChangeKind, ChangedValues, order};
 use crate::{
     clock::{follows_step_back, is_far_ahead},
-    item::{Item, Money},
+    item::{Item, Money, kind::PRICE},
     stock::Stock,
 };
 
@@ -223,6 +223,11 @@ impl ItemState {
     fn compared_with(&self, item: &Item) -> ChangedValues {
         let mut values = ChangedValues::between(Some(&self.item), item);
         if let Some(last) = &self.notes.last_known {
+            // While the price is missing, the amount that is left does not take its place.
+            if let Some((left, _)) = self.item.price().filter(|(field, _)| *field != PRICE && last.price.is_some()) {
+                values.old_price = None;
+                values.price.take_if(|_| item.price().is_some_and(|(field, _)| field == left));
+            }
             values.old_price = values.old_price.or_else(|| last.price.clone());
             values.old_stock = values.old_stock.or(last.stock);
         }
