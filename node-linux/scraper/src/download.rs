@@ -6,12 +6,14 @@
 //!
 //! - `list_page`, `json_page`, `xml_page`: find the rows of a page.
 //! - `paging`: what a page says about further ones.
+//! - `row_count`: whether the rows reach a stated total.
 //! - `joined_list`: joins the pages.
 
 mod joined_list;
 mod json_page;
 mod list_page;
 mod paging;
+mod row_count;
 mod xml_page;
 
 use std::{collections::HashSet, sync::Arc};
@@ -79,17 +81,22 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
     let mut requested = HashSet::from([start, url.clone()]);
     while let Some(next) = continuation.next {
         let number = list.pages + 1;
-        let added = add_page(&fetcher, &mut list, next, &mut requested).await;
         let earlier = continuation.paging;
+        let rows_before = list.rows.clone();
+        let added = add_page(&fetcher, &mut list, next, &earlier, &mut requested).await;
         continuation = added.map_err(|LinkFailure { reason, pause }| LinkFailure {
             reason: format!("the list has several pages, and page {number} fails: {reason}"),
             pause,
         })?;
+        if let Some(name) = continuation.paging.fallen_total(&earlier, &rows_before).filter(|_| !link.ignores_totals) {
+            let problem = format!("the list has changed while it was fetched: {name:?} is lower on page {number}");
+            return Err(format!("{problem}, so a row may be missing. If that happens often, {PAGES_REMEDY}").into());
+        }
         continuation.paging.inherit_totals(earlier);
     }
-    let announced = continuation.paging.announces_more(list.pages, list.rows).filter(|_| !link.ignores_totals);
+    let announced = continuation.paging.announces_more(list.pages, &list.rows).filter(|_| !link.ignores_totals);
     if let Some(name) = announced {
-        let rows = list.rows;
+        let rows = list.rows.outer;
         let problem = format!("{name:?} announces further pages after {rows} rows, but no link leads to the next page");
         return Err(format!("{problem}: {PAGES_REMEDY}. If the list is whole, set `ignore_totals = true`").into());
     }
@@ -103,6 +110,7 @@ async fn add_page(
     fetcher: &Fetcher,
     list: &mut JoinedList,
     url: Result<Url, String>,
+    earlier: &Paging,
     requested: &mut HashSet<Url>,
 ) -> Result<Continuation, LinkFailure> {
     let refuse = |problem: &str| Err(format!("{problem}: {PAGES_REMEDY}").into());
@@ -118,7 +126,8 @@ async fn add_page(
     let fetched = fetch(fetcher, url, &LinkValidators::default()).await?;
     let fetched = fetched.ok_or_else(|| "the answer is empty".to_owned())?;
     let Response { page, continuation, .. } = Response::read(fetched, Some(list.format())).await?;
-    if page.structure.rows == 0 && continuation.paging.has_error() {
+    // Some APIs send a member such as `"errorCode": "none"` with every page.
+    if continuation.paging.has_error() && (page.structure.rows.outer == 0 || !earlier.has_error()) {
         return Err("it has an error in place of rows".to_owned().into());
     } else if !list.is_continued_by(&page) {
         return refuse("it is cut off, or has no rows like the first page");
@@ -300,6 +309,19 @@ mod tests {
             let api = Api::start(vec![("/1", next("/2"), "[1]"), ("/2", header, second)]).await;
             let failure = get(&api.link(), &LinkValidators::default()).await.err().unwrap();
             assert!(failure.contains(reason), "{failure}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_list_whose_total_falls_between_pages_gives_no_file() {
+        for (first, second, is_whole) in [
+            (r#"{"count": 4, "data": [1, 2]}"#, r#"{"count": 3, "data": [4]}"#, false),
+            (r#"{"total_count": 3, "data": [1, 2]}"#, r#"{"total_count": 2, "data": []}"#, false),
+            (r#"{"count": 2, "data": [1, 2]}"#, r#"{"count": 1, "data": [3]}"#, true),
+            (r#"{"count": 3, "data": [1, 2]}"#, r#"{"count": 4, "data": [3, 4]}"#, true),
+        ] {
+            let api = Api::start(vec![("/1", next("/2"), first), ("/2", String::new(), second)]).await;
+            assert_eq!(get(&api.link(), &LinkValidators::default()).await.is_ok(), is_whole, "{second}");
         }
     }
 

@@ -3,6 +3,8 @@
 use super::{
     json_page,
     list_page::{Format, ListPage},
+    paging::is_part_of_error,
+    row_count::RowCount,
 };
 
 /// The pages of a list so far.
@@ -11,13 +13,13 @@ pub(super) struct JoinedList {
     /// For each part of the first page, the rows of the later pages.
     additions: Vec<Vec<u8>>,
     pub(super) pages: usize,
-    pub(super) rows: usize,
+    pub(super) rows: RowCount,
 }
 
 impl JoinedList {
     pub(super) fn new(first: ListPage) -> Self {
         let additions = vec![Vec::new(); first.structure.parts.len()];
-        Self { rows: first.structure.rows, first, additions, pages: 1 }
+        Self { rows: first.structure.rows.clone(), first, additions, pages: 1 }
     }
 
     pub(super) fn format(&self) -> Format {
@@ -34,11 +36,12 @@ impl JoinedList {
         let main = self.first.structure.parts.iter().max_by_key(|part| part.range.len());
         let own = page.structure.parts.iter().find(|part| main.is_some_and(|main| main.name == part.name));
         let Some((main, own)) = main.zip(own).filter(|_| page.format == self.format()) else { return false };
-        if self.format() != Format::JsonLines {
+        let rows = page.rows_of(own);
+        if !matches!(self.format(), Format::Json | Format::JsonLines) || rows.trim_ascii().is_empty() {
             return true;
         }
-        let names = json_page::first_names(self.first.rows_of(main)).unwrap_or_default();
-        json_page::first_names(page.rows_of(own)).is_some_and(|own| own.iter().any(|name| names.contains(name)))
+        let Some(first) = json_page::first_names(self.first.rows_of(main)) else { return true };
+        json_page::first_names(rows).is_some_and(|names| is_like_row(&names, &first))
     }
 
     /// Adds the rows of a page that [continues](Self::is_continued_by) the list.
@@ -60,7 +63,7 @@ impl JoinedList {
             addition.extend_from_slice(rows);
         }
         self.pages += 1;
-        self.rows += page.structure.rows;
+        self.rows.add_page(&page.structure.rows);
     }
 
     /// Returns the file. A single page stays as it is.
@@ -72,6 +75,13 @@ impl JoinedList {
         }
         file
     }
+}
+
+/// Returns whether an object is a row like the `first`, by the names of their members. An error may have a `code` too.
+fn is_like_row(names: &[String], first: &[String]) -> bool {
+    let shared = names.iter().filter(|name| first.contains(name)).count();
+    let is_error = shared < names.len() && names.iter().all(|name| is_part_of_error(name));
+    first.is_empty() || (shared > 0 && !is_error)
 }
 
 #[cfg(test)]
@@ -116,6 +126,9 @@ mod tests {
     fn an_error_or_a_cut_page_does_not_continue_a_list() {
         for pages in [
             ["[1]", "[2,"],
+            [r#"[{"sku":"A"},{"sku":"B"}]"#, r#"[{"errorCode":"LIMIT","message":"limit"}]"#],
+            [r#"[{"code":"A","price":1}]"#, r#"[{"code":"LIMIT","message":"limit"}]"#],
+            [r#"[{"sku":"A"}]"#, r#"["slow down"]"#],
             ["[1]", r#"{"error":"slow down"}"#],
             [r#"{"items":[1,2],"errors":[]}"#, r#"{"errors":["slow down"]}"#],
             ["{\"a\":1}\n{\"a\":2}", r#"{"error":"slow down"}"#],

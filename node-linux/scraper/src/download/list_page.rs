@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{json_page, paging::Paging, xml_page};
+use super::{json_page, paging::Paging, row_count::RowCount, xml_page};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
@@ -33,8 +33,7 @@ pub(super) enum Format {
 pub(super) struct Structure {
     /// In their order in the body.
     pub(super) parts: Vec<Part>,
-    /// The number of rows. Where that is not clear, it is too high, so that no whole list seems to lack rows.
-    pub(super) rows: usize,
+    pub(super) rows: RowCount,
     pub(super) paging: Paging,
 }
 
@@ -82,7 +81,7 @@ fn parse_text(text: &[u8]) -> Structure {
     let start = headings.len() + text.iter().skip(headings.len()).take_while(is_line_end).count();
     let rows = text.split(|byte| matches!(byte, b'\r' | b'\n')).skip(1).filter(|line| !line.is_empty()).count();
     let part = Part { name: headings.to_vec(), range: start..text.len() };
-    Structure { parts: vec![part], rows, ..Structure::default() }
+    Structure { parts: vec![part], rows: RowCount::new(rows), ..Structure::default() }
 }
 
 #[cfg(test)]
@@ -99,6 +98,8 @@ mod tests {
             r#"{"next": "\/p?a=1&b=2", "results": [{"next": "/other"}]}"#,
             r#"{"items": [], "_links": {"next": {"href": "/p?a=1&b=2"}}}"#,
             r#"{"items": [], "links": [{"rel": "self", "href": "/p"}, {"rel": "next", "href": "/p?a=1&b=2"}]}"#,
+            r#"{"hydra:member": [], "hydra:view": {"hydra:next": "/p?a=1&b=2"}}"#,
+            r#"{"items": [], "next": "/p?a=1&b=2", "truncated": false}"#,
             r#"<rss><channel><atom:link rel="next" href="/p?a=1&amp;b=2"/><item/></channel></rss>"#,
             "<list><next_page>/p?a=1&amp;b=2</next_page><p><next>/other</next></p></list>",
         ] {
@@ -108,11 +109,17 @@ mod tests {
 
     #[test]
     fn an_error_with_the_status_200_is_noticed_and_keeps_the_earlier_total() {
-        for body in [r#"{"success": false, "data": []}"#, "<response><error>slow down</error></response>"] {
+        for body in [
+            r#"{"success": false, "data": []}"#,
+            "<response><error>slow down</error></response>",
+            r#"{"status": "error", "data": []}"#,
+            r#"{"code": 429, "data": []}"#,
+            "<response><error><text>slow down</text></error></response>",
+        ] {
             let mut paging = structure(body).paging;
             assert!(paging.has_error(), "{body}");
             paging.inherit_totals(structure(r#"{"total_count": 3, "data": [1, 2], "error": null}"#).paging);
-            assert_eq!(paging.announces_more(2, 2), Some("total_count"));
+            assert_eq!(paging.announces_more(2, &RowCount::new(2)), Some("total_count"));
         }
     }
 
@@ -120,6 +127,21 @@ mod tests {
     fn xml_in_latin_1_names_its_next_page() {
         let page = ListPage::parse(b"<l><next>/2</next><p><name>T\xfcr</name></p></l>".to_vec(), None);
         assert_eq!(page.structure.paging.next_url(), Some("/2"));
+    }
+
+    #[test]
+    fn a_whole_list_announces_nothing_however_its_rows_are_grouped() {
+        for body in [
+            r#"<l count="3"><c><p a="1"/><p a="2"/></c><c><p a="3"/></c></l>"#,
+            r#"<l count="3"><c><product a="1"/><product a="2"/></c><c><product a="2"/><product a="3"/></c></l>"#,
+            r#"<l count="4"><cup a="1"/><cup a="2"/><bowl a="3"/><bowl a="4"/></l>"#,
+            r#"<l><items sku="A" count="50"/><items sku="B" count="70"/></l>"#,
+            r#"{"count": 3, "categories": [{"goods": [{}, {}]}, {"goods": [{}]}]}"#,
+            r#"{"count": 3, "cups": [{}, {}], "bowls": [{}], "offset": 0}"#,
+        ] {
+            let Structure { rows, paging, .. } = structure(body);
+            assert_eq!(paging.announces_more(1, &rows), None, "{body}");
+        }
     }
 
     #[test]
@@ -131,6 +153,16 @@ mod tests {
             (r#"{"data": [1, 2], "count": 2, "nextPageToken": "/abc"}"#, Some("nextPageToken")),
             (r#"{"data": {"nodes": [1], "pageInfo": {"hasNextPage": true}}}"#, Some("data/pageInfo/hasNextPage")),
             (r#"<list total="3"><p a="1"/><p a="2"/></list>"#, Some("total")),
+            (r#"{"hydra:member": [1], "hydra:totalItems": 2}"#, Some("hydra:totalItems")),
+            (r#"{"data": [1], "pagingMetadata": {"total": 2}}"#, Some("pagingMetadata/total")),
+            (r#"{"hits": {"total": {"value": 2}, "hits": [1]}}"#, Some("hits/total/value")),
+            (r#"{"Products": [1], "ProductsCount": 2}"#, Some("ProductsCount")),
+            (r#"{"records": [1], "offset": "itrA/recB"}"#, Some("offset")),
+            (r#"{"Items": [1], "LastEvaluatedKey": {"id": {"S": "A"}}}"#, Some("LastEvaluatedKey/id/S")),
+            (r#"<r><products total="3"><p a="1"/><p a="2"/></products></r>"#, Some("total")),
+            ("<r><paginationOutput><totalPages>3</totalPages></paginationOutput></r>", Some("totalPages")),
+            (r#"<l total="3"><shop a="1"/><p a="1"/><p a="2"/></l>"#, Some("total")),
+            (r#"{"total": 2, "data": [{"images": [{}, {}]}]}"#, Some("total")),
             (r#"{"data": [1, 2], "has_more": 1}"#, Some("has_more")),
             (r#"{"products": {"total": 3, "items": [1, 2]}}"#, Some("products/total")),
             (r#"{"total_count": 3, "data": [{"a": 1}, {"a": 2}], "brands": [1, 2, 3]}"#, Some("total_count")),
@@ -142,7 +174,7 @@ mod tests {
             ("<list><count>1</count><offer><count>50</count></offer></list>", None),
         ] {
             let Structure { rows, paging, .. } = structure(body);
-            assert_eq!(paging.announces_more(1, rows), expected, "{body}");
+            assert_eq!(paging.announces_more(1, &rows), expected, "{body}");
         }
     }
 }

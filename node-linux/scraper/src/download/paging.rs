@@ -1,17 +1,26 @@
 //! Collects what a response says about the further pages of its list, in its headers or around its rows.
 //!
-//! The lists have names in lower case, with letters and digits only.
+//! The lists have names in lower case, with letters and digits only. A prefix such as `hydra:` does not count.
+
+use super::row_count::RowCount;
 
 /// Names of the next page, or of the cursor that leads to it.
 const NEXT: &str = "next nextpage nexturl nextlink nextpageurl nextpagelink nextpageuri nextrecordsurl odatanextlink \
-                    nextcursor nextpagecursor nexttoken nextpagetoken nextoffset nextpagenumber cursor continuationtoken";
+                    nextcursor nextpagecursor nexttoken nextpagetoken nextoffset nextpagenumber cursor continuationtoken \
+                    nextcontinuationtoken nextmarker nextkey nexthref nexturi paginationtoken";
+
+/// Shortest `offset` that is a cursor, unless it has Airtable's prefix `itr`. A time zone such as `UTC+01:00` is shorter.
+const CURSOR_SIZE_MIN: usize = 10;
 
 /// Names within one of those, as in `links/next/href`.
 const TARGETS: &str = "href url uri link after cursor page offset";
 
 /// Names of a flag that is true before the last page, and of one that is true on it.
-const HAS_MORE: &str = "more hasmore hasmoreitems hasmorepages moreresults hasnext hasnextpage truncated istruncated";
+const HAS_MORE: &str = "more hasmore hasmoreitems hasmorepages moreresults hasnext hasnextpage";
 const IS_LAST: &str = "last islast lastpage islastpage";
+
+/// Names of a flag that is true if rows are missing. It may be false on every page.
+const TRUNCATED: &str = "truncated istruncated";
 
 /// Names of the number of pages, and of the number of rows on all pages.
 const PAGES: &str =
@@ -20,16 +29,24 @@ const ROWS: &str = "totalcount totalitems totalresults totalelements totalrecord
                     totalrows totalsize nbhits numfound odatacount";
 
 /// Names that may also count the rows of one page, or something else. They count only within one of [`ABOUT_LIST`].
-const VAGUE_ROWS: &str = "total count";
+const VAGUE_ROWS: &str = "total count productcount productscount itemcount itemscount recordcount recordscount \
+                          resultcount resultscount productstotal itemstotal recordstotal numberofitems numresults";
 
 /// Names of the parts of a response that describe its list.
-const ABOUT_LIST: &str = "meta metadata paging pagination page pageinfo links channel data result results response";
+const ABOUT_LIST: &str = "meta metadata page links channel data result results response";
 
 /// Names of an object that holds the rows, and may count them.
-const HOLDERS: &str = "products items offers articles records";
+const HOLDERS: &str = "products items offers articles records hits productlist itemlist searchresult searchresults";
 
 /// Names of the message of an error.
-const ERRORS: &str = "error errors errormessage errorcode";
+const ERRORS: &str = "error errors errormessage errormsg errorcode errmsg errcode fault exception";
+
+/// Names of the outcome of a request, and its values after a failure.
+const OUTCOMES: &str = "status statuscode code state result ack";
+const FAILURES: &str = "error err fail failed failure false nok ko throttled ratelimited unauthorized";
+
+/// Names of the other members of an error.
+const ERROR_DETAILS: &str = "message msg detail details description reason title type fields id success retryafter";
 
 /// The statements of a response. Each has the name under which it was found.
 #[derive(Default)]
@@ -47,7 +64,8 @@ pub(super) struct Paging {
 impl Paging {
     /// Notes a value outside the rows. `path` has the names around it, such as `meta/total`.
     pub(super) fn note(&mut self, path: &str, value: &str) {
-        let mut names = path.rsplit('/');
+        // Elasticsearch has `hits/total/value`.
+        let mut names = path.strip_suffix("/value").unwrap_or(path).rsplit('/');
         let name = names.next().unwrap_or_default();
         let owner = names.next();
         let found_at = || format!("{path:.60}");
@@ -57,13 +75,17 @@ impl Paging {
         // A cursor in Base64 may begin with a slash.
         let is_cursor = ["cursor", "token"].iter().any(|word| name.to_lowercase().contains(word));
         let is_set = !matches!(value, "" | "null" | "false" | "0" | "-1");
-        self.has_error |= is_set && path.split('/').any(|name| is_in(ERRORS, name));
+        self.has_error |= is_set && path.split('/').any(is_error);
         self.has_error |= !is_set && is_in("success ok", name);
+        self.has_error |=
+            is_in(OUTCOMES, name) && (is_in(FAILURES, value) || matches!(value.parse::<u16>(), Ok(400..600)));
 
         if is_next && is_url && !is_cursor {
             self.next_url = Some(value.to_owned());
-        } else if is_next && is_set {
+        } else if is_set && (is_next || is_position(path, value)) {
             self.cursor = Some(found_at());
+        } else if is_in(TRUNCATED, name) && matches!(value, "true" | "1") {
+            self.has_more = Some((found_at(), true));
         } else if is_in(HAS_MORE, name) && matches!(value, "0" | "1") {
             self.has_more = Some((found_at(), is_set));
         } else if let Ok(flag) = value.parse::<bool>() {
@@ -77,7 +99,7 @@ impl Paging {
                 self.pages = Some((found_at(), number));
             } else if is_in(ROWS, name) {
                 self.rows = Some((found_at(), number));
-            } else if is_in(VAGUE_ROWS, name) && owner.is_none_or(|it| is_about_list(it) || is_in(HOLDERS, it)) {
+            } else if is_in(VAGUE_ROWS, name) && owner.is_none_or(may_hold_list) {
                 self.vague_rows =
                     self.vague_rows.take().filter(|(_, known)| *known > number).or(Some((found_at(), number)));
             }
@@ -106,6 +128,20 @@ impl Paging {
         }
     }
 
+    /// Returns the name of a total that is lower than on the page before. A deletion moves the later rows forward, so one
+    /// of them may be on neither page. `rows` are those before this page.
+    pub(super) fn fallen_total(&self, earlier: &Self, rows: &RowCount) -> Option<&str> {
+        let fallen = |now: &(String, usize), before: &(String, usize)| now.0 == before.0 && now.1 < before.1;
+        // A number that the rows have reached may count only its own page.
+        let is_open = |(_, total): &&(String, usize)| !rows.reaches(*total);
+        let pairs = [
+            self.pages.as_ref().zip(earlier.pages.as_ref()).filter(|((_, pages), _)| *pages > 0),
+            self.rows.as_ref().zip(earlier.rows.as_ref().filter(is_open)),
+            self.vague_rows.as_ref().zip(earlier.vague_rows.as_ref().filter(is_open)),
+        ];
+        pairs.into_iter().flatten().find(|(now, before)| fallen(now, before)).map(|((name, _), _)| name.as_str())
+    }
+
     /// Returns whether the response says that it has failed, as `"success": false` does.
     pub(super) fn has_error(&self) -> bool {
         self.has_error
@@ -117,24 +153,51 @@ impl Paging {
     }
 
     /// Returns the name of a statement by which the list goes on after this many pages and rows.
-    pub(super) fn announces_more(&self, pages: usize, rows: usize) -> Option<&str> {
+    pub(super) fn announces_more(&self, pages: usize, rows: &RowCount) -> Option<&str> {
         let flag = self.has_more.as_ref().map(|(name, has_more)| (name, *has_more));
         let by_pages = self.pages.as_ref().map(|(name, all)| (name, *all > pages));
-        let by_rows = self.rows.as_ref().map(|(name, all)| (name, *all > rows));
+        let by_rows = self.rows.as_ref().map(|(name, all)| (name, !rows.reaches(*all)));
         let mut clear = [flag, by_pages, by_rows].into_iter().flatten().peekable();
 
         let cursor = self.cursor.as_ref().filter(|_| clear.peek().is_none());
-        let by_vague_rows = self.vague_rows.as_ref().filter(|(_, all)| *all > rows).map(|(name, _)| name);
+        let by_vague_rows = self.vague_rows.as_ref().filter(|(_, all)| !rows.reaches(*all)).map(|(name, _)| name);
         clear.find(|(_, has_more)| *has_more).map(|(name, _)| name).or(cursor).or(by_vague_rows).map(String::as_str)
     }
 }
 
 /// Returns whether a member or an element with this name describes the list, and not a product.
 pub(super) fn is_about_list(name: &str) -> bool {
-    is_in(ABOUT_LIST, name)
+    is_in(ABOUT_LIST, name) || is_about_pages(name)
 }
 
-fn is_in(list: &str, name: &str) -> bool {
+/// Returns whether a name is one such as `pagingMetadata` or `paginationOutput`.
+pub(super) fn is_about_pages(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    name.contains("paging") || name.contains("pagination") || is_in("pageinfo pager", &name)
+}
+
+/// Returns whether a member or an element with this name may have the rows, or their total.
+pub(super) fn may_hold_list(name: &str) -> bool {
+    is_about_list(name) || is_in(HOLDERS, name)
+}
+
+pub(super) fn is_error(name: &str) -> bool {
+    is_in(ERRORS, name)
+}
+
+/// Returns whether an error may have a member with this name.
+pub(super) fn is_part_of_error(name: &str) -> bool {
+    [ERRORS, OUTCOMES, ERROR_DETAILS].iter().any(|list| is_in(list, name))
+}
+
+/// Returns whether a value says where the next page begins, without a word such as "next".
+fn is_position(path: &str, value: &str) -> bool {
+    let is_opaque = value.starts_with("itr") || (value.len() >= CURSOR_SIZE_MIN && value.parse::<f64>().is_err());
+    path.split('/').any(|name| is_in("lastevaluatedkey", name) || (is_opaque && is_in("offset", name)))
+}
+
+pub(super) fn is_in(list: &str, name: &str) -> bool {
+    let name = name.rsplit(':').next().unwrap_or(name);
     let plain = || name.chars().filter(char::is_ascii_alphanumeric).map(|char| char.to_ascii_lowercase());
     list.split(' ').any(|word| word.chars().eq(plain()))
 }

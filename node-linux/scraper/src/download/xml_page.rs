@@ -10,7 +10,8 @@ use quick_xml::{
 
 use super::{
     list_page::{Part, Structure},
-    paging::{Paging, is_about_list},
+    paging::{Paging, is_about_list, is_about_pages, is_error, may_hold_list},
+    row_count::RowCount,
 };
 
 /// Most levels, and most different names of elements, as in the reader of lists.
@@ -21,19 +22,23 @@ const NAMES_MAX: usize = 5000;
 const NAME_SIZE_MAX: usize = 256;
 
 /// An open element.
-struct Element {
+struct Element<'a> {
     name: String,
     /// Where its tag begins, and where its content does.
     tag_start: usize,
     start: usize,
-    has_attributes: bool,
+    tag: BytesStart<'a>,
     has_children: bool,
+    /// Whether a child may be a product.
+    has_records: bool,
 }
 
 /// All elements with one name.
 #[derive(Default)]
 struct Occurrences {
     count: usize,
+    /// The number of elements around the last one.
+    depth: usize,
     /// In bytes.
     size: usize,
 }
@@ -46,7 +51,7 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
     reader.config_mut().expand_empty_elements = true;
 
     let mut paging = Paging::default();
-    let mut open = Vec::<Element>::new();
+    let mut open = Vec::<Element<'_>>::new();
     // The elements that may be products.
     let mut counts = HashMap::<String, Occurrences>::new();
     // From the first such element in the root to the last. A currency before them must not be repeated for each page.
@@ -62,20 +67,12 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
                 note_attributes(&mut paging, &open, &name, &tag);
                 open.last_mut().into_iter().for_each(|parent| parent.has_children = true);
                 let start = usize::try_from(reader.buffer_position()).ok()?;
-                open.push(Element {
-                    name,
-                    tag_start: position,
-                    start,
-                    has_attributes: tag.attributes().next().is_some(),
-                    has_children: false,
-                });
+                open.push(Element { name, tag_start: position, start, tag, has_records: false, has_children: false });
             }
             Event::End(_) => {
-                let Element { name, tag_start, start, has_attributes, has_children } = open.pop()?;
+                let Element { name, tag_start, start, tag, has_children, has_records } = open.pop()?;
                 if open.is_empty() {
-                    // Of the repeated elements, a product is larger than its parts, such as its images.
-                    let largest = counts.into_values().max_by_key(|it| (it.count > 1, it.size));
-                    let rows = largest.map_or(0, |it| it.count);
+                    let rows = count_rows(&counts);
                     let is_page = name.eq_ignore_ascii_case("html");
                     let parts = vec![Part { name: name.into(), range: products.unwrap_or(position..position) }];
                     return (!is_page).then_some(Structure { parts, rows, paging });
@@ -83,10 +80,20 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
                 if !has_children && describes_list(&open) {
                     paging.note(&name, &plain(text.get(start..position)?.trim()));
                 }
-                if has_children || has_attributes {
+                // As in `<products total="25">`. Without records in it, such an element may be a product itself.
+                if has_records && may_hold_list(&name) && describes_list(&open) {
+                    note_all_attributes(&mut paging, &tag);
+                }
+
+                if has_children || tag.attributes().next().is_some() {
+                    if is_error(&name) && describes_list(&open) {
+                        paging.note(&name, "true");
+                    }
+                    open.last_mut().into_iter().for_each(|parent| parent.has_records = true);
                     let end = usize::try_from(reader.buffer_position()).ok()?;
                     let occurrences = counts.entry(name).or_default();
                     occurrences.count += 1;
+                    occurrences.depth = open.len();
                     occurrences.size += end - tag_start;
                     if open.len() == 1 {
                         products = Some(products.map_or(tag_start, |known| known.start)..end);
@@ -99,6 +106,17 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
     }
 }
 
+fn count_rows(counts: &HashMap<String, Occurrences>) -> RowCount {
+    // Of the repeated elements, a product is larger than its parts, such as its images.
+    let largest = counts.values().max_by_key(|it| (it.count > 1, it.size));
+    let mut rows = RowCount::new(largest.map_or(0, |it| it.count));
+    for (name, Occurrences { count, depth, .. }) in counts {
+        // A single element beside the products, such as `<shop>`, does not add to their depth.
+        rows.add_records(name, Some(*depth).filter(|_| *count > 1), *count);
+    }
+    rows
+}
+
 /// Returns a text with the same positions. In an encoding such as ISO-8859-1, the markup is still ASCII.
 fn as_text(bytes: &[u8]) -> Cow<'_, str> {
     let ascii = |byte: &u8| if byte.is_ascii() { char::from(*byte) } else { '_' };
@@ -106,20 +124,31 @@ fn as_text(bytes: &[u8]) -> Cow<'_, str> {
 }
 
 /// Notes the attributes of an element that describes the list, and Atom's `<link rel="next" href="…">`.
-fn note_attributes(paging: &mut Paging, around: &[Element], name: &str, tag: &BytesStart<'_>) {
+fn note_attributes(paging: &mut Paging, around: &[Element<'_>], name: &str, tag: &BytesStart<'_>) {
     let attributes = || tag.attributes().map_while(Result::ok);
-    if around.is_empty() || (around.len() == 1 && is_about_list(name)) {
-        attributes().for_each(|attribute| paging.note(attribute.key.0, &plain(&attribute.value)));
+    if is_list_description(around, name) {
+        note_all_attributes(paging, tag);
     } else if describes_list(around) && attributes().any(|it| it.key.0 == "rel" && it.value == "next") {
         attributes().filter(|it| it.key.0 == "href").for_each(|target| paging.note("next", &plain(&target.value)));
     }
 }
 
+fn note_all_attributes(paging: &mut Paging, tag: &BytesStart<'_>) {
+    for attribute in tag.attributes().map_while(Result::ok) {
+        paging.note(attribute.key.0, &plain(&attribute.value));
+    }
+}
+
 /// Returns whether the children of these open elements are about the list, and not about a product.
-fn describes_list(open: &[Element]) -> bool {
-    match open {
-        [_root] => true,
-        [_root, part] => is_about_list(&part.name),
+fn describes_list(open: &[Element<'_>]) -> bool {
+    open.split_last().is_some_and(|(last, around)| is_list_description(around, &last.name))
+}
+
+fn is_list_description(around: &[Element<'_>], name: &str) -> bool {
+    match around {
+        [] => true,
+        [_root] => is_about_list(name),
+        [_root, part] => is_about_pages(name) && may_hold_list(&part.name),
         _ => false,
     }
 }
