@@ -335,7 +335,8 @@ impl Chooser<'_> {
         let Self { headings, sample, .. } = *self;
         let is_whole = |column: &usize| {
             let counts = sample.counts(*column);
-            counts.amounts > counts.zeros && counts.fractions + counts.cents == 0
+            let has_cents = counts.cents > 0 && !minor_units::names_unit_clearly(headings.text(*column));
+            counts.amounts > counts.zeros && counts.fractions == 0 && !has_cents
         };
         if choice.is_scale_set || choice.scale.is_in_cents {
             return Ok(());
