@@ -104,6 +104,9 @@ fn read(
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, context.settings, context.memory, size_max)?;
     let mut remarks = Remarks::default();
+    if let Some(note) = table.note() {
+        remarks.note(note);
+    }
     let sheets = sheet::find(&mut table, context, row_limit, report, &mut remarks)?;
 
     let mut export_times = Vec::new();

@@ -142,6 +142,11 @@ fn whole_amounts_in_a_small_unit_need_a_setting() {
         (r#"[{"sku": "A1", "price": {"amountMicros": "12990000", "currencyCode": "EUR"}}]"#, 1_000_000),
         ("sku;price_micros|A1;12990000", 1_000_000),
         (r#"[{"sku": "A1", "price_minor": 1299}]"#, 100),
+        (r#"[{"sku": "A1", "price_minor": "1299.00"}]"#, 100),
+        (r#"[{"sku": "A1", "priceMoney": {"amount": 1299, "currency": "EUR"}}]"#, 100),
+        (r#"[{"sku": "A1", "price_in_smallest_unit": 1299}]"#, 100),
+        (r#"[{"sku": "A1", "price_paise": 1299}]"#, 100),
+        (r#"[{"sku": "A1", "price_x100": 1299}]"#, 100),
         (r#"[{"sku": "A1", "price": {"amount": 1299, "scale": 2}}]"#, 100),
         (r#"[{"sku": "A1", "price": {"amount": 1299, "unit": "cents"}}]"#, 100),
         (r#"{"currency": {"code": "EUR", "decimals": 2}, "items": [{"sku": "A1", "price": 1299}]}"#, 100),
@@ -172,4 +177,66 @@ fn prices_that_seem_to_be_cents_need_a_setting() {
     let list = r#"[{"sku": "A1", "price": 1299, "currency_minor_unit": 2}]"#;
     assert!(read(list).report.refusal.unwrap().contains("price_per"));
     assert_eq!(read_with(list, json!({"price_per": 100})).prices(), "12.99");
+}
+
+#[test]
+fn an_amount_of_stripe_needs_a_setting_and_a_similar_one_does_not() {
+    for (heading, amount, is_asked) in [
+        ("unitAmount", "1200", true),
+        ("unit_amount_decimal", "1200", true),
+        ("unit_amount", "12.00", false),
+        ("UnitAmount", "12", false),
+        ("Price per smallest unit", "12.00", false),
+    ] {
+        let list = read_with(&format!("sku;{heading}|A1;{amount}"), json!({"columns": {"price": heading}}));
+        assert_eq!(list.report.refusal.is_some(), is_asked, "{heading}");
+    }
+}
+
+#[test]
+fn each_array_has_its_own_currency() {
+    let list = r#"{"us": {"currency": "USD", "products": [{"sku": "A1", "price": 2}]},
+        "uk": {"currency": "GBP", "products": [{"sku": "B1", "price": 2}]}, "eu": [{"sku": "C1", "price": 2}]}"#;
+    let [us, uk, eu] = ["USD", "GBP", "EUR"].map(|code| json!({"amount": "2.00", "currency": code}));
+    for (sheet, prices) in [("uk/products", json!([uk])), ("eu", json!([eu])), ("*", json!([us, uk, eu]))] {
+        assert_eq!(read_with(list, json!({"sheet": sheet})).field("price"), prices, "{sheet}");
+    }
+}
+
+#[test]
+fn the_currency_nearest_to_the_price_counts() {
+    for list in [
+        r#"{"shop": {"currency": "USD"}, "currency": "GBP", "products": [{"sku": "A1", "price": 2}]}"#,
+        r#"{"currency": "USD", "products": [{"sku": "A1", "price": {"amount": 2, "currencyCode": "GBP"}}]}"#,
+        r#"{"currency": "USD", "products": [{"sku": "A1", "price": {"amount": 2, "currency": "GBP"}}]}"#,
+        r#"[{"currency": "USD", "variants": [{"sku": "A1", "price": {"amount": 2, "currencyCode": "GBP"}}]}]"#,
+        "<l><shop currency='USD'/><currency>GBP</currency><product><sku>A1</sku><price>2</price></product></l>",
+    ] {
+        assert_eq!(read(list).field("price"), json!([{"amount": "2.00", "currency": "GBP"}]), "{list}");
+    }
+}
+
+#[test]
+fn currencies_that_are_equally_near_need_a_setting() {
+    let list = r#"{"shop": {"currency": "USD"}, "user": {"currency": "GBP"}, "items": [{"sku": "A1", "price": 2}]}"#;
+    assert!(read_with(list, json!({"currency": null})).report.refusal.unwrap().contains("`currency`"));
+    let prices = read_with(list, json!({"currency": "GBP"})).field("price");
+    assert_eq!(prices, json!([{"amount": "2.00", "currency": "GBP"}]));
+}
+
+#[test]
+fn the_stock_of_a_variant_overrules_that_of_its_product() {
+    for (name, value) in [("available", json!(false)), ("inventory_quantity", json!(0))] {
+        let variants = json!([{"sku": "A1", "price": 2, name: value}, {"sku": "A2", "price": 3}]);
+        let list = read(&json!([{"name": "Cup", "in_stock": true, "variants": variants}]).to_string());
+        assert_eq!(list.field("availability"), json!(["out_of_stock", "in_stock"]), "{name}");
+    }
+}
+
+#[test]
+fn a_note_names_the_setting_for_variants_that_are_not_read() {
+    let list = r#"[{"sku": "A", "price": 2, "variants": [{"sku": "A1", "price": 3}]}]"#;
+    let has_note = |settings| read_with(list, settings).report.notes.concat().contains(r#"`sheet = "variants"`"#);
+    assert!(has_note(json!({})));
+    assert!(!has_note(json!({"sheet": "variants"})));
 }

@@ -2,9 +2,11 @@
 //!
 //! - `document`, `records`: stream the text, and split it into objects.
 //! - `envelope`: finds the array in an object around it.
+//! - `currency`: decides which currency a row gets from there.
 //! - `members`: turns an object into cells.
 //! - `survey`, `variants`: find the arrays within an object whose elements are rows, and split it into them.
 
+mod currency;
 mod document;
 mod envelope;
 mod members;
@@ -12,11 +14,13 @@ mod records;
 mod survey;
 mod variants;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
-use self::{envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants};
+use self::{
+    currency::ArrayCurrency, envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants,
+};
 use super::encoding::Text;
 use crate::{
     cell::{COLUMNS_MAX, Cell, Row, Step, Visitor, finish},
@@ -32,6 +36,10 @@ pub(crate) struct JsonRecords {
     text: Text,
     framing: Framing,
     variants: Variants,
+    /// The path of variants with prices that are no rows.
+    skipped_variants: Option<String>,
+    /// The currencies around the arrays, by their paths. Empty if the rows have a column of currencies.
+    currencies: BTreeMap<String, ArrayCurrency>,
     /// What an object around the rows states for all of them.
     shared: Vec<Member>,
     columns: Columns,
@@ -49,11 +57,11 @@ struct Columns {
 impl JsonRecords {
     /// Reads the whole text for its headings, because any object may have a further member.
     pub(crate) fn open(mut text: Text, settings: &FeedSettings, memory: &FeedMemory) -> Result<Self, Refusal> {
-        let Envelope { framing, mut shared } = Envelope::find(&mut text, settings, memory)?;
+        let Envelope { framing, mut currencies, mut shared } = Envelope::find(&mut text, settings, memory)?;
 
         let mut survey = Survey::new(settings, memory);
         let mut columns = Columns::default();
-        finish(framing.visit(text.reader()?, &mut |record| {
+        finish(framing.visit(text.reader()?, &mut |_, record| {
             let members = members::cells(record).unwrap_or_default();
             survey.add(&members);
             Ok(columns.add(&members)?)
@@ -65,18 +73,29 @@ impl JsonRecords {
         let variants = survey.variants();
         if !variants.is_empty() {
             columns = Columns::default();
-            finish(variants.visit(&mut text, &framing, &mut |row| Ok(columns.add(&row.unwrap_or_default())?)))?;
+            finish(variants.visit(&mut text, &framing, &mut |_, row| Ok(columns.add(&row.unwrap_or_default())?)))?;
         }
 
+        if columns.has_own(currency::HEADING) {
+            currencies.clear();
+        } else if !currencies.is_empty() {
+            columns.add(&[(currency::HEADING.to_owned(), Cell::default())])?;
+        }
         shared.retain(|(heading, _)| !columns.has_own(heading));
         columns.add(&shared)?;
         columns.refuse_minor_units(settings)?;
-        Ok(Self { text, framing, variants, shared, columns })
+        Ok(Self { text, framing, variants, skipped_variants: survey.skipped_variants(), currencies, shared, columns })
     }
 
     /// Returns whether the variants within the objects are the rows.
     pub(crate) fn has_variants(&self) -> bool {
         !self.variants.is_empty()
+    }
+
+    /// Returns the note about variants whose prices are not read.
+    pub(crate) fn note(&self) -> Option<String> {
+        let path = self.skipped_variants.as_ref()?;
+        Some(format!("the prices of the variants are not read: set `sheet = {path:?}` to get an item for each variant"))
     }
 
     pub(crate) fn describe(&self) -> String {
@@ -104,14 +123,17 @@ impl JsonRecords {
         row.pass_to(visit)?;
 
         row.is_record = true;
-        self.variants.visit(&mut self.text, &self.framing, &mut |members| {
+        self.variants.visit(&mut self.text, &self.framing, &mut |array, members| {
             row.number = row.number.saturating_add(1);
             row.fault = members.is_err().then_some(NO_OBJECT);
             match members {
                 Ok(members) => {
                     let is_empty = members.iter().all(|(_, cell)| cell.text.is_empty());
                     let shared = self.shared.iter().filter(|_| !is_empty).cloned();
-                    for (heading, cell) in members.into_iter().chain(shared) {
+                    let stated = self.currencies.get(array).filter(|_| !is_empty);
+                    let currency = stated.map(|stated| stated.cell_for(&members)).transpose()?;
+                    let currency = currency.map(|cell| (currency::HEADING.to_owned(), cell));
+                    for (heading, cell) in members.into_iter().chain(currency).chain(shared) {
                         row.set(columns.get(&heading).copied().unwrap_or(COLUMNS_MAX), cell)?;
                     }
                 }

@@ -108,6 +108,11 @@ impl Table {
         matches!(self, Self::Json(records) if records.has_variants())
     }
 
+    /// Returns a note about a part of the file that is not read.
+    pub(crate) fn note(&self) -> Option<String> {
+        if let Self::Json(records) = self { records.note() } else { None }
+    }
+
     /// Returns the format in words.
     pub(crate) fn describe(&self, view: &View) -> String {
         let name = match view {

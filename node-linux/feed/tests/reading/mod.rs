@@ -29,7 +29,7 @@ pub(crate) fn read_next(list: &str, settings: Value, memory: &FeedMemory) -> Rea
 pub(crate) fn read_at(list: &str, mut settings: Value, memory: &FeedMemory, now_ms: i64) -> Read {
     settings["name"] = json!("acme");
     settings["path"] = json!("*");
-    settings["currency"] = json!("EUR");
+    settings.as_object_mut().unwrap().entry("currency").or_insert(json!("EUR"));
     let settings = serde_json::from_value(settings).unwrap();
     let (report, mut list) =
         check_changes(list.replace('|', "\n").into(), &settings, memory, now_ms, StoredItems::default);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use symphony_model::feed::{ALL_SHEETS, FeedMemory, FeedSettings};
 
 use super::{
+    currency::{ArrayCurrency, StatedCurrency},
     document::{self, Entry},
     members::{self, Member, is_named},
     records::{self, Framing},
@@ -14,7 +15,6 @@ use crate::{
     cell::{Cell, Stop},
     formats::{encoding::Text, names},
     refusal::{Refusal, quoted},
-    values::price::sign_of,
     vocabulary::minor_units,
 };
 
@@ -27,10 +27,15 @@ const EXAMINED_MAX: usize = 1000;
 /// Most values that all rows get from the object around them.
 const SHARED_MAX: usize = 8;
 
+/// Most currencies outside the rows that are compared.
+const CURRENCIES_MAX: usize = 1000;
+
 /// Where the rows of a text are.
 pub(super) struct Envelope {
     pub(super) framing: Framing,
-    /// The currency and the unit of the prices, if they are stated once.
+    /// The currencies of the arrays, by their paths.
+    pub(super) currencies: BTreeMap<String, ArrayCurrency>,
+    /// The unit of the prices, if it is stated once.
     pub(super) shared: Vec<Member>,
 }
 
@@ -50,7 +55,7 @@ struct Array<'a> {
 impl Envelope {
     /// Reads a text that begins with an object to the end of that object.
     pub(super) fn find(text: &mut Text, settings: &FeedSettings, memory: &FeedMemory) -> Result<Self, Refusal> {
-        let bare = |framing| Ok(Self { framing, shared: Vec::new() });
+        let bare = |framing| Ok(Self { framing, currencies: BTreeMap::new(), shared: Vec::new() });
         let head = text.head()?;
         let head = head.trim_start_matches('\u{feff}').trim_start();
         if head.starts_with('[') {
@@ -59,12 +64,16 @@ impl Envelope {
 
         let mut arrays = BTreeMap::new();
         let mut shared = Vec::new();
+        let mut stated = Vec::new();
         let mut own = OwnMembers::default();
         let walked = document::walk(text.reader()?, &mut |path, entry| {
             match entry {
                 Entry::Value(value) => {
                     own.note(path);
                     add_shared(&mut shared, path, value);
+                    if stated.len() < CURRENCIES_MAX {
+                        stated.extend(StatedCurrency::parse(path, value));
+                    }
                 }
                 Entry::Element(object) if object.starts_with('{') => {
                     let new = || Array { len: 0, survey: Survey::new(settings, memory) };
@@ -80,7 +89,12 @@ impl Envelope {
         match walked {
             Err(Stop::Refused(refusal)) => Err(refusal),
             Ok(None) if !arrays.is_empty() && !is_product => {
-                Ok(Self { framing: Framing::Arrays(choose(&arrays, settings)?), shared })
+                let paths = choose(&arrays, settings)?;
+                let priced = arrays.iter().filter(|(path, array)| has_products(path, &array.survey));
+                let priced: Vec<_> = priced.map(|(path, _)| path.as_str()).collect();
+                let find = |path: &String| Some((path.clone(), ArrayCurrency::find(&stated, path, &priced, settings)?));
+                let currencies = paths.iter().filter_map(find).collect();
+                Ok(Self { framing: Framing::Arrays(paths), currencies, shared })
             }
             Ok(Some(fault)) if spans_lines(head) || (fault.is_eof() && !arrays.is_empty()) => {
                 Err(document::invalid(&fault))
@@ -128,7 +142,7 @@ fn choose(arrays: &BTreeMap<String, Array<'_>>, settings: &FeedSettings) -> Resu
         return if named.is_empty() { Err(missing) } else { Ok(named) };
     }
 
-    let priced = paths_with(&|path, survey| survey.has_prices() && !names::has_other_price_in(path));
+    let priced = paths_with(&has_products);
     let likely = if priced.is_empty() { paths_with(&|_, _| true) } else { priced };
     if likely.len() > 1 && settings.sheet.as_deref() != Some(ALL_SHEETS) {
         let names = quoted(&likely);
@@ -139,18 +153,16 @@ fn choose(arrays: &BTreeMap<String, Array<'_>>, settings: &FeedSettings) -> Resu
     Ok(likely)
 }
 
-/// Keeps a value outside the rows if it is about their prices. The first of each heading counts.
+fn has_products(path: &str, survey: &Survey<'_>) -> bool {
+    survey.has_prices() && !names::has_other_price_in(path)
+}
+
+/// Keeps a value outside the rows if it is about the unit of their prices.
 fn add_shared(shared: &mut Vec<Member>, path: &str, value: &str) {
-    let cell = Cell::from_text(value);
-    // `"currency": {"code": "EUR"}` counts too.
-    let names_currency = path.rsplit('/').take(2).any(|name| names::is_in(names::CURRENCIES, &names::plain(name)));
-    let is_code = cell.text.bytes().all(|byte| byte.is_ascii_alphabetic()) && sign_of(&cell).is_some();
     let is_unit =
         minor_units::is_marker(path) || minor_units::names_scale(path) || minor_units::is_stated_in(path, value);
-
-    let heading = if names_currency && is_code { "currency" } else { path };
-    let is_new = shared.len() < SHARED_MAX && shared.iter().all(|(known, _)| known != heading);
-    if is_new && ((names_currency && is_code) || is_unit) && !names::has_other_price_in(path) {
-        shared.push((heading.to_owned(), cell));
+    let is_new = shared.len() < SHARED_MAX && shared.iter().all(|(known, _)| known != path);
+    if is_new && is_unit && !names::has_other_price_in(path) {
+        shared.push((path.to_owned(), Cell::from_text(value)));
     }
 }

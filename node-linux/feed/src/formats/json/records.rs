@@ -5,8 +5,8 @@ use std::io::{BufRead as _, BufReader, Read};
 use super::document::{self, Entry};
 use crate::{cell::Step, formats::memory_budget::LINE_SIZE_MAX, refusal::Refusal};
 
-/// Gets the text of each record.
-type RecordVisitor<'a> = &'a mut dyn FnMut(&str) -> Step;
+/// Gets the path of each record's array, and the text of the record.
+type RecordVisitor<'a> = &'a mut dyn FnMut(&str, &str) -> Step;
 
 /// What separates the records.
 pub(super) enum Framing {
@@ -38,7 +38,7 @@ fn visit_lines(text: impl Read, visit: RecordVisitor<'_>) -> Step {
         let read = text.by_ref().take(LINE_SIZE_MAX as u64 + 1).read_until(b'\n', &mut line);
         match read.map_err(Refusal::from)? {
             0 => return Ok(()),
-            1..=LINE_SIZE_MAX => visit(String::from_utf8_lossy(&line).trim())?,
+            1..=LINE_SIZE_MAX => visit("", String::from_utf8_lossy(&line).trim())?,
             _ => return Err(document::too_long().into()),
         }
     }
@@ -46,7 +46,7 @@ fn visit_lines(text: impl Read, visit: RecordVisitor<'_>) -> Step {
 
 fn visit_arrays(text: impl Read, paths: &[String], visit: RecordVisitor<'_>) -> Step {
     let fault = document::walk(text, &mut |path, entry| match entry {
-        Entry::Element(record) if paths.iter().any(|wanted| wanted == path) => visit(record),
+        Entry::Element(record) if paths.iter().any(|wanted| wanted == path) => visit(path, record),
         Entry::Element(_) | Entry::Value(_) => Ok(()),
     })?;
     fault.map_or(Ok(()), |fault| Err(document::invalid(&fault).into()))

@@ -1,6 +1,6 @@
 //! Finds out which arrays within the objects of a list hold variants with prices.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
@@ -31,6 +31,8 @@ pub(super) struct Survey<'a> {
     nested: BTreeMap<String, Nested>,
     /// The meaning of the first headings, which is slow to find.
     known: HashMap<String, Contents>,
+    /// Those of them that are about the stock.
+    stock_headings: HashSet<String>,
 }
 
 /// The kinds of members that some objects have.
@@ -54,7 +56,14 @@ struct Nested {
 
 impl<'a> Survey<'a> {
     pub(super) fn new(settings: &'a FeedSettings, memory: &'a FeedMemory) -> Self {
-        Self { settings, memory, top: Contents::default(), nested: BTreeMap::new(), known: HashMap::new() }
+        Self {
+            settings,
+            memory,
+            top: Contents::default(),
+            nested: BTreeMap::new(),
+            known: HashMap::new(),
+            stock_headings: HashSet::new(),
+        }
     }
 
     /// Adds an object of the list.
@@ -92,7 +101,14 @@ impl<'a> Survey<'a> {
             FeedMemory::Items => false,
             FeedMemory::Reading(last) => last.has_variants || !self.top.has_price,
         };
-        if is_split { Variants::new(found) } else { Variants::default() }
+        if is_split { Variants::new(found, self.stock_headings.clone()) } else { Variants::default() }
+    }
+
+    /// Returns the path of an array whose variants have prices, but are no rows.
+    pub(super) fn skipped_variants(&self) -> Option<String> {
+        let mut found = BTreeMap::new();
+        self.collect("", self.top, &mut found);
+        found.into_keys().next().filter(|_| self.variants().is_empty())
     }
 
     /// Adds the arrays of variants in the objects at a path to `found`.
@@ -158,6 +174,7 @@ impl<'a> Survey<'a> {
         };
         if self.known.len() < COLUMNS_MAX {
             self.known.insert(heading.to_owned(), meaning);
+            self.stock_headings.extend((role == Some(ColumnRole::Availability)).then(|| heading.to_owned()));
         }
         meaning
     }

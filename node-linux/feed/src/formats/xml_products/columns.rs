@@ -1,6 +1,9 @@
 //! Maps the elements and attributes of the products in an XML document to columns.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::{
     names,
@@ -76,7 +79,13 @@ impl ColumnMap {
         let has_currency =
             !signs.is_empty() || headings.iter().any(|heading| names::is_in(names::CURRENCIES, &names::plain(heading)));
         let is_once = |path: usize| outline.ancestors(path).all(|it| !outline.path(it).is_repeated);
-        let stated = with_text().find(|(path, own)| names::is_in(names::CURRENCIES, &own.plain) && is_once(*path));
+        let stated = with_text().filter(|(path, own)| names::is_in(names::CURRENCIES, &own.plain) && is_once(*path));
+        // The currency nearest to the products counts.
+        let around: BTreeSet<_> = products.iter().flat_map(|path| outline.ancestors(*path)).collect();
+        let stated = stated.min_by_key(|(path, _)| {
+            let shared_depth = outline.ancestors(*path).filter(|it| around.contains(it)).count();
+            (Reverse(shared_depth), outline.ancestors(*path).count())
+        });
         let currency =
             stated.filter(|_| !has_currency).and_then(|(_, own)| Some((headings.len(), own.sample.clone()?)));
         headings.extend(currency.as_ref().map(|_| "currency".to_owned()));
