@@ -186,6 +186,8 @@ def observe(program, folder, site, offered, settings):
         for path in lists:
             shutil.copy(path, folder / "ftp")
         cluster.start(program, "manager")
+        # The first leader creates the tables.
+        cluster.leader()
         wait_for("all items, files and runs", lambda: is_stored(cluster, scraped, lists))
         items = cluster.database.rows("items")
         output.facts |= {f"item {item['title']!r} of {item['site']} with the id {item['id']}" for item in items}
