@@ -11,7 +11,7 @@ use std::{
 
 use futures_util::future::join_all;
 use lapin::{
-    BasicProperties, Channel, Connection, ConnectionProperties,
+    BasicProperties, Channel, Connection, ConnectionProperties, ExchangeKind,
     options::{BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions, QueueDeleteOptions},
     types::{AMQPValue, FieldTable},
 };
@@ -29,7 +29,7 @@ use symphony_tests::{
         trial,
     },
 };
-use tokio::{net::TcpListener, time::sleep};
+use tokio::{net::TcpListener, sync::watch, time::sleep};
 
 /// One node, shared by all trials that do not stop it. It stops when the last of them ends.
 type SharedNode = Arc<OnceLock<RabbitMq>>;
@@ -54,6 +54,7 @@ pub(super) fn trials() -> Vec<Trial> {
     on_shared("rabbitmq: a message without an id is a dead letter", |url| block_on(no_id_is_dead(url)));
     on_shared("rabbitmq: a deleted queue is reported and declared again", |url| block_on(deleted_queue(url)));
     on_shared("rabbitmq: a deleted queue gets its binding back", |url| block_on(binding_returns(url)));
+    on_shared("rabbitmq: a binding that fails is reported until it is made", |url| block_on(missing_exchange(url)));
     on_shared("rabbitmq: no returned message of a batch counts as published", |url| block_on(returned_in_batch(url)));
     on_shared("rabbitmq: a consumer outlives the deletion of its queue", |url| block_on(consumer_outlives_queue(url)));
     on_shared("rabbitmq: a queue declared otherwise is reported", |url| block_on(declared_otherwise(url)));
@@ -252,6 +253,35 @@ async fn binding_returns(url: String) {
     until("a message reaches the queue", &is_routed).await;
     delete(&channel, queue).await;
     until("a message reaches the new queue", &is_routed).await;
+    broker.close().await;
+}
+
+async fn missing_exchange(url: String) {
+    let exchange = "created-late";
+    let (_connection, channel) = channel(&url).await;
+    let tls = symphony_adapters::tls::Tls::new(None).unwrap();
+    let broker = symphony_protocols::broker::open_with_exchange(&url, "unbound", Some(exchange), &tls).await.unwrap();
+    until("a healthy broker", async || broker.health().ok()).await;
+
+    let found = watch::Sender::default();
+    let probe = broker.server().unwrap().probe(&found);
+    let repair = async {
+        let flaw = until("the flaw", async || found.borrow().clone()).await;
+        assert!(flaw.reason.contains("NOT_FOUND"), "{flaw:?}");
+        broker.health().unwrap();
+
+        let kind = ExchangeKind::Fanout;
+        channel.exchange_declare(exchange.into(), kind, Default::default(), FieldTable::default()).await.unwrap();
+        until("the binding", async || found.borrow().is_none().then_some(())).await;
+    };
+    tokio::select! {
+        never = probe => match never {},
+        () = repair => {}
+    }
+
+    let options = BasicPublishOptions::default();
+    channel.basic_publish(exchange.into(), "".into(), options, b"1", BasicProperties::default()).await.unwrap();
+    settles_at(&broker, 1, 0).await;
     broker.close().await;
 }
 

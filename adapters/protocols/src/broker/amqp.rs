@@ -17,6 +17,7 @@ mod headers;
 mod incoming;
 mod link;
 mod mark;
+mod probe;
 mod publisher;
 mod reactor;
 mod reply;
@@ -36,7 +37,7 @@ use std::{
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
-use tokio::time::timeout;
+use tokio::{sync::watch, time::timeout};
 
 use self::{consumer::AmqpConsumer, link::Link, publisher::Publisher, rpc_client::Asker, topology::Topology};
 use super::{
@@ -45,7 +46,7 @@ use super::{
     server::{Occupancy, QueueServer, SoleConsumer, TakenLetters},
     telemetry,
 };
-use crate::tls::Tls;
+use crate::{finding::Flaw, tls::Tls};
 
 /// Label of this broker in metrics.
 const NAME: &str = "amqp";
@@ -224,6 +225,13 @@ impl QueueServer for AmqpBroker {
             // A connection of its own: during an alarm, RabbitMQ stops reading from one that publishes an answer.
             let link = Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "answer");
             rpc_server::serve(&link, &self.topology, answerer).await
+        })
+    }
+
+    fn probe<'a>(&'a self, found: &'a watch::Sender<Option<Flaw>>) -> BoxFuture<'a, Infallible> {
+        Box::pin(async move {
+            let link = Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "probe");
+            probe::run(&link, &self.topology, found).await
         })
     }
 }

@@ -4,12 +4,14 @@ use std::{convert::Infallible, time::Duration};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::{
     BrokerFuture, Consumer, DeadLetter, Delivery, Message,
     request::{Ask, AskError},
 };
+use crate::finding::Flaw;
 
 /// The server of a queue. See [`Broker::server`](super::Broker::server).
 pub trait QueueServer: Send + Sync {
@@ -56,6 +58,12 @@ pub trait QueueServer: Send + Sync {
     ///
     /// A call of `answerer` is cancelled when it has taken as long as the request's timeout.
     fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible>;
+
+    /// Reports why the messages of publishers do not reach the queue, until the future is dropped: the server blocks them,
+    /// or the queue cannot be bound to its exchange. Restores a lost binding. Affects neither consumers nor the health.
+    fn probe<'a>(&'a self, _found: &'a watch::Sender<Option<Flaw>>) -> BoxFuture<'a, Infallible> {
+        Box::pin(std::future::pending())
+    }
 }
 
 /// Who consumes a queue.

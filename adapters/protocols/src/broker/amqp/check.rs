@@ -7,19 +7,17 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use lapin::{
-    BasicProperties, Connection,
-    options::{
-        BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions, ExchangeDeleteOptions, QueueDeclareOptions,
-    },
+    Connection,
+    options::{BasicConsumeOptions, ExchangeDeleteOptions, QueueDeclareOptions},
     types::{AMQPValue, FieldTable, ShortString},
     uri::{AMQPScheme, AMQPUri},
 };
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::{
     REPLY_TIMEOUT, address, dial,
     link::close,
-    mark,
+    mark, probe,
     topology::{ACCESS_REFUSED, MISMATCH_REMEDY, MISSING_REMEDY, NOT_FOUND, PRECONDITION_FAILED, Topology},
     topology::{code, count, declare_one, explain},
     version,
@@ -32,9 +30,6 @@ use crate::{
 
 /// Longest time for all requests after the login.
 const TIMEOUT: Duration = Duration::from_secs(20);
-
-/// Time between checks whether RabbitMQ blocks the connection.
-const BLOCKED_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reply code for a virtual host that is missing, or closed to the account.
 const NOT_ALLOWED: u16 = 530;
@@ -199,31 +194,16 @@ async fn marking(connection: &Connection, topology: &Topology) -> Option<Finding
     Some(Finding::warning(format!("the scraper cannot notice a deleted queue: {}", explain(&error)), remedy))
 }
 
-/// Publishes a message that reaches no queue, because no queue has the empty name.
 async fn publishing(connection: &Connection) -> Finding {
-    let confirmed = async {
-        let channel = connection.create_channel().await?;
-        channel.confirm_select(ConfirmSelectOptions::default()).await?;
-        let options = BasicPublishOptions::default();
-        let confirmed = channel.basic_publish("".into(), "".into(), options, b"-", BasicProperties::default()).await?;
-        confirmed.await?;
-        // RabbitMQ may confirm the message before it says that it blocks the connection.
-        channel.close(200, "done".into()).await
-    };
-    let blocked = async {
-        while !connection.status().blocked() {
-            sleep(BLOCKED_INTERVAL).await;
-        }
-    };
     tokio::select! {
-        confirmed = timeout(REPLY_TIMEOUT, confirmed) => match confirmed {
+        confirmed = timeout(REPLY_TIMEOUT, probe::publish_unroutable(connection)) => match confirmed {
             Ok(Ok(())) => Finding::works("the account may publish"),
             Ok(Err(error)) => refusal(&error, "Give the account the permission write for amq.default."),
             Err(_) => Finding::fault("the broker did not confirm a message in time", HEALTH_REMEDY),
         },
-        () = blocked => Finding::fault(
+        () = probe::blocked(connection) => Finding::fault(
             "the broker blocks publishers: it is short of memory or disk",
-            "Free memory or disk space on the nodes that `rabbitmq-diagnostics alarms` names.",
+            probe::BLOCKED_REMEDY,
         ),
     }
 }

@@ -37,6 +37,8 @@ pub(super) struct OpenConnection {
     /// Separate, so that a missing or stalled queue does not affect the other.
     pub(super) dead_letters: Confirms,
     pub(super) socket: SocketGuard,
+    /// RabbitMQ's reason for the latest block, such as "low on disk".
+    alarm: watch::Sender<Option<String>>,
 }
 
 enum LinkState {
@@ -104,12 +106,15 @@ impl OpenConnection {
     /// Returns an error while RabbitMQ blocks publishers because it is short of memory or disk. Meanwhile lapin writes
     /// nothing, so a publication would only time out.
     pub(super) fn check_blocked(&self) -> Result<(), BrokerError> {
-        if self.connection.status().blocked() {
-            return Err(BrokerError::Disconnected(
-                "the broker blocks publishers: it is short of memory or disk".into(),
-            ));
-        }
-        Ok(())
+        self.why_blocked().map_or(Ok(()), |reason| Err(BrokerError::Disconnected(reason)))
+    }
+
+    /// Returns the reason while RabbitMQ blocks this connection.
+    pub(super) fn why_blocked(&self) -> Option<String> {
+        self.connection.status().blocked().then(|| {
+            let alarm = self.alarm.borrow();
+            format!("the broker blocks publishers: {}", alarm.as_deref().unwrap_or("it is short of memory or disk"))
+        })
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -194,6 +199,7 @@ impl Supervisor {
                     dead_letters: Confirms::spawn(&connection),
                     connection,
                     socket,
+                    alarm: watch::Sender::default(),
                 });
             }
             Ok(Err(reason)) => reason,
@@ -215,7 +221,10 @@ async fn lost(connection: &OpenConnection) -> String {
             event = events.next() => match event {
                 // A soft error ends only its channel.
                 Some(Event::Error(error)) if !error.is_amqp_soft_error() => reason = explain(&error),
-                Some(Event::ConnectionBlocked(why)) => tracing::warn!(why, "the broker blocks publishers"),
+                Some(Event::ConnectionBlocked(why)) => {
+                    tracing::warn!(why, "the broker blocks publishers");
+                    connection.alarm.send_replace(Some(why));
+                }
                 Some(Event::ConnectionUnblocked) => tracing::info!("the broker accepts messages again"),
                 Some(_) => {}
                 None => break,

@@ -10,6 +10,7 @@ use lapin::{
 
 use crate::{
     broker::{BrokerError, Depth},
+    finding::Flaw,
     tls,
 };
 
@@ -51,8 +52,8 @@ pub(super) const MISMATCH_REMEDY: &str = "set broker.queue to another name, dele
                                           the permission configure from the account to use the queue as it is";
 
 /// What to do about a binding that cannot be made.
-const BINDING_REMEDY: &str =
-    "create the exchange, and give the account the permissions read for it and write for the queue";
+const BINDING_REMEDY: &str = "Create the exchange, and give the account the permissions read for it and write for the \
+                              queue. Or remove `broker.exchange`. Without a binding, messages to the exchange are lost.";
 
 /// The names of the queues.
 #[derive(Clone, Debug)]
@@ -154,7 +155,15 @@ impl Topology {
     /// # Errors
     /// The reason in words. A missing exchange or permission is only logged, because the queue works without the binding.
     pub(super) async fn bind(&self, connection: &Connection) -> Result<(), String> {
-        let Some(exchange) = &self.exchange else { return Ok(()) };
+        if let Some(Flaw { reason, remedy }) = self.try_bind(connection).await? {
+            tracing::warn!("{reason}. {remedy}");
+        }
+        Ok(())
+    }
+
+    /// Works like [`Self::bind`], but returns a missing exchange or permission.
+    pub(super) async fn try_bind(&self, connection: &Connection) -> Result<Option<Flaw>, String> {
+        let Some(exchange) = &self.exchange else { return Ok(None) };
         let bound = async {
             let channel = connection.create_channel().await?;
             let options = QueueBindOptions::default();
@@ -162,11 +171,10 @@ impl Topology {
         };
         match bound.await {
             Err(error) if matches!(code(&error), Some(ACCESS_REFUSED | NOT_FOUND)) => {
-                let reason = explain(&error);
-                tracing::warn!(%exchange, reason, "cannot bind the queue to broker.exchange; {BINDING_REMEDY}");
-                Ok(())
+                let reason = format!("cannot bind the queue to the exchange {exchange}: {}", explain(&error));
+                Ok(Some(Flaw { reason, remedy: BINDING_REMEDY.to_owned() }))
             }
-            bound => bound.map_err(|error| explain(&error)),
+            bound => bound.map(|()| None).map_err(|error| explain(&error)),
         }
     }
 
