@@ -58,7 +58,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let router = operations(&health)
         .merge(previews)
         .merge(trace::routes(config.scraper.state.clone()))
-        .merge(stages::routes(seen.clone()))
+        .merge(stages::router(seen.clone(), health.clone()))
         .merge(published_api::routes(&config.scraper.state, &config.scraper.sites, broker.clone()));
 
     let operations = task::spawn(serve(listener, router, stopped.clone()));
@@ -79,7 +79,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
 
 /// Checks the broker and the certificates, until dropped. Managers read the result in `/readyz`.
 async fn probe(broker: Arc<dyn Broker>, expiries: Vec<Expiry>, health: Health) {
-    let dependency = health.dependency("broker");
+    let dependency = health.dependency(stages::BROKER);
     loop {
         match broker.health() {
             Ok(()) => dependency.up(),

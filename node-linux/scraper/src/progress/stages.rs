@@ -4,10 +4,13 @@ use std::{collections::VecDeque, time::Duration};
 
 use axum::{Json, Router, routing::get};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName};
-use symphony_protocols::task;
+use symphony_protocols::{http::Health, task};
 use tokio::{sync::watch, time::interval};
 
 use crate::{Progress, Totals};
+
+/// The dependency that is down while the scraper cannot use the queue.
+pub(crate) const BROKER: &str = "broker";
 
 /// The totals are sampled for a minute.
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
@@ -25,9 +28,14 @@ const UPLOAD_ADVICE: &str = "Check the FTP server and the scraper's `[ftp]`. The
 
 /// Returns the route, and samples `progress` as long as the route exists.
 pub fn routes(progress: watch::Receiver<Progress>) -> Router {
+    router(progress, Health::new())
+}
+
+/// Works like [`routes`] for a scraper with its own connection to the queue, whose state is in `health`.
+pub(crate) fn router(progress: watch::Receiver<Progress>, health: Health) -> Router {
     let (sender, minute_ago) = watch::channel(Totals::default());
     task::spawn(sample(progress.clone(), sender));
-    let show = move || async move { Json(report(&progress.borrow(), &minute_ago.borrow())) };
+    let show = move || async move { Json(report(&progress.borrow(), &minute_ago.borrow(), &health)) };
     Router::new().route("/v1/pipeline", get(show))
 }
 
@@ -40,7 +48,7 @@ async fn sample(progress: watch::Receiver<Progress>, minute_ago: watch::Sender<T
     }
 }
 
-fn report(progress: &Progress, minute_ago: &Totals) -> PipelineReport {
+fn report(progress: &Progress, minute_ago: &Totals, health: &Health) -> PipelineReport {
     let pages = |totals: &Totals| totals.pages_fetched + totals.pages_unchanged;
     let mut site = Stage {
         per_minute: Some(pages(&progress.totals).saturating_sub(pages(minute_ago))),
@@ -62,10 +70,28 @@ fn report(progress: &Progress, minute_ago: &Totals) -> PipelineReport {
     };
     if let Some(error) = progress.state_errors.values().next() {
         scraper = scraper.failed(error, STATE_ADVICE);
-    } else if let Some(error) = &progress.publish_error {
+    } else if let Some(error) = progress.publish_error.clone().or_else(|| health.error_of(BROKER)) {
         scraper = scraper.failed(format!("cannot publish: {error}"), PUBLISH_ADVICE);
     } else if let Some(error) = &progress.upload_error {
         scraper = scraper.failed(format!("cannot upload {error}"), UPLOAD_ADVICE);
     }
     PipelineReport { stages: vec![site, scraper] }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scraper_without_its_broker_has_failed_although_it_has_nothing_to_publish() {
+        let health = Health::new();
+        let failed = || {
+            let report = report(&Progress::default(), &Totals::default(), &health);
+            report.failures().map(|(name, _)| name).collect::<Vec<_>>()
+        };
+        health.dependency(BROKER).down("connection refused");
+        assert_eq!(failed(), [StageName::Scraper]);
+        health.dependency(BROKER).up();
+        assert_eq!(failed(), []);
+    }
 }
