@@ -87,6 +87,15 @@ enum RoundOutcome {
     Pending,
 }
 
+/// What a failed attempt costs a file.
+#[derive(Debug, PartialEq, Eq)]
+enum Setback {
+    /// Later files pass it.
+    PutBack,
+    /// It keeps its place, unless this happens too often.
+    Interrupted,
+}
+
 /// The leader's response to an upload.
 pub(crate) enum Delivery {
     /// The leader with this token has the file.
@@ -235,21 +244,18 @@ impl Files {
                 self.listings.finish(&file);
             } else {
                 // Further failures count against the file, so they must not be those of an outage.
-                if self.listings.was_interrupted(&file) && !self.can_store().await {
+                if self.listings.was_interrupted(&file) && !self.write_check().passes().await {
                     self.known_leader.request_search();
                     return Err(RoundError::Leader("none is ready, or the database does not commit".into()));
                 }
 
                 let delivered = timeout(FILE_TIMEOUT, self.fetch_and_deliver(ftp, &file)).await;
                 let delivered = delivered.unwrap_or_else(|_| Err(RoundError::Timeout(file.path.clone())));
-                match &delivered {
-                    Ok(true) => {}
-                    Ok(false) | Err(RoundError::Timeout(_)) => {
-                        self.listings.put_back(&file, Instant::now(), self.every);
-                    }
-                    Err(RoundError::Ftp(_) | RoundError::Database(_) | RoundError::Leader(_)) => {
-                        self.listings.note_interruption(&file, Instant::now(), self.every);
-                    }
+                let is_disk_full = delivered.is_err() && self.is_disk_full().await;
+                match Setback::from_attempt(&delivered, is_disk_full) {
+                    None => {}
+                    Some(Setback::PutBack) => self.listings.put_back(&file, Instant::now(), self.every),
+                    Some(Setback::Interrupted) => self.listings.note_interruption(&file, Instant::now(), self.every),
                 }
                 delivered?;
             }
@@ -258,13 +264,17 @@ impl Files {
         Ok(self.outcome(listing))
     }
 
-    async fn can_store(&self) -> bool {
-        let check = WriteCheck {
+    async fn is_disk_full(&self) -> bool {
+        let Some(leader) = self.known_leader.current() else { return false };
+        self.write_check().lacks_storage(&leader).await
+    }
+
+    fn write_check(&self) -> WriteCheck {
+        WriteCheck {
             client: self.client.clone(),
             known_leader: self.known_leader.clone(),
             database: Some(self.database.clone()),
-        };
-        check.passes().await
+        }
     }
 
     fn outcome(&self, listing: &[RemoteFile]) -> RoundOutcome {
@@ -351,6 +361,19 @@ impl Files {
     }
 }
 
+impl Setback {
+    /// Judges the result of [`Files::fetch_and_deliver`].
+    fn from_attempt(delivered: &Result<bool, RoundError>, is_disk_full: bool) -> Option<Self> {
+        match delivered {
+            Ok(true) => None,
+            Ok(false) | Err(RoundError::Timeout(_)) => Some(Self::PutBack),
+            // The attempts go on, because only they can show that the database has room again.
+            Err(RoundError::Database(_) | RoundError::Leader(_)) if is_disk_full => None,
+            Err(RoundError::Ftp(_) | RoundError::Database(_) | RoundError::Leader(_)) => Some(Self::Interrupted),
+        }
+    }
+}
+
 /// Uploads a file to the leader.
 pub(crate) async fn upload(
     client: &WebClient,
@@ -419,5 +442,12 @@ mod tests {
         assert_eq!(media_type("run.CSV"), "text/csv");
         assert_eq!(media_type("run.json"), "application/json");
         assert_eq!(media_type("run"), "application/octet-stream");
+    }
+
+    #[test]
+    fn a_full_disk_does_not_count_against_a_file() {
+        let not_stored = Err(RoundError::Leader("503".into()));
+        assert_eq!(Setback::from_attempt(&not_stored, true), None);
+        assert_eq!(Setback::from_attempt(&not_stored, false), Some(Setback::Interrupted));
     }
 }
