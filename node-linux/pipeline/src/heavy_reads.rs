@@ -3,7 +3,8 @@
 use axum::{body::Body, extract::Request, http::Method, middleware::Next, response::Response};
 use symphony_store::with_heavy_permit;
 
-/// A middleware. It covers only GET, because a request may be cancelled and begun again.
+/// A middleware. It covers only GET, because a request may be cancelled and begun again. A handler that reads items
+/// for another method calls [`with_heavy_permit`] itself.
 pub(crate) async fn one_at_a_time(request: Request, next: Next) -> Response {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         return next.run(request).await;

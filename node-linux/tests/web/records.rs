@@ -1,6 +1,10 @@
 //! Records that are no offers: their pages, the rules about them, and their removal.
 
+use std::{pin::pin, time::Duration};
+
 use serde_json::{Value, json};
+use symphony_store::HeavyPermit;
+use tokio::time::timeout;
 
 use crate::{
     Node, browser,
@@ -94,4 +98,16 @@ async fn a_removed_record_is_gone_until_a_later_state_comes() {
     assert_eq!(remove(&leader, "a").await, 204);
     let kinds: Vec<_> = changes(&leader).await.into_iter().map(|change| change["kind"].clone()).collect();
     assert_eq!(kinds, ["new", "gone", "back", "gone"]);
+}
+
+#[tokio::test]
+async fn a_rule_is_tried_on_large_records_only_with_the_heavy_permit() {
+    let states = ["a", "b", "c"].map(|letter| json!({"values": vec![letter; 40_000]}));
+    let leader = leader_with(&states).await;
+
+    let permit = HeavyPermit::acquire().await;
+    let mut response = pin!(leader.post("/v1/previews/rule").json(&json!({"changed": ["values"]})).send());
+    assert!(timeout(Duration::from_secs(2), &mut response).await.is_err());
+    drop(permit);
+    assert_eq!(response.await.unwrap().status(), 200);
 }

@@ -2,7 +2,11 @@
 
 use std::collections::HashMap;
 
-use axum::{Json, extract::State};
+use axum::{
+    Json,
+    extract::State,
+    response::{IntoResponse as _, Response},
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -23,7 +27,7 @@ use symphony_service::{
     format::request::JsonBody,
     openapi::{HttpMethod, Operation},
 };
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, with_heavy_permit};
 
 use super::{files::UPLOADS, uploads};
 use crate::WebState;
@@ -114,12 +118,11 @@ async fn memory(WebState { database, .. }: &WebState, feed: &str) -> Result<Feed
     Ok(last.map_or(FeedMemory::Items, |last| FeedMemory::Reading(last.reading)))
 }
 
-async fn rule(
-    State(web): State<WebState>,
-    JsonBody(keys): JsonBody<SettingsRequest>,
-) -> Result<Json<RuleTrial>, Problem> {
+async fn rule(State(web): State<WebState>, JsonBody(keys): JsonBody<SettingsRequest>) -> Result<Response, Problem> {
     let rule = read::<AlertSettings>(&web, Kind::Rule, keys)?.rule(0);
-    Box::pin(try_rule(&web, rule)).await.map(Json).map_err(|error| read_failed(&error))
+    // The trial holds parsed changes, so it becomes text before the permit is returned.
+    let respond = || Box::pin(async { try_rule(&web, rule.clone()).await.map(|trial| Json(trial).into_response()) });
+    with_heavy_permit(respond).await.map_err(|error| read_failed(&error))
 }
 
 /// Checks settings as if they were saved.
