@@ -60,7 +60,9 @@ impl Store {
     ) -> Result<u64, DatabaseError> {
         let mut write = self.write(token).await?;
         let effects = Box::pin(store(&mut write, reports, rules)).await?;
-        write.commit().await.map(|()| effects.gone)
+        write.commit().await?;
+        self.database.note_new_data();
+        Ok(effects.gone)
     }
 
     /// Stores the results of runs that have found nothing new, and `schedules`, in one transaction. So a site whose result
@@ -85,7 +87,7 @@ impl Store {
         if !stored.as_ref().is_ok_and(|effects| !effects.has_news) {
             self.end_rest();
         }
-        stored.map(drop)
+        stored.map(|_| self.database.note_new_data())
     }
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::records::Outcome;
 
 /// The years 2001 to 2286 in seconds. As milliseconds, these times lie in the first months of 1970.
-const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
+pub const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 /// Response to `POST /v1/items`: 200, with a result for each item, in the same order.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

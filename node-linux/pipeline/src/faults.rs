@@ -29,6 +29,9 @@ pub const CLAIMS_PATH: &str = "/v1/fault-mails";
 pub const DATABASE: &str = "database";
 /// The side task of a web node that is down while the database's disk refuses writes.
 pub const STORAGE: &str = "database_storage";
+/// The side task of a leader that is down after [`STORAGE`], until new data is stored. Managers report it, but excuse no
+/// failure with it: a bad message would otherwise block the writes that end it.
+pub const STORAGE_RECOVERY: &str = "database_storage_recovery";
 /// The side task of a web node that is down while it and its leader use different databases.
 pub const SHARED_DATABASE: &str = "shared_database";
 
@@ -63,6 +66,8 @@ pub enum Subject {
     Certificate,
     /// The dead letters of one cause.
     Letters,
+    /// A publisher whose messages are stored, but wrong.
+    Publisher,
     /// A subject of a later release.
     #[serde(other)]
     Other,
@@ -124,7 +129,7 @@ pub struct MailClaim {
 pub struct MailGrant {
     /// The ids of the faults whose news another manager has mailed.
     pub sent: Vec<String>,
-    /// Those that another manager is trying to mail.
+    /// Those that another manager is trying to mail, and those whose end is claimed while a manager still sees them.
     pub pending: Vec<String>,
 }
 

@@ -1,12 +1,14 @@
 //! The cluster keeps working through a fault of its database, and tells of it. All roles run as real processes.
 
+use std::time::Duration;
+
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 use symphony::{config, shop};
 use symphony_test_support::until;
 use symphony_tests::{
-    cluster::Cluster,
+    cluster::{Cluster, TOKEN},
     contract::{block_on, broker::ready, message},
     mailbox::{Mail, Mailbox},
     proxy::Proxy,
@@ -39,6 +41,10 @@ pub(crate) fn trials() -> Vec<Trial> {
         trial("faults::a_full_disk_marks_the_database_and_makes_no_dead_letter", PROGRAMS, || {
             let postgres = Postgres::start();
             block_on(fill_disk(&postgres.create_database()));
+        }),
+        trial("faults::a_full_disk_is_a_fault_until_something_is_stored", PROGRAMS, || {
+            let postgres = Postgres::start();
+            block_on(refuse_one_write(&postgres.create_database()));
         }),
     ]
 }
@@ -113,6 +119,34 @@ async fn fill_disk(database: &str) {
     sqlx::raw_sql("DROP TRIGGER no_space ON items").execute(&mut owner).await.unwrap();
     until("all items", async || setup.node_json("/v1/status").await.filter(|it| it["counts"]["items"] == json!(ITEMS)))
         .await;
+}
+
+async fn refuse_one_write(database: &str) {
+    /// Time for which the leader takes a refusal for recent.
+    const REFUSAL_LIFETIME: Duration = Duration::from_secs(45);
+    let setup = Installation::new(1, database).await;
+    let _node = setup.cluster.start_node(1);
+    let _manager = setup.cluster.start("manager", &[]);
+    until("a leader", || setup.writing_leader()).await;
+    let mut owner = PgConnection::connect(database).await.unwrap();
+    sqlx::raw_sql(FILL_DISK).execute(&mut owner).await.unwrap();
+    let post = async || {
+        let item = json!({"id": "a1", "site": "own", "url": "", "title": "A", "fields": {}, "scraped_at_ms": 1});
+        let request = setup.visitor.client().post(format!("{}/v1/items", setup.cluster.urls()[&1])).bearer_auth(TOKEN);
+        request.json(&json!({"items": [{"message_id": "1", "item": item}]})).send().await.unwrap().status()
+    };
+
+    assert_eq!(post().await, 503);
+    tokio::time::sleep(REFUSAL_LIFETIME).await;
+    until("a fault that outlasts the refusal", async || {
+        let faults: Value = setup.visitor.try_json(&format!("{}/v1/faults", setup.cluster.manager)).await?;
+        faults.to_string().contains("nothing was stored since").then_some(())
+    })
+    .await;
+
+    sqlx::raw_sql("DROP TRIGGER no_space ON items").execute(&mut owner).await.unwrap();
+    assert_eq!(post().await, 200);
+    setup.mail_with("Resolved: Database\n").await;
 }
 
 /// A cluster with an embedded queue, whose faults are mailed soon.

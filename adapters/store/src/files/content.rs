@@ -51,6 +51,9 @@ impl Store {
         ledger::insert(&mut write, file).await?;
         // A file that was given up has been stored after all.
         write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await?;
+        if outcome == Outcome::Stored {
+            self.database.note_new_data();
+        }
         self.new_file.notify_one();
         Ok(outcome)
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use symphony_model::{
     alert::Rules,
-    api::receipt::{Receipt, is_in_seconds},
+    api::receipt::{LIKE_SECONDS, Receipt, is_in_seconds},
     change::{MessageKind, order},
     clock::is_ahead,
     item::weight::Weight,
@@ -79,7 +79,22 @@ impl Store {
             receipts.push(Receipt::new(id, outcome, at_ms, newer_at_ms));
         }
         inbox::note_outdated(&mut write, &noted).await?;
-        write.commit().await.map(|()| receipts)
+        write.commit().await?;
+
+        if receipts.iter().any(|receipt| receipt.outcome == Outcome::Stored && !receipt.outdated) {
+            self.database.note_new_data();
+        }
+        Ok(receipts)
+    }
+
+    /// Returns the site of an item that was stored after `since_ms`, and whose time seems to count seconds. It may read all
+    /// items of that period.
+    pub async fn site_with_time_in_seconds(&self, since_ms: i64) -> Result<Option<String>, DatabaseError> {
+        const FIND: &str = "
+            SELECT site FROM items
+            WHERE stored_at_ms > $1 AND scraped_at_ms >= $2 AND scraped_at_ms < $3 AND gone_at_ms IS NULL
+            ORDER BY stored_at_ms DESC LIMIT 1";
+        self.read(FIND, &[&since_ms, &LIKE_SECONDS.start, &LIKE_SECONDS.end]).await?.value()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, Subject};
+use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, STORAGE_RECOVERY, Subject};
 
 /// The kinds of alarms that the crate `symphony-cluster` gives, beside the names of dependencies.
 const CERTIFICATE: &str = "certificate";
@@ -65,7 +65,8 @@ impl ClusterHealth {
     #[must_use]
     pub fn database_error(&self) -> Option<String> {
         let leader = self.leader_row()?;
-        let alarm = leader.alarm_details.iter().find(|alarm| [DATABASE, STORAGE].contains(&alarm.kind.as_str()))?;
+        let kinds = [DATABASE, STORAGE, STORAGE_RECOVERY];
+        let alarm = leader.alarm_details.iter().find(|alarm| kinds.contains(&alarm.kind.as_str()))?;
         Some(format!("the leader, node {}, reports {}", leader.id, alarm.text))
     }
 
@@ -92,7 +93,7 @@ impl ClusterHealth {
     fn alarms_about(&self, member: &MemberHealth, has_database_failed: bool) -> Option<String> {
         let own = member.alarm_details.iter().filter(|alarm| match alarm.kind.as_str() {
             // These are faults of the certificates, of other members, and of the database.
-            CERTIFICATE | MEMBER_SILENT | STORAGE => false,
+            CERTIFICATE | MEMBER_SILENT | STORAGE | STORAGE_RECOVERY => false,
             DATABASE | SHARED_DATABASE => !has_database_failed,
             _ => true,
         });
@@ -170,5 +171,14 @@ mod tests {
     #[test]
     fn an_alarm_of_any_other_kind_is_a_fault_of_its_member() {
         assert_eq!(faults(&cluster(None, &[(2, "state_file", 2)]), true), ["member-2"]);
+    }
+
+    #[test]
+    fn a_disk_that_has_not_recovered_is_a_fault_of_the_database_only_at_the_leader() {
+        for (node, is_fault) in [(1, true), (2, false)] {
+            let cluster = cluster(None, &[(node, STORAGE_RECOVERY, node)]);
+            assert_eq!(cluster.database_error().is_some(), is_fault);
+            assert_eq!(faults(&cluster, false), [""; 0]);
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_pipeline::faults::{DATABASE, STORAGE};
+use symphony_pipeline::faults::{DATABASE, STORAGE, STORAGE_RECOVERY};
 use symphony_protocols::{
     http::{Dependency, Health, health::DependencyStatus},
     unix_time::now_ms,
@@ -26,14 +26,28 @@ pub(crate) async fn watch(web: WebState, dependency: Dependency) {
 
 /// Reports a disk that refuses writes. The node stays ready, because only the next write can show that there is room again.
 async fn watch_storage(web: &WebState) {
-    let mut failure = None;
+    let mut recent = None;
+    let mut awaits_recovery = false;
     loop {
-        failure = web.database.storage_change(failure.as_deref()).await;
-        let side_task = web.health.side_task(STORAGE);
-        match &failure {
-            Some(reason) => side_task.down(reason),
-            None => side_task.up(),
-        }
+        let change = web.database.storage_change(recent.as_deref());
+        recent = if awaits_recovery { timeout(CHECK_EVERY, change).await.unwrap_or(None) } else { change.await };
+
+        // A follower stores nothing, so it would wait for ever.
+        let leadership = web.leadership.current();
+        let follows = leadership.leader.is_some_and(|leader| leader != leadership.me);
+        let unresolved = web.database.unresolved_storage_failure().filter(|_| recent.is_none() && !follows);
+        awaits_recovery = unresolved.is_some();
+
+        report(&web.health, STORAGE, recent.clone());
+        report(&web.health, STORAGE_RECOVERY, unresolved.map(|reason| format!("{reason}; nothing was stored since")));
+    }
+}
+
+fn report(health: &Health, side_task: &str, failure: Option<String>) {
+    let side_task = health.side_task(side_task);
+    match failure {
+        Some(reason) => side_task.down(reason),
+        None => side_task.up(),
     }
 }
 
