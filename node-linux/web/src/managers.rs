@@ -11,9 +11,10 @@ use axum::{
 };
 use futures_util::future::select_ok;
 use symphony_client::WebClient;
-use symphony_model::pipeline::{PipelineReport, Stage, StageName};
+use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use symphony_pipeline::{
     cached::Cached,
+    faults::Fault,
     previews::{self, SETTINGS_SIZE_MAX},
     stages::{LEADER_ADVICE, StoredFigures, diagnose_database, request_within},
 };
@@ -53,6 +54,7 @@ impl Managers {
     pub(crate) async fn pipeline(&self) -> PipelineReport {
         let read = async {
             match self.first_report().await {
+                Ok((_, report)) if self.urls.len() > 1 => mark_faults(report, &self.web.faults.borrow()),
                 Ok((_, report)) => report,
                 Err(reason) => self.own_report(reason).await,
             }
@@ -116,4 +118,26 @@ async fn forward(State(managers): State<Managers>, head: Parts, body: Bytes) -> 
         }
     }
     Err(Problem::unavailable(format!("this needs a manager, but {reason}"), MANAGER_TIMEOUT))
+}
+
+/// Marks the stages that work for the manager of the report, but have a lasting fault at another manager.
+fn mark_faults(report: PipelineReport, faults: &[Fault]) -> PipelineReport {
+    let mark = |stage: Stage| match faults.iter().find(|fault| fault.id == stage.name.as_str()) {
+        Some(fault) if stage.state == StageState::Working => stage.failed(&fault.cause, &fault.remedy),
+        _ => stage,
+    };
+    PipelineReport { stages: report.stages.into_iter().map(mark).collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stage_is_marked_whichever_manager_answers_first() {
+        let queue = Stage::new(StageName::Queue).failed("why", "how");
+        let faults = Vec::from_iter(Fault::from_stage(&queue, 0));
+        let report = PipelineReport { stages: vec![Stage::new(StageName::Queue), Stage::new(StageName::Files)] };
+        assert_eq!(mark_faults(report, &faults).stages, [queue, Stage::new(StageName::Files)]);
+    }
 }

@@ -114,6 +114,10 @@ impl Reporter {
         }
 
         let MailGrant { sent, pending } = self.claim(&news, false).await;
+        self.log.send_if_modified(|log| {
+            log.postpone_ends(&pending, now_ms());
+            false
+        });
         // These stay due, because the other manager may fail.
         news.retain(|news| !pending.contains(&news.fault.id));
         let own: Vec<_> = news.iter().filter(|news| !sent.contains(&news.fault.id)).cloned().collect();

@@ -164,6 +164,14 @@ impl FaultLog {
         }
     }
 
+    /// Moves the end of these faults to `now_ms`, because another manager may still see them.
+    pub fn postpone_ends(&mut self, ids: &[String], now_ms: i64) {
+        let entries = self.entries.values_mut().filter(|entry| ids.contains(&entry.fault.id));
+        for absence in entries.filter_map(|entry| entry.absence.as_mut()) {
+            absence.since_ms = now_ms;
+        }
+    }
+
     /// Drops the faults that have ended. A process without a mail server calls this instead of [`Self::note_mail`].
     pub fn forget_ended(&mut self) {
         let ended_after = self.ended_after();
@@ -194,7 +202,7 @@ impl FaultLog {
         let short_time = self.fault_after / SHOWN_DIVISOR;
         let is_at_start = self.age <= short_time;
         // No restart or failover causes these, and they do not end by themselves.
-        let is_certain = matches!(fault.subject, Subject::Certificate | Subject::Letters);
+        let is_certain = matches!(fault.subject, Subject::Certificate | Subject::Letters | Subject::Publisher);
         let mailed_after = match fault.subject {
             // The wait collects the letters of a burst.
             _ if is_certain => short_time,

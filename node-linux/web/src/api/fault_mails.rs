@@ -9,7 +9,7 @@ use std::{
 };
 
 use axum::{Json, extract::State};
-use symphony_pipeline::faults::{CLAIMS_PATH, MailClaim, MailGrant};
+use symphony_pipeline::faults::{CLAIMS_PATH, Fault, MailClaim, MailGrant};
 use symphony_protocols::smtp::MailSettings;
 use symphony_service::{
     Routes,
@@ -43,17 +43,28 @@ pub(super) fn routes() -> Routes<WebState> {
 }
 
 async fn claim(State(web): State<WebState>, JsonBody(claim): JsonBody<MailClaim>) -> Json<MailGrant> {
-    Json(web.mail_claims.grant(claim, Instant::now()))
+    Json(web.mail_claims.grant(claim, &web.faults.borrow(), Instant::now()))
 }
 
 impl MailClaims {
-    fn grant(&self, MailClaim { manager, lasting, ended, is_sent }: MailClaim, now: Instant) -> MailGrant {
+    /// Answers a claim. `faults` are those that any manager sees now.
+    fn grant(
+        &self,
+        MailClaim { manager, lasting, ended, is_sent }: MailClaim,
+        faults: &[Fault],
+        now: Instant,
+    ) -> MailGrant {
         let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         claims.retain(|_, claim| now - claim.at < if claim.is_sent { SENT_TIME } else { ATTEMPT_TIME });
 
         let mut grant = MailGrant::default();
         let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.into_iter().map(|id| (id, true)));
         for (id, is_of_end) in wanted {
+            // After a restart, a manager also knows the mailed faults that only another manager can see.
+            if is_of_end && !is_sent && faults.iter().any(|fault| fault.id == id) {
+                grant.pending.push(id);
+                continue;
+            }
             match claims.get(&id).filter(|claim| claim.is_of_end == is_of_end && claim.manager != manager) {
                 Some(other) if other.is_sent => grant.sent.push(id),
                 Some(_) if !is_sent => grant.pending.push(id),
@@ -66,6 +77,8 @@ impl MailClaims {
 
 #[cfg(test)]
 mod tests {
+    use symphony_pipeline::faults::Subject;
+
     use super::*;
 
     /// Returns the answer to a claim of the mail about the queue: at its `end`, or while it lasts.
@@ -73,7 +86,7 @@ mod tests {
         let ids = |is_wanted: bool| Vec::from_iter(is_wanted.then(|| "queue".to_owned()));
         let claim =
             MailClaim { manager: manager.into(), lasting: ids(event != "end"), ended: ids(event == "end"), is_sent };
-        match claims.grant(claim, at) {
+        match claims.grant(claim, &[], at) {
             grant if !grant.sent.is_empty() => "sent",
             grant if !grant.pending.is_empty() => "pending",
             _ => "granted",
@@ -100,5 +113,15 @@ mod tests {
         ask(&claims, "a", "start", false, now);
         assert_eq!(ask(&claims, "a", "start", false, now), "granted", "its own retry");
         assert_eq!(ask(&claims, "b", "start", false, now + ATTEMPT_TIME), "granted");
+    }
+
+    #[test]
+    fn the_end_of_a_fault_is_not_mailed_while_another_manager_sees_it() {
+        let claims = MailClaims::default();
+        let end =
+            || MailClaim { manager: "b".into(), lasting: Vec::new(), ended: vec!["queue".into()], is_sent: false };
+        let seen = [Fault::new("queue", Subject::Queue, "Queue", "", "", 0)];
+        assert_eq!(claims.grant(end(), &seen, Instant::now()).pending, ["queue"]);
+        assert_eq!(claims.grant(end(), &[], Instant::now()).pending, [""; 0]);
     }
 }

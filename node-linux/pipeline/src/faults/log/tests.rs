@@ -176,3 +176,15 @@ fn a_sleep_of_the_machine_makes_no_fault_lasting() {
     manager.log.update(Observation { faults, unknown: Vec::new() }, Duration::from_secs(8 * 3600), 0);
     assert_eq!(manager.log.due(0), []);
 }
+
+#[test]
+fn a_postponed_end_is_mailed_with_its_later_time() {
+    let mut manager = Manager::running();
+    manager.sees(&[QUEUE], 100);
+    manager.can_mail = false;
+    manager.sees(&[], 500);
+    manager.log.postpone_ends(&["queue".to_owned()], 600_000);
+    manager.can_mail = true;
+    manager.sees(&[], STEP_S);
+    assert_eq!(manager.mails().last(), Some(&(600, "queue from 0 to 600")));
+}
