@@ -4,9 +4,12 @@ use std::{sync::Arc, time::Duration};
 
 use metrics::gauge;
 use symphony_pipeline::gauge::as_gauge;
-use symphony_protocols::{broker::Broker, http::Dependency};
+use symphony_protocols::{broker::Broker, finding::Flaw, http::Dependency};
 use symphony_store::Store;
-use tokio::time::{sleep, timeout};
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
 use tokio_util::sync::CancellationToken;
 
 use super::dead_letters::LetterStore;
@@ -51,6 +54,18 @@ pub(crate) async fn run(
         () = shutdown.cancelled() => {}
         () = ask => {}
         () = measure(&letters) => {}
+    }
+}
+
+/// Reports why the messages of publishers do not reach the queue, until `shutdown`. The manager stays ready meanwhile.
+pub(crate) async fn probe_queue(
+    broker: Arc<dyn Broker>,
+    found: watch::Sender<Option<Flaw>>,
+    shutdown: CancellationToken,
+) {
+    match broker.server() {
+        Some(server) => _ = shutdown.run_until_cancelled(server.probe(&found)).await,
+        None => shutdown.cancelled().await,
     }
 }
 

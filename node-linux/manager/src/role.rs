@@ -194,6 +194,9 @@ impl Startup {
         let relay = Relay { client: self.client.clone(), known_leader: self.known_leader.clone() };
         tasks.spawn(relay.run(Arc::clone(broker), self.stop.clone()).map(Ok));
 
+        let (found, queue_flaw) = watch::channel(None);
+        tasks.spawn(health::probe_queue(Arc::clone(broker), found, self.stop.clone()).map(Ok));
+
         let dead_letters = DeadLetters::kept_in(self.letters.clone());
         let uploader = Uploader::new(
             check.clone(),
@@ -202,6 +205,7 @@ impl Startup {
             settings.deliveries_max,
             Timeouts::default(),
         );
+        let seconds_seen = uploader.seconds_seen.subscribe();
         let consumer = QueueConsumer::new(Arc::clone(broker), settings.prefetch, uploader, dead_letters);
 
         let audit = Audit {
@@ -219,6 +223,8 @@ impl Startup {
             client: self.client.without_token(),
             letters: self.letters.clone(),
             lost: audit.lost.subscribe(),
+            queue_flaw,
+            seconds_seen,
             database: database.clone(),
             known_leader: self.known_leader.clone(),
             health: health.clone(),

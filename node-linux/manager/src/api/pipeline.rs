@@ -13,7 +13,7 @@ use symphony_pipeline::{
         DATABASE_ADVICE, LEADER_ADVICE, SOURCE_TIMEOUT, StoredFigures, diagnose_database, request_within, within,
     },
 };
-use symphony_protocols::http::Health;
+use symphony_protocols::{finding::Flaw, http::Health};
 use symphony_service::{Routes, openapi};
 use symphony_store::Store;
 use tokio::sync::watch;
@@ -37,6 +37,10 @@ pub(crate) struct PipelineSources {
     pub(crate) letters: LetterStore,
     /// The number of items that the queue has lost.
     pub(crate) lost: watch::Receiver<usize>,
+    /// Why the messages of publishers do not reach the queue.
+    pub(crate) queue_flaw: watch::Receiver<Option<Flaw>>,
+    /// Changes with each message whose time seems to count seconds.
+    pub(crate) seconds_seen: watch::Receiver<()>,
     pub(crate) database: Store,
     pub(crate) known_leader: KnownLeader,
     pub(crate) health: Health,
@@ -82,6 +86,9 @@ impl PipelineSources {
             Ok((ready, dead)) => Stage { backlog: Some(ready), dead, ..stage },
             Err(reason) => return stage.failed(reason, QUEUE_ADVICE),
         };
+        if let Some(flaw) = &*self.queue_flaw.borrow() {
+            return stage.failed(&flaw.reason, &flaw.remedy);
+        }
         match (self.health.error_of("broker"), *self.lost.borrow()) {
             // A broker that is short of disk or memory still tells the length of its queue.
             (Some(reason), _) => stage.failed(reason, QUEUE_ADVICE),

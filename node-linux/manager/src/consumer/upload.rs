@@ -23,7 +23,10 @@ use symphony_protocols::{
     backoff::Backoff,
     http::{ClientError, Dependency},
 };
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, timeout_at},
+};
 use tokio_util::sync::CancellationToken;
 
 use super::{acknowledge, entry::Entry};
@@ -70,6 +73,8 @@ pub(crate) struct Uploader {
     pub(super) timeouts: Timeouts,
     /// The latest term whose leader took no messages about runs.
     unsupported_in: AtomicU64,
+    /// Changes with each message whose time seems to count seconds.
+    pub(crate) seconds_seen: watch::Sender<()>,
 }
 
 /// Outcome of a batch.
@@ -142,6 +147,7 @@ impl Uploader {
             suspects,
             timeouts,
             unsupported_in: AtomicU64::new(0),
+            seconds_seen: watch::Sender::default(),
         }
     }
 
@@ -304,6 +310,9 @@ impl Uploader {
 
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
     pub(super) async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<Receipt>) {
+        if entries.iter().any(|entry| is_in_seconds(entry.content.scraped_at_ms)) {
+            self.seconds_seen.send_replace(());
+        }
         stream::iter(entries.into_iter().zip(results))
             .for_each_concurrent(None, |(entry, result)| async move {
                 match rejection(&entry, result) {

@@ -16,7 +16,7 @@ use symphony_service::listen::CERTIFICATE;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{SharedLog, letters::LetterCauses};
+use super::{SharedLog, letters::LetterCauses, seconds::SecondsSearch};
 use crate::api::pipeline::PipelineSources;
 
 /// Longest wait for the report on the cluster. A node waits up to four seconds for a leader that is silent.
@@ -43,11 +43,12 @@ impl Observer {
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let work = async {
             let mut letters = LetterCauses::default();
+            let mut seconds = SecondsSearch::new(self.pipeline.seconds_seen.clone());
             let mut observed_at = Instant::now();
             loop {
                 sleep(self.every).await;
                 self.pipeline.database.rest().await;
-                let observation = self.observe(&mut letters).await;
+                let observation = self.observe(&mut letters, &mut seconds).await;
 
                 let step = observed_at.elapsed();
                 observed_at += step;
@@ -57,7 +58,7 @@ impl Observer {
         shutdown.run_until_cancelled(Box::pin(work)).await;
     }
 
-    async fn observe(&self, letters: &mut LetterCauses) -> Observation {
+    async fn observe(&self, letters: &mut LetterCauses, seconds: &mut SecondsSearch) -> Observation {
         let cluster = self.ask_cluster().await;
         self.pipeline.cluster.send_replace(cluster.clone());
         let (stages, letters, mut certificates) =
@@ -70,6 +71,9 @@ impl Observer {
         if seen.has(Subject::Database) {
             // A leader needs the database.
             seen.set_aside(Subject::Leader);
+            seen.set_aside(Subject::Publisher);
+        } else {
+            seen.faults.extend(seconds.fault(&self.pipeline.database).await);
         }
         if seen.has(Subject::Queue) || seen.has(Subject::Files) {
             // A scraper needs both servers.

@@ -106,6 +106,33 @@ async fn an_outdated_message_is_traced_and_is_a_dead_letter_if_it_was_replayed_o
 }
 
 #[tokio::test]
+async fn times_in_seconds_are_a_fault_until_the_publisher_is_corrected() {
+    const NOW_MS: i64 = 1_772_442_847_162;
+    let reading = |at_ms: i64| {
+        let item = json!({"id": "a", "site": "s", "url": "", "title": "A", "fields": {}, "scraped_at_ms": at_ms});
+        raw_message(&at_ms.to_string(), item.to_string())
+    };
+    let has_fault = async |running: &RunningManager| {
+        let list: Value = running.get("/v1/faults").await.json().await.unwrap();
+        list["faults"].as_array().unwrap().iter().any(|fault| fault["id"] == "seconds")
+    };
+    let with = || With { fault_after: Some(Duration::from_secs(1)), ..With::default() };
+    let stop = CancellationToken::new();
+    let running = RunningManager::start(with()).await;
+    web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;
+    running.broker.put(reading(NOW_MS / 1000));
+    eventually(async || has_fault(&running).await).await;
+
+    let running = RunningManager::start_in(running.stop().await, with()).await;
+    eventually(async || has_fault(&running).await).await;
+
+    running.broker.put(reading(NOW_MS));
+    eventually(async || !has_fault(&running).await).await;
+    running.stop().await;
+    stop.cancel();
+}
+
+#[tokio::test]
 async fn a_file_waits_for_a_leader_that_takes_it() {
     let stop = CancellationToken::new();
     let (ftp_root, ftp) = ftp_server(&stop).await;

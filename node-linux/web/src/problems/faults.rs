@@ -45,6 +45,7 @@ pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [Pr
 fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> ProblemEntry {
     let page = match subject {
         Subject::Member | Subject::Leader | Subject::Certificate => "/app/cluster",
+        Subject::Publisher => "/app/items",
         _ => "/app/pipeline",
     };
     let entry = ProblemEntry {
