@@ -1,4 +1,4 @@
-//! Decides what a person has been told already. This is the only place that does, for all rules, watches and products.
+//! Decides what a person has been told already. One memory serves all rules, watches and products.
 //!
 //! An alert is left out if it is the same event as one that was told, or if it only repeats the last news about its item.
 //! Webhooks are not concerned.
@@ -35,6 +35,9 @@ pub struct News {
     /// The state after the change.
     outcome: String,
     site: String,
+    /// None in the rows of earlier releases.
+    #[serde(default)]
+    item_id: Option<String>,
     /// The event has happened after the first of these times, and not after the second.
     after_ms: Option<i64>,
     at_ms: i64,
@@ -104,6 +107,7 @@ impl News {
             subject,
             outcome: outcome.to_string(),
             site: site.clone(),
+            item_id: Some(item_id.clone()),
             after_ms: values.old_at_ms,
             at_ms: *at_ms,
             offer: can_be_bought.then(|| Offer { price: values.price.clone(), stock, is_return, is_target }),
@@ -115,7 +119,7 @@ impl News {
     /// Takes the item's own change for the news of a tracked product. If the cheapest variant has come back, the product's
     /// price falls, but the news is a return to stock.
     pub fn add_cause(&mut self, cause: &Change) {
-        let is_own = subject(&cause.item_id, &cause.values.url, &cause.values.title) == self.subject;
+        let is_own = self.item_id.as_ref() == Some(&cause.item_id);
         // Some shops mark a variant that is sold out, and others take it off the page.
         let was_unavailable = cause.values.old_stock == Some(Stock::OutOfStock) || cause.kind == ChangeKind::Back;
         let has_returned = is_own && was_unavailable;
@@ -132,7 +136,7 @@ impl News {
     /// After €54.99 was told, €56 → €54.99 repeats that, but €70 → €54.99 and €56 → €54 do not.
     pub fn repeats(&self, told: &Self) -> bool {
         let Some((offer, told_offer)) = self.offer.as_ref().zip(told.offer.as_ref()) else { return false };
-        let is_later_news = self.subject == told.subject && self.change_id > told.change_id;
+        let is_later_news = self.is_about_same_thing(told) && self.change_id > told.change_id;
         if !self.may_repeat || !is_later_news || offer.stock != told_offer.stock {
             return false;
         }
@@ -163,9 +167,16 @@ impl News {
 
     /// Returns whether a person who has had the `told` news needs no word of this one.
     fn is_known_from(&self, told: &[&Self]) -> bool {
-        let of_subject = || told.iter().filter(|told| told.subject == self.subject);
+        let of_subject = || told.iter().filter(|told| self.is_about_same_thing(told));
         let last = of_subject().max_by_key(|told| told.change_id);
         of_subject().any(|told| told.is_same_event(self)) || last.is_some_and(|last| self.repeats(last))
+    }
+
+    fn is_about_same_thing(&self, other: &Self) -> bool {
+        // The sizes of a shirt may share their title and page. Only within one site do their ids tell them apart.
+        let ids = self.item_id.as_ref().zip(other.item_id.as_ref());
+        let is_other_item = self.site == other.site && ids.is_some_and(|(own, other)| own != other);
+        self.subject == other.subject && !is_other_item
     }
 
     /// Returns whether two news of one subject are one change, or two sites have seen the same outcome come about in the same time.
@@ -325,6 +336,29 @@ mod tests {
             let news = [1, 3, 5, 26].map(|hour| returns_at(hour, kind));
             assert_eq!(share(&news, &[vec![]])[0].news, [0, 3], "{kind:?}");
         }
+    }
+
+    #[test]
+    fn a_variant_that_was_only_dearer_in_between_has_not_returned() {
+        let news = [1, 3].map(|id| {
+            let change = falling_change(id, "product", "€199", [id - 1, id]);
+            let mut news = News::new(&change, &[Event::AnyFall]);
+            news.add_cause(&change);
+            news
+        });
+        assert_eq!(share(&news, &[vec![]])[0].news, [0, 1]);
+    }
+
+    #[test]
+    fn sizes_with_one_title_and_page_are_told_apart() {
+        let news = [(1, "small"), (2, "medium"), (3, "small")].map(|(id, size)| {
+            let mut change = falling_change(id, "list", "€249", [id - 1, id]);
+            change.item_id = size.into();
+            change.values.old_stock = Some(Stock::OutOfStock);
+            change.values.stock = Some(Stock::InStock);
+            News::new(&change, &[Event::BackInStock])
+        });
+        assert_eq!(share(&news, &[vec![]])[0].news, [0, 1]);
     }
 
     #[test]

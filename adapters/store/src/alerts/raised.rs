@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
+use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::{Channel, new_low, told},
+    alert::{Channel, Event, new_low, told},
     change::{Change, ChangeQuery},
     item::weight::Weight,
     update::Raised,
@@ -16,6 +17,7 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, First};
 use crate::mails::channels;
+use crate::query::row;
 use crate::query::value::{self, batch_row};
 use crate::sites::{runs, tracked};
 use crate::write::Write;
@@ -30,12 +32,12 @@ const INSERT: &str = "
         CAST(value ->> 6 AS BIGINT) AS rank, value ->> 7 AS offer_change
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
-const WAITING_ITEM: &str = "
-    SELECT COALESCE((SELECT item_id FROM changes WHERE id = alerts.change_id), '') AS item_id FROM alerts
+const WAITING: &str = "
+    SELECT COALESCE((SELECT item_id FROM changes WHERE id = alerts.change_id), '') AS item_id, events FROM alerts
     WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
 
-const MERGE: &str =
-    "UPDATE alerts SET offer_change = NULLIF($3, ''), rank = $4 WHERE channel_hash = $1 AND change_id = $2";
+const MERGE: &str = "
+    UPDATE alerts SET offer_change = NULLIF($3, ''), rank = $4, events = $5 WHERE channel_hash = $1 AND change_id = $2";
 
 batch_row! {
     struct NewAlert<'a> for INSERT {
@@ -48,6 +50,12 @@ batch_row! {
         rank: i64,
         offer_change: Option<String>,
     }
+}
+
+#[derive(Deserialize)]
+struct WaitingAlert {
+    item_id: String,
+    events: String,
 }
 
 /// Removes the events about variants that their tracked products do not follow.
@@ -114,13 +122,11 @@ pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> 
     let mut moved_hashes = BTreeSet::new();
     for alert in alerts.iter().rev() {
         for mut new in rows(write, std::slice::from_ref(alert)).await? {
-            let waiting = write.session.run(WAITING_ITEM, &[&new.channel_hash, &new.change_id]).await?;
-            let waiting_item = waiting.value::<String>()?;
-            if let Some(item_id) = waiting_item {
+            let waiting = write.session.run(WAITING, &[&new.channel_hash, &new.change_id]).await?;
+            if let Some(WaitingAlert { item_id, events }) = waiting.all()?.pop() {
                 let is_same_item = alert.offer_change.as_ref().is_none_or(|change| change.item_id == item_id);
                 if is_same_item && alert.channel.webhook.is_none() {
-                    let offer_change = new.offer_change.as_deref();
-                    write.session.run(MERGE, &[&new.channel_hash, &new.change_id, &offer_change, &new.rank]).await?;
+                    merge(write, &new, row::parse(&events)?, &alert.events).await?;
                     continue;
                 }
                 moved_hashes.insert(new.channel_hash.clone());
@@ -133,6 +139,22 @@ pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> 
         }
     }
     Ok(())
+}
+
+/// Makes one alert of a `new` one and one that waits with `events`. All events count: a reached target is news even if
+/// the fall is not.
+async fn merge(
+    write: &mut Write,
+    new: &NewAlert<'_>,
+    mut events: Vec<Event>,
+    new_events: &[Event],
+) -> Result<(), DatabaseError> {
+    events.retain(|event| !new_events.contains(event));
+    events.extend(new_events);
+
+    let events = value::json(&events)?;
+    let offer_change = new.offer_change.as_deref();
+    write.session.run(MERGE, &[&new.channel_hash, &new.change_id, &offer_change, &new.rank, &events]).await.map(drop)
 }
 
 pub(super) fn short_hash(text: &str) -> String {
