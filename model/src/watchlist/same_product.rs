@@ -69,6 +69,11 @@ impl Product {
             sale.map(|(price, titles)| Question { price: price.clone(), titles: titles.clone(), asked_at_ms: now_ms });
     }
 
+    /// Forgets a question whose notice was withdrawn, so that it is asked if the sale returns.
+    pub fn forget_question(&mut self) {
+        self.summary.question = None;
+    }
+
     /// Returns the id of the item whose price counts.
     pub fn item_id(&self) -> Option<&str> {
         self.summary.offer.as_ref().map(|offer| offer.item_id.as_str())
@@ -96,6 +101,11 @@ impl ProductBaseline {
 }
 
 impl ProductSummary {
+    /// Returns whether the product remembers a question, open or not.
+    pub fn has_question(&self) -> bool {
+        self.question.is_some()
+    }
+
     /// Returns whether the product's latest check has found what its question is about.
     pub fn has_open_question(&self) -> bool {
         self.question.is_some() && self.failing.as_ref().is_some_and(|failing| failing.is_asked)

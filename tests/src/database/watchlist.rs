@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use serde_json::json;
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
-    alert::{Envelope, Event, Limit, Notice, Rule, Rules, Scope, Watch},
+    alert::{Channel, Envelope, Event, Limit, Notice, Rule, Rules, Scope, Watch},
     definition::Definition,
     health::Condition,
     run::{
@@ -30,6 +30,10 @@ promises![
     the_unsent_notice_of_a_removed_product_is_withdrawn,
     a_notice_about_the_connection_waits_only_after_a_failed_check,
     reaching_a_changed_target_is_no_repeat,
+    a_reached_target_is_told_although_a_general_rule_has_told_a_lower_price,
+    an_unsent_question_is_withdrawn_when_the_page_is_as_before,
+    the_unsent_notice_about_the_currency_of_a_removed_product_is_withdrawn,
+    the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run,
     the_list_has_the_latest_steps_of_a_history,
     the_text_of_a_row_changes_with_each_check,
     a_question_about_a_sale_waits_and_is_one_mail,
@@ -64,6 +68,8 @@ impl Tracked {
 
         let store: Store = database.clone().into();
         assert!(store.expected_products(&token, &[&site]).await.unwrap()[&site.name].identity.is_some());
+        // This takes the mail about the new leader out of the way.
+        assert_eq!(mails(&database, &token).await, [""; 0]);
         Self { database, store, token, site, rules: Rules::from_iter([alert]) }
     }
 
@@ -71,6 +77,23 @@ impl Tracked {
     async fn check(&self, at_ms: i64, cause: Option<ProblemCause>) -> Vec<String> {
         self.end_run(at_ms, cause).await;
         mails(&self.database, &self.token).await
+    }
+
+    /// Stores a check that finds this price, and returns the number of its mails.
+    async fn sees(&self, at_ms: i64, price: &str) -> usize {
+        self.store.store_items(&self.token, &[priced(at_ms + 1, price)], &self.rules).await.unwrap();
+        self.check(at_ms, None).await.len()
+    }
+
+    fn rule_with_target(&self, target: &str) -> Rule {
+        let rule = self.rules.product_alert("shop").unwrap().clone();
+        Rule { target: Limit::from_price(&target.parse().unwrap()), ..rule }
+    }
+
+    /// Withdraws the stale notices, and returns whether one is left.
+    async fn keeps_a_notice(&self, sites: &Sites) -> bool {
+        self.store.withdraw_stale_notices(&self.token, sites, Duration::ZERO).await.unwrap();
+        self.database.has_due_mails().await.unwrap()
     }
 
     async fn end_run(&self, at_ms: i64, cause: Option<ProblemCause>) {
@@ -174,14 +197,11 @@ async fn a_repeated_result_is_one_check(url: String) {
 
 async fn the_unsent_notice_of_a_removed_product_is_withdrawn(url: String) {
     let tracked = Tracked::open(&url).await;
-    let Tracked { store, token, .. } = &tracked;
     assert_eq!(tracked.check(10, Some(ProblemCause::Blocked)).await, [""; 0]);
     tracked.end_run(11, Some(ProblemCause::Blocked)).await;
 
-    for (sites, is_waiting) in [(tracked.sites(), true), (Sites::new(), false)] {
-        store.withdraw_stale_notices(token, &sites, Duration::ZERO).await.unwrap();
-        assert_eq!(tracked.database.has_due_mails().await.unwrap(), is_waiting);
-    }
+    assert!(tracked.keeps_a_notice(&tracked.sites()).await);
+    assert!(!tracked.keeps_a_notice(&Sites::new()).await);
 }
 
 async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: String) {
@@ -208,15 +228,52 @@ async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: Stri
     assert_eq!(mails(database, token).await, ["Unreadable"]);
 }
 
+fn sale_under_another_title(at_ms: i64, price: &str) -> ProductResult {
+    let mut sale = priced(at_ms, price).item;
+    sale.title = format!("Mellandagsrea: {}", sale.title);
+    let other = Some(Identity::from_items([&sale]).into());
+    let failure = Some(ProblemCause::OtherProduct.into());
+    ProductResult { failure, other, ..ProductResult::default() }
+}
+
+async fn an_unsent_question_is_withdrawn_when_the_page_is_as_before(url: String) {
+    let tracked = Tracked::open(&url).await;
+    tracked.end_run_with(10, sale_under_another_title(10, "€60")).await;
+    assert!(tracked.keeps_a_notice(&tracked.sites()).await);
+
+    tracked.end_run(11, None).await;
+    assert!(!tracked.keeps_a_notice(&tracked.sites()).await);
+
+    tracked.end_run_with(12, sale_under_another_title(12, "€60")).await;
+    assert!(tracked.keeps_a_notice(&tracked.sites()).await, "the sale has returned");
+}
+
+async fn the_unsent_notice_about_the_currency_of_a_removed_product_is_withdrawn(url: String) {
+    let mut tracked = Tracked::open(&url).await;
+    tracked.rules = Rules::from_iter([tracked.rule_with_target("£90")]);
+    tracked.end_run(10, None).await;
+    assert!(tracked.keeps_a_notice(&tracked.sites()).await);
+    assert!(!tracked.keeps_a_notice(&Sites::new()).await);
+}
+
+async fn the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { store, token, .. } = &tracked;
+    tracked.end_run(10, None).await;
+    for key in ["unread-shop-11-0", "unread-shop-11-0-to-1"] {
+        store.report(token, key, &text("Unread").into(), &Channel::default()).await.unwrap();
+    }
+    assert!(tracked.keeps_a_notice(&Sites::new()).await);
+
+    tracked.end_run(12, None).await;
+    assert!(!tracked.keeps_a_notice(&Sites::new()).await);
+}
+
 async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
     let tracked = Tracked::open(&url).await;
     let Tracked { database, token, .. } = &tracked;
     for (at_ms, price) in [(10, "€60"), (11, "€50")] {
-        let mut sale = priced(at_ms, price).item;
-        sale.title = format!("Mellandagsrea: {}", sale.title);
-        let other = Some(Identity::from_items([&sale]).into());
-        let failure = Some(ProblemCause::OtherProduct.into());
-        tracked.store_result(at_ms, ProductResult { failure, other, ..ProductResult::default() }).await;
+        tracked.store_result(at_ms, sale_under_another_title(at_ms, price)).await;
     }
     assert_eq!(mails(database, token).await, [""; 0]);
 
@@ -227,15 +284,21 @@ async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
 
 async fn reaching_a_changed_target_is_no_repeat(url: String) {
     let mut tracked = Tracked::open(&url).await;
-    let sees = async |tracked: &Tracked, at_ms: i64, price: &str| {
-        tracked.store.store_items(&tracked.token, &[priced(at_ms + 1, price)], &tracked.rules).await.unwrap();
-        tracked.check(at_ms, None).await.len()
-    };
-    assert_eq!([sees(&tracked, 10, "€89").await, sees(&tracked, 20, "€93").await], [1, 0]);
+    assert_eq!([tracked.sees(10, "€89").await, tracked.sees(20, "€93").await], [1, 0]);
 
-    let rule = tracked.rules.product_alert("shop").unwrap().clone();
-    tracked.rules = Rules::from_iter([Rule { target: Limit::from_price(&"€92".parse().unwrap()), ..rule }]);
-    assert_eq!(sees(&tracked, 30, "€91").await, 1);
+    tracked.rules = Rules::from_iter([tracked.rule_with_target("€92")]);
+    assert_eq!(tracked.sees(30, "€91").await, 1);
+}
+
+async fn a_reached_target_is_told_although_a_general_rule_has_told_a_lower_price(url: String) {
+    let mut tracked = Tracked::open(&url).await;
+    let general = rule("all", &[Event::AnyFall]);
+    let own = tracked.rule_with_target("€81");
+    tracked.rules = Rules::from_iter([general.clone(), Rule { target: None, ..own.clone() }]);
+    assert_eq!([tracked.sees(10, "€80").await, tracked.sees(20, "€83").await], [1, 0]);
+
+    tracked.rules = Rules::from_iter([general, own]);
+    assert_eq!(tracked.sees(30, "€80.50").await, 1);
 }
 
 async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {

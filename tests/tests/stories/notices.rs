@@ -92,10 +92,16 @@ impl Notices {
 
     /// Notes a good check at a shop. A notice about a problem that has ended before its mail could leave is not sent.
     pub(crate) fn allow_withdrawal(&mut self, shop: usize) {
+        if self.awaited.iter().any(|expected| expected.notice == (Notice::Unreadable { shop })) {
+            self.overtaken_shops.insert(shop);
+        }
+        self.allow_currency_withdrawal(shop);
+    }
+
+    /// Makes the notices about a shop's currency optional, if they have not arrived yet.
+    pub(crate) fn allow_currency_withdrawal(&mut self, shop: usize) {
         for expected in &mut self.awaited {
-            if expected.notice == (Notice::Unreadable { shop }) {
-                self.overtaken_shops.insert(shop);
-            } else if expected.notice == (Notice::Currency { shop }) {
+            if expected.notice == (Notice::Currency { shop }) {
                 expected.is_required = false;
             }
         }

@@ -132,7 +132,10 @@ impl Story {
             Step::PickAgain => self.pick(machine, product).await?,
             Step::SetWishes(wishes) => self.set_wishes(machine, product, wishes).await?,
             Step::Pause => self.set_tracking(machine, product, "pause", Tracking::Paused).await?,
-            Step::Remove => self.set_tracking(machine, product, "remove", Tracking::Removed).await?,
+            Step::Remove => {
+                self.notices.allow_currency_withdrawal(shop);
+                self.set_tracking(machine, product, "remove", Tracking::Removed).await?;
+            }
             Step::Resume => {
                 self.set_tracking(machine, product, "resume", Tracking::Active).await?;
                 self.follow_checks(machine, shop, &[]).await?;

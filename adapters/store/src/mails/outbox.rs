@@ -97,6 +97,14 @@ pub(crate) async fn withdraw<T>(
     Ok(withdrawn)
 }
 
+/// Returns the key of a problem for the key of one of its rows.
+pub(crate) fn without_destination(key: &str) -> &str {
+    match key.rsplit_once(DESTINATION_SUFFIX) {
+        Some((problem, place)) if place.parse::<usize>().is_ok() => problem,
+        _ => key,
+    }
+}
+
 /// Each receiver's key has a suffix, which is empty for the mail. The receivers with the `skipped` ones get nothing.
 async fn report_except(
     write: &mut Write,

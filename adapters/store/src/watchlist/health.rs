@@ -47,7 +47,7 @@ impl ProductRun<'_> {
         let usual_watch = watches.iter().find(|watch| watch.recipient.is_empty());
         let alert = ProductAlert::new(self.products.rules.product_alert(name), usual_watch);
 
-        let currency_prefix = format!("currency-{name:.100}-");
+        let currency_prefix = unsent::currency_prefix(name);
         let had_problem = product.has_problem();
         let currency_notice = product.currency_notice(alert.target.as_ref());
         if had_problem && !product.has_problem() {

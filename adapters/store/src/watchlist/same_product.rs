@@ -15,6 +15,7 @@ use crate::query::session::Session;
 use crate::watchlist::health;
 use crate::watchlist::list::{self, ProductSet};
 use crate::watchlist::run::Products;
+use crate::watchlist::unsent;
 use crate::write::Write;
 
 /// The preference with the [`Questions`].
@@ -81,7 +82,7 @@ async fn send_notices(
     for (hash, (receiver, asked)) in by_receiver {
         let Some((first, others)) = asked.split_first() else { continue };
         let (text, envelope) = (products.word)(HealthNotice::PossibleSale, first, others).to(&receiver);
-        let key = format!("question-{shop:.100}-{}-{hash:08x}", write.now_ms);
+        let key = format!("{}{}-{hash:08x}", unsent::question_prefix(shop), write.now_ms);
         outbox::insert(write, &text.with_key(key), &envelope).await?;
     }
     Ok(())
