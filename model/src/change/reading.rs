@@ -25,10 +25,10 @@ use super::{Change, ChangeKind};
 use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
 
 /// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0x9f8c_56ba;
+pub const PAGE_READER: u32 = 0xb9ad_234a;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x2a18_8f59;
+pub const LIST_READER: u32 = 0x6f5e_ace9;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

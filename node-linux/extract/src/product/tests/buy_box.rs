@@ -126,6 +126,7 @@ fn a_spare_button_does_not_outweigh_one_that_works() {
             "PRICE BUY<button disabled>Sold out</button>",
             "PRICE<button class=sold-out disabled><span>Sold out</span></button>BUY",
             "PRICE BUY<a class='btn sold-out'>Out of stock</a>",
+            "PRICE BUY<div class='btn soldout' role=button>Sold out</div>",
         ],
     );
     assert_reads("availability", "", "out_of_stock, Rival", &["PRICE<p>Sold out</p>BUY<button>Sold out</button>"]);

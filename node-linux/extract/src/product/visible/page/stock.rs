@@ -214,7 +214,9 @@ impl Page<'_> {
     /// Returns whether a piece is the text of another button, beside the working one of the buy box.
     fn is_on_spare_button(&self, piece: usize) -> bool {
         let Some(buy_box) = self.buy_box.as_ref().filter(|it| it.state == ButtonState::Works) else { return false };
-        let is_control = |it: &Part<'_>| matches!(it.tag(), "button" | "a") && buttons::is_button(it);
+        let is_control = |it: &Part<'_>| {
+            it.element.attr("role") == Some("button") || (matches!(it.tag(), "button" | "a") && buttons::is_button(it))
+        };
         let is_other_button = |it: &Part<'_>| is_control(it) && !it.pieces.contains(&buy_box.button);
         buy_box.button.abs_diff(piece) <= BESIDE && self.outline.around(piece).take(3).any(is_other_button)
     }
