@@ -71,7 +71,7 @@
 //!
 //! ```text
 //! A has restarted                               B knows A's earlier run
-//!     ---- request 1 ------------------------->  may be a recording, so B learns nothing
+//!     ---- request 1 ------------------------->  may be a replay, so B learns nothing
 //!     <--- reply 7: answers 1, wants a reply --
 //! A knows B's run
 //!     ---- reply 2: answers 7 ---------------->  B knows A's new run
@@ -523,7 +523,7 @@ fn is_for_session(envelope: &Envelope, own: Session, known: &Incarnation, channe
     let is_current = match kind {
         Kind::Message | Kind::Document => to_session == own && from_session == known.session,
         Kind::HandshakeRequest => answers == 0,
-        // A reply to a request that was answered before, or of an earlier run, may be a recording.
+        // A reply to a request that was answered before, or of an earlier run, may be a replay.
         Kind::HandshakeReply => to_session == own && channel.has_requested(answers),
     };
     is_current && from_session != Session(0)

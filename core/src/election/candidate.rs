@@ -16,7 +16,7 @@ const QUICK_ROUNDS: u8 = 2;
 /// How often the length of a round is doubled at most.
 const ROUND_DOUBLINGS_MAX: u8 = 3;
 
-/// The latest rounds of pre-votes. It outlasts the role, because a node is a follower between two rounds.
+/// The results of the latest rounds of pre-votes. They outlast the role, because a node is a follower between two rounds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Rounds {
     /// How many rounds in a row got answers from less than a quorum: see [`Election::round_doublings`].

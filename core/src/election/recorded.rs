@@ -1,6 +1,7 @@
 //! An election at the start of a recording: its layout in each format, and the [`Rules`] by which that is replayed.
 //!
-//! Postcard encodes fields by their order, so no struct of this file may change. The fields of [`Election`] itself may.
+//! Postcard encodes fields by their order. So no struct of this file may change, nor a type that it contains, such as
+//! `Peer`, `Settings` or `Stats`. The fields of [`Election`] itself may.
 
 use heapless::Vec;
 use serde::{Deserialize, Serialize};

@@ -19,12 +19,13 @@ pub struct Receipt {
     /// The node that made the datagram.
     pub sender: NodeId,
     /// Whether the present run of the sender made the datagram for the present run of this node, and it has not arrived
-    /// before. Otherwise it may be a recording. A handshake request is never fresh.
+    /// before. Otherwise it may be a replay. A handshake request is never fresh.
     pub is_fresh: bool,
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
     /// Processes a datagram, which is decrypted in place. Pass only the bytes that were received.
+    /// [`Self::receive`] does the same, and also returns the sender.
     ///
     /// # Errors
     /// [`DatagramError`]: the datagram was ignored. That is normal now and then, for example during handshakes.

@@ -51,7 +51,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if request.has_exclusive_leases && check_claim(&peer.incarnation, &source.sender).is_accepted() {
             channel.exclusive_session = source.sender.session;
         }
-        // Only the capacity of the known incarnation counts. Another may run other firmware, with other room.
+        // Only the capacity of the known incarnation counts. Another may run firmware with a different capacity.
         if source.sender == peer.incarnation && request.capacity != Capacity::UNKNOWN {
             channel.capacity = request.capacity;
         }
@@ -144,7 +144,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             let is_joining = own_origin == 0;
             let configured = &local.state.document;
             if is_joining && configured.member(peer.id).kind == MemberKind::NonMember {
-                // Only a member in its configuration is believed.
+                // This node retires only on the word of a member in its own configuration.
                 return HandshakeResult::Refused;
             }
             if is_joining && has_just_started && configured.others.len() > 1 {
