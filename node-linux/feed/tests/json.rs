@@ -146,6 +146,8 @@ fn whole_amounts_in_a_small_unit_need_a_setting() {
         (r#"[{"sku": "A1", "priceMoney": {"amount": 1299, "currency": "EUR"}}]"#, 100),
         (r#"[{"sku": "A1", "price_in_smallest_unit": 1299}]"#, 100),
         (r#"[{"sku": "A1", "price_paise": 1299}]"#, 100),
+        (r#"[{"sku": "A1", "price": {"amount": 1299, "offset": 100}}]"#, 100),
+        (r#"[{"sku": "A1", "price": {"amount": 1299, "currency": "EUR", "formatted": "€12.99"}}]"#, 100),
         (r#"[{"sku": "A1", "price_x100": 1299}]"#, 100),
         (r#"[{"sku": "A1", "price": {"amount": 1299, "scale": 2}}]"#, 100),
         (r#"[{"sku": "A1", "price": {"amount": 1299, "unit": "cents"}}]"#, 100),
@@ -164,6 +166,7 @@ fn whole_amounts_in_a_small_unit_need_a_setting() {
     }
     assert_eq!(read(r#"[{"sku": "A1", "price": 12.99, "currency_decimals": 2}]"#).prices(), "12.99");
     assert_eq!(read(r#"[{"sku": "A1", "price": 12, "scale": 87}]"#).prices(), "12.00");
+    assert_eq!(read(r#"[{"sku": "A1", "price": {"amount": 12, "formatted": "€12.00"}}]"#).prices(), "12.00");
 }
 
 #[test]

@@ -348,7 +348,16 @@ impl Chooser<'_> {
         let is_bare = prices.contains(&choice.column) && sample.counts(choice.column).with_currency == 0;
         let others = (0..headings.width).filter(|column| is_bare && is_whole(column));
         let scale = || others.map(|column| headings.text(column)).find(|text| minor_units::names_scale(text));
-        unit.or_else(scale).map_or(Ok(()), |heading| Err(minor_units::question(heading)))
+        let formatted = || self.formatted_hundredth(choice.column).filter(|_| is_whole(&choice.column));
+        unit.or_else(scale).or_else(formatted).map_or(Ok(()), |heading| Err(minor_units::question(heading)))
+    }
+
+    /// Returns the heading of a column that shows a hundredth of the prices, as `€25.50` does beside `2550`.
+    fn formatted_hundredth(&self, price: usize) -> Option<&str> {
+        let Self { headings, sample, .. } = *self;
+        let is_hundredth = |column: &usize| (100.0 * sample.counts(*column).sum - sample.counts(price).sum).abs() < 0.5;
+        let mut texts = (0..headings.width).filter(is_hundredth).map(|column| headings.text(column));
+        texts.find(|text| minor_units::names_formatted_price(text))
     }
 
     /// Finds out for how many pieces the prices are, and whether they are in cents.

@@ -52,6 +52,8 @@ pub(crate) struct Counts {
     /// Cells that are not empty, on request, or errors.
     pub(crate) filled: usize,
     pub(crate) amounts: usize,
+    /// The sum of those amounts.
+    pub(crate) sum: f64,
     pub(crate) zeros: usize,
     pub(crate) ones: usize,
     /// Amounts of 1, 10, 100 or 1,000.
@@ -189,6 +191,7 @@ impl Counts {
         let value = written.amount.approximate();
         let may_be_thousands = written.places == 3 && !cell.is_number;
         self.amounts += 1;
+        self.sum += value;
         self.serial_days += usize::from(date::from_serial(&cell.text).is_some());
         self.zeros += usize::from(value == 0.0);
         self.ones += usize::from((value - 1.0).abs() < f64::EPSILON);

@@ -33,6 +33,9 @@ const MONEY: &str = "price prices currency amount money";
 /// Whole names for the same.
 const BARE_SCALES: &str = "exponent decimals decimalplaces";
 
+/// Words for a copy of the price that is written for people.
+const FORMATTED: &str = "formatted display displayed pretty text label string";
+
 /// Texts for the unit, in a member whose name ends with one of [`UNIT_NAMES`].
 const UNIT_TEXTS: [&str; 7] = ["cent", "cents", "micros", "minor", "minor_unit", "minor_units", "pence"];
 const UNIT_NAMES: [&str; 5] = ["unit", "units", "in", "format", "scale"];
@@ -74,7 +77,14 @@ pub(crate) fn names_scale(heading: &str) -> bool {
     let words = words(heading);
     let has = |list| words.iter().any(|word| is_in(list, word));
     let last_name = heading.rsplit('/').next().unwrap_or_default();
-    (has(SCALES) && has(MONEY)) || is_in(BARE_SCALES, &compact(last_name))
+    // Within a price, `offset` is its divisor. Elsewhere it is the place of a page, or a surcharge.
+    let is_divisor = heading.ends_with("price/offset");
+    (has(SCALES) && has(MONEY)) || is_in(BARE_SCALES, &compact(last_name)) || is_divisor
+}
+
+/// Returns whether a column may repeat the price for people, as `price/formatted` does.
+pub(crate) fn names_formatted_price(heading: &str) -> bool {
+    words(heading).iter().any(|word| is_in(FORMATTED, word))
 }
 
 /// Returns the refusal that asks for the unit. `heading` is the sign.
