@@ -8,6 +8,7 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
     thread,
+    time::Duration,
 };
 
 use reqwest::{
@@ -19,6 +20,9 @@ use symphony_adapters::database::{Page, StoredItem};
 use symphony_test_support::{PATIENCE, Wait, first_port_variable};
 
 use crate::servers::{process::Process, programs};
+
+/// The program closes a connection after 30 idle seconds. A request that takes it at that moment fails.
+const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A process of the program under test, killed when this is dropped.
 #[derive(Debug)]
@@ -294,7 +298,12 @@ impl Visitor {
 fn builder(ca: Option<Certificate>) -> ClientBuilder {
     // This fails only if another test has installed the provider already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    Client::builder().no_proxy().redirect(Policy::none()).timeout(PATIENCE).tls_certs_only(ca)
+    Client::builder()
+        .no_proxy()
+        .redirect(Policy::none())
+        .timeout(PATIENCE)
+        .pool_idle_timeout(POOL_IDLE_TIMEOUT)
+        .tls_certs_only(ca)
 }
 
 impl Default for Visitor {
