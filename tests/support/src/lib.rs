@@ -1,5 +1,7 @@
 //! Waits and free ports for the tests of all packages.
 
+// On Windows, the only error must be that of symphony-protocols, which says what to do.
+#![cfg(unix)]
 #![allow(clippy::expect_used, reason = "a failed step fails the test")]
 
 mod ports;
