@@ -41,10 +41,15 @@ pub(super) async fn a_leader_without_its_synchronous_standby_is_not_ready() {
     wait_for("missing").await;
     assert_stores_nothing(&cluster, "synchronous standby").await;
     assert_fault(&database, "synchronous_standby_names").await;
-    let waiting = "SELECT COUNT(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = 'COMMIT'";
-    assert_eq!(number(&database, waiting).await, 0, "a refused write occupies a connection");
     wait_for("").await;
-    until_it_stores(&cluster, 2).await;
+    until_it_stores(&cluster, 3).await;
+
+    // A commit that has waited takes effect now. Counting the waiting ones instead would include the leader's own
+    // writes from the seconds before it knew of the fault.
+    let waiting = "SELECT COUNT(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+    until("the end of all waiting commits", async || (number(&database, waiting).await == 0).then_some(())).await;
+    let stored = number(&database, "SELECT COUNT(*) FROM inbox").await;
+    assert_eq!(stored, 2, "the refused item has occupied a connection until the standby was removed");
 }
 
 pub(super) async fn a_member_with_its_own_database_raises_an_alarm() {
