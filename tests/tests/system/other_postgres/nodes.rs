@@ -44,12 +44,12 @@ pub(super) async fn a_leader_without_its_synchronous_standby_is_not_ready() {
     wait_for("").await;
     until_it_stores(&cluster, 3).await;
 
-    // A commit that has waited takes effect now. Counting the waiting ones instead would include the leader's own
-    // writes from the seconds before it knew of the fault.
+    // Item 2 must be refused before its commit, which would occupy a connection and take effect now. Other commits may
+    // have waited: the leader's own, from the seconds before it knew of the fault.
     let waiting = "SELECT COUNT(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
     until("the end of all waiting commits", async || (number(&database, waiting).await == 0).then_some(())).await;
     let stored = number(&database, "SELECT COUNT(*) FROM inbox").await;
-    assert_eq!(stored, 2, "the refused item has occupied a connection until the standby was removed");
+    assert_eq!(stored, 2, "the refused item was stored");
 }
 
 pub(super) async fn a_member_with_its_own_database_raises_an_alarm() {
@@ -123,7 +123,9 @@ async fn assert_stores_nothing(cluster: &Cluster, reason: &str) {
     let (code, _) =
         until(reason, async || readiness(&visitor, cluster).await.filter(|(_, text)| text.contains(reason))).await;
     assert_eq!(code, StatusCode::SERVICE_UNAVAILABLE);
-    let (code, output) = status(cluster, 1);
-    assert!(code == Some(3) && output.contains(reason), "{code:?}: {output}");
+    // While the server is slow, the reason is that it does not answer.
+    let with_reason = async || Some(status(cluster, 1)).filter(|(_, output)| output.contains(reason));
+    let (code, output) = until("the reason in the status", with_reason).await;
+    assert_eq!(code, Some(3), "{output}");
     assert_eq!(post(&visitor, cluster, 2).await, Some(StatusCode::SERVICE_UNAVAILABLE));
 }
