@@ -1,6 +1,8 @@
-"""Compares the libraries and the C header with the last release. It needs `cargo test --workspace --no-run`.
+"""Compares the libraries and the C header with each release that has a file COMMIT.api.
 
-The release is not compiled: COMMIT.api describes it, and `tests/releases/libraries COMMIT describe` writes that file.
+It needs `cargo test --workspace --no-run`.
+
+A release is not compiled: COMMIT.api describes it, and `tests/releases/libraries COMMIT describe` writes that file.
 The comparison takes every change of a signature for a break. If one is harmless, such as a parameter that accepts more
 types, put the reported line into COMMIT.compatible, below a comment with the reason.
 
@@ -23,20 +25,30 @@ INDENT = "    "
 
 
 def main() -> None:
-    commit = (HERE / "list").read_text().splitlines()[-1].split()[0]
-    path = HERE / f"{commit}.api"
-    if not path.exists():
-        sys.exit(f"{path.name} is missing: run tests/releases/libraries {commit} describe")
-    released = read(path)
-    today = facts(ROOT, describer(targets(ROOT), workspace(), ROOT / "target/releases/today"), released)
+    commits = [line.split()[0] for line in (HERE / "list").read_text().splitlines()]
+    described = [commit for commit in commits if (HERE / f"{commit}.api").exists()]
+    if commits[-1] not in described:
+        sys.exit(f"{commits[-1]}.api is missing: run tests/releases/libraries {commits[-1]} describe")
+
+    describe = describer(targets(ROOT), workspace(), ROOT / "target/releases/today")
+    problems = [problem for commit in described for problem in compare(commit, describe)]
+    if problems:
+        sys.exit("\n".join(problems))
+
+
+def compare(commit: str, describe: Describer) -> list[str]:
+    """Compares today's crates with one release, and returns the errors."""
+    released = read(HERE / f"{commit}.api")
+    # Today's facts differ by release, because they use the release's name for an item with several paths.
+    today = facts(ROOT, describe, released)
 
     found = list(signatures.breaks(released, today))
     accepted = lines_of(HERE / f"{commit}.compatible")
     problems = [f"error: breaks release {commit}: {line}" for line in found if line not in accepted]
     problems += [f"error: is repaired, so remove it from {commit}.compatible: {line}" for line in accepted - set(found)]
-    if problems:
-        sys.exit("\n".join(problems))
-    print(f"ok: {sum(map(len, released.values()))} facts about {len(released)} names of release {commit}")
+    if not problems:
+        print(f"ok: {sum(map(len, released.values()))} facts about {len(released)} names of release {commit}")
+    return problems
 
 
 def facts(source: Path, describe: Describer, released: Facts) -> Facts:
