@@ -22,6 +22,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import zipfile
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -49,9 +50,11 @@ path = "sku.csv"
 name = "prices"
 changed = ["price"]
 """
+SENSOR_RULE = {"site": "plant", "limits": ["temperature above 30"], "changed": ["pump.state"], "gone": True}
+SENSOR_ROUTES = ["/v1/items/boiler", "/v1/items/cellar"]
 # The routes that show stored data. A release that lacks one answers 404.
 ROUTES = ["/v1/items?limit=200", "/v1/changes?limit=200", "/v1/files", "/v1/sites", "/v1/feeds", "/v1/rules"]
-PIPELINE_ROUTES = [*ROUTES, "/v1/value", "/v1/items?search=nnchen%201"]
+PIPELINE_ROUTES = [*ROUTES, *SENSOR_ROUTES, "/v1/value", "/v1/items?search=nnchen%201"]
 SERVE_ROUTES = [*ROUTES, "/v1/channels", "/v1/watchlist"]
 # What only the script has made, and what no later start reads.
 LEFT_OUT = ["*.log", "*-shm", "symphony.toml", "ftp/*", "mails/*"]
@@ -138,7 +141,12 @@ def write_pipeline(program: Path, commands: set[str], folder: Path, database: Sq
         if "value" in commands:
             assert request(cluster.port[1], "/v1/value", "PUT", "a note")[0] == 200
 
-        expected = {"term": cluster.leader()[1], "answers": answers(PIPELINE_ROUTES, cluster.port[1])}
+        expected: Json = {}
+        # Limits, nested fields and outdated messages came with the removal of items.
+        if can_remove_items(cluster.port[1]):
+            expected["outdated"] = write_sensors(cluster.port[1])
+
+        expected |= {"term": cluster.leader()[1], "answers": answers(PIPELINE_ROUTES, cluster.port[1])}
         cluster.stop(1)
         scrape(program, cluster)
         cluster.stop("ftp")
@@ -149,6 +157,49 @@ def write_pipeline(program: Path, commands: set[str], folder: Path, database: Sq
         options = ["--format=custom", "--compress=0", "--no-owner", "--file=symphony.dump"]
         run("pg_dump", folder, *options, database.url)
     return expected
+
+
+def can_remove_items(port: int) -> bool:
+    status, document = request(port, "/openapi.json")
+    return status == 200 and "delete" in document["paths"].get("/v1/items/{id}", {})
+
+
+def write_sensors(port: int) -> Json:
+    """Stores `SENSOR_RULE`, readings that fire it, a removed item and an outdated message.
+
+    Returns the request with the outdated message, and the response to its repetition.
+    """
+    start_ms = int(time.time() - 60) * 1000
+
+    def send(method: str, path: str, body: Json | None = None) -> Any:
+        status, response = request(port, path, method, body)
+        assert status in (200, 201, 204), f"{method} {path}: {status} {response}"
+        return response
+
+    def reading(name: str, second: int, temperature: float, pump: str) -> Json:
+        item = {
+            "id": name,
+            "site": "plant",
+            "url": f"https://plant.example/{name}",
+            "title": name.title(),
+            "fields": {"temperature": temperature, "pump": {"state": pump}},
+            "scraped_at_ms": start_ms + second * 1000,
+        }
+        return {"items": [{"message_id": f"{name}-{second}", "item": item}]}
+
+    send("PUT", "/v1/rules/sensors", SENSOR_RULE)
+    send("POST", "/v1/items", reading("boiler", 0, 28.5, "off"))
+    send("POST", "/v1/items", reading("boiler", 2, 31.5, "on"))
+    send("POST", "/v1/items", reading("cellar", 0, 12.5, "off"))
+    send("DELETE", "/v1/items/cellar")
+
+    outdated = reading("boiler", 1, 29.5, "off")
+    send("POST", "/v1/items", outdated)
+    [receipt] = send("POST", "/v1/items", outdated)["results"]
+    assert receipt["outdated"], receipt
+    # Its wording may change.
+    del receipt["warning"]
+    return {"request": outdated, "response": {"results": [receipt]}}
 
 
 def write_settings(program: Path, cluster: Cluster, more: str) -> None:
@@ -198,6 +249,8 @@ def write_serve(program: Path, folder: Path) -> Json:
             rows = Sqlite(folder / "symphony-data/symphony.db").rows
             # Without a mail server, the mails stay in the database.
             wait_for("the alerts", lambda: all(row["state"] == "sent" for row in rows("mails") if row["webhook"]))
+            # Releases before 0.2.4 lack this column.
+            wait_for("the ended runs", lambda: all(row.get("ended_run_ms", True) for row in rows("turns")))
             offered = user.api("/openapi.json")["paths"]
             routes = [route for route in SERVE_ROUTES if route.partition("?")[0] in offered]
             if "/v1/watchlist" in routes:

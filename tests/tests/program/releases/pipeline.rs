@@ -43,6 +43,7 @@ pub(super) async fn assert_goes_on(fixture: &Fixture, database: &str, ftp: &File
         assert!(!today.is_empty(), "release {release} has no {table}");
         assert_contains(&today.into(), &released_rows[table].clone().into(), &format!("release {release}: {table}"));
     }
+    assert_message_stays_outdated(fixture, &visitor, &url).await;
 
     let waiting = waiting_items(&fixture.folder).await;
     let (proxy, _shop) = serve_shop(fixture).await;
@@ -99,6 +100,14 @@ async fn assert_files_are_whole(fixture: &Fixture, visitor: &Visitor, url: &str)
         let content = send(visitor.client().get(format!("{url}/v1/files/{hash}/content"))).await.bytes().await.unwrap();
         assert_eq!(hex::encode(Sha256::digest(content)), hash, "a file of release {}", fixture.release);
     }
+}
+
+/// Repeats the message that the release has dropped as outdated. Releases before 0.2.4 have recorded none.
+async fn assert_message_stays_outdated(fixture: &Fixture, visitor: &Visitor, url: &str) {
+    let Some(outdated) = fixture.expected.get("outdated") else { return };
+    let request = visitor.client().post(format!("{url}/v1/items")).json(&outdated["request"]);
+    let today = send(request).await.json().await.unwrap();
+    assert_contains(&today, &outdated["response"], &format!("release {}: the outdated message ", fixture.release));
 }
 
 /// Returns the rows of [`TABLES`] as JSON objects.
