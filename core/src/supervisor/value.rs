@@ -111,8 +111,9 @@ impl ConfirmTask {
         let committed = node.election.committed();
         let is_committed = committed.term == node.term() && committed >= awaited;
 
-        // A cluster that shares no value needs no further save at an election.
-        let is_certain = is_committed || node.document().value().is_empty();
+        // A leader commits its own term before its first write. So nobody has a value while a leader has the first
+        // document, and such a cluster needs no further save at an election.
+        let is_certain = is_committed || awaited == DocumentVersion::FIRST;
         if is_certain || node.role() != Role::Leader {
             return Ok(ControlFlow::Break(()));
         }

@@ -167,6 +167,14 @@ fn a_cluster_without_a_value_needs_no_confirmation() {
     assert_eq!(step_confirmation(&mut World::working(&PAIR), 1, &mut ConfirmTask::default()), DONE);
 }
 
+/// An earlier leader may have left a first value on a few nodes, which could appear under a later leader.
+#[test]
+fn an_empty_value_is_confirmed_once_a_leader_has_written() {
+    let mut world = with_value_on_new_leader(b"");
+    assert_eq!(step_confirmation(&mut world, 2, &mut ConfirmTask::default()), WAITS);
+    assert_eq!(confirm(&mut world, 2), Ok(()));
+}
+
 #[test]
 fn a_follower_has_nothing_to_confirm() {
     assert_eq!(step_confirmation(&mut with_value(b"old"), 2, &mut ConfirmTask::default()), DONE);
