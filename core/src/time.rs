@@ -135,6 +135,7 @@ impl Sub for Duration {
 impl Mul<u32> for Duration {
     type Output = Self;
 
+    #[inline(never)] // Saves 650 bytes on a Cortex-M0+.
     fn mul(self, factor: u32) -> Self {
         Self(self.0.saturating_mul(factor.into()))
     }
