@@ -1,4 +1,4 @@
--- Shows the headers of Symphony's datagrams in Wireshark and tshark. core/src/secure.rs specifies the format, and
+-- Shows the headers of Symphony's datagrams in Wireshark and tshark. docs/protocol.md specifies the format, and
 -- `symphony packet decode` decrypts the rest.
 --
 --   tshark -X lua_script:contrib/symphony.lua -i any -f 'udp port 7400'

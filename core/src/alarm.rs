@@ -117,7 +117,8 @@ pub enum Retirement {
         /// The peer.
         by: NodeId,
     },
-    /// A peer knows a later run of this node, or a later vote: the state is an old copy.
+    /// A peer knows a later run, vote or datagram of this node: the state is an old copy, or the machine has resumed
+    /// from a snapshot.
     RolledBack {
         /// The peer.
         by: NodeId,

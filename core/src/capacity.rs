@@ -2,7 +2,7 @@
 
 /// A node's `PEERS_MAX` in the upper 6 bits, and its `VALUE_MAX` in the lower 10, as handshake requests carry them.
 /// Two numbers would make a [`crate::Node`] larger.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Capacity(u16);
 
 const VALUE_BITS: u32 = 10;

@@ -148,10 +148,12 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
     /// this node, `id`, and must be the same on all of them.
     ///
     /// The list is used only at the node's first start. From then on the members are part of its persistent state, and
-    /// only [`crate::Node::change`] changes them.
+    /// only [`crate::Node::change`] changes them. Once they have changed, start the node with [`Self::join`]. Otherwise
+    /// founders that lose their state can elect a second leader, until they hear another member.
     ///
     /// Draw a new `seed` at every start, from any source of randomness. It spreads election timeouts and tells two
-    /// starts apart. It is not a secret.
+    /// starts apart. It is not a secret, but **nonces depend on it**: a node that starts from a restored state with the
+    /// same seed repeats them, which reveals datagrams and lets an attacker forge some.
     ///
     /// # Errors
     /// [`ConfigError`]: the first mistake found.

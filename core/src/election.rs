@@ -22,7 +22,8 @@
 //!
 //! This file has what all roles share. The submodules have the transitions of each role, the order in which followers
 //! campaign (`succession`), leases that a hand-over waits for (`exclusive`), promises from before a restart
-//! (`earlier_promise`), and members that are too small for a document (`room`).
+//! (`earlier_promise`), members that are too small for a document (`room`), and a preferred peer that keeps resetting
+//! (`resets`).
 //!
 //! A condition such as `self.rules().ranked_succession` is always true in a running node: see [`Rules`].
 
@@ -38,6 +39,7 @@ mod outgoing;
 mod peer;
 #[cfg(feature = "record")]
 mod recorded;
+mod resets;
 mod room;
 mod rules;
 mod saving;
@@ -70,6 +72,8 @@ use exclusive::{Exclusive, LeaseKind};
 use leader::Leadership;
 pub(crate) use outgoing::Outgoing;
 use peer::{Peer, Pending};
+pub(crate) use resets::ATTEMPT_MAX;
+use resets::Resets;
 use rules::Rules;
 #[cfg(feature = "messages")]
 pub use snapshot::{FullSnapshot, PeerSnapshot, RoleSnapshot, Snapshot};
@@ -400,6 +404,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             && !self.paused
             && !self.persistence.state().retired
             && !self.has_just_started()
+    }
+
+    pub(crate) const fn has_quorum_of_one(&self) -> bool {
+        self.quorum == 1
     }
 
     /// Returns whether the restart wait lasts: see [`Self::handle_saved`].

@@ -119,11 +119,11 @@
 //! The root has what every program needs. [`members`] has the changes of members and value, [`diagnostics`] the details
 //! for monitoring, and [`wire`] and [`secure`] the datagrams.
 //!
-//! To audit the source, read it in this order:
+//! To audit the source, read `docs/protocol.md` in the repository, and then:
 //!
 //! 1. `election.rs` has the table of Raft's rules, and `election/` a file for each role and each addition to Raft.
 //! 2. `persistence.rs` holds messages back until the state is saved.
-//! 3. `secure.rs` specifies the handshake and the encryption.
+//! 3. `secure.rs` has the handshake and the encryption.
 //! 4. `node.rs` joins the three.
 //! 5. `supervisor.rs` has what both drivers decide about failed work, the shared value and missing members.
 
@@ -219,7 +219,7 @@ pub mod diagnostics {
 /// What nodes send to each other, and how they tell one run of a peer from another.
 ///
 /// A program needs these types only to learn addresses from datagrams ([`Receipt`]), to log refused ones
-/// ([`DatagramError`]), or to decode them. The module [`secure`] specifies every byte.
+/// ([`DatagramError`]), or to decode them. `docs/protocol.md` in the repository specifies every byte.
 pub mod wire {
     #[cfg(feature = "messages")]
     pub use crate::message::{decode, encode};

@@ -196,6 +196,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let with_room = self.channels.peers_with_room(members, value.len());
 
         let result = self.election.change_within_room(now, change, with_room);
+        if result.is_ok() && change.member.is_some() {
+            self.channels.has_skipped_boots = false;
+        }
         self.channels.update(now, local(&self.election));
         result
     }

@@ -102,9 +102,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Persistence<PEERS_MAX, VALU
         next.is_some()
     }
 
-    /// Counts a start, or retires: see [`PersistentState::count_boot`].
-    pub(crate) fn count_boot(&mut self) {
-        self.state.count_boot();
+    /// Counts starts, or retires: see [`PersistentState::count_boots`].
+    pub(crate) fn count_boots(&mut self, boots: u32) {
+        self.state.count_boots(boots);
         self.changed(Unsaved::All);
     }
 

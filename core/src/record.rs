@@ -7,7 +7,7 @@
 //! checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
 //! number of its format in one byte: see [`format_of`]. Format 1 has no such mark. A recording of an earlier format is
 //! replayed by the rules of the release that wrote it: format 1 is of release 0.1, format 2 of release 0.2, and format 3 of
-//! release 0.2.1. Format 4 lacks only [`Input::PeersWithRoom`].
+//! release 0.2.1. Format 4 is of release 0.2.2, and format 5 of releases 0.2.3 and 0.2.4.
 
 mod replay;
 
@@ -32,7 +32,7 @@ use crate::{
 pub use replay::{Replay, ReplayError, Step};
 
 /// The format of the recordings that this version writes. It also replays earlier ones.
-pub const FORMAT: u8 = 5;
+pub const FORMAT: u8 = 6;
 
 /// The first bytes of a recording of a format above 1.
 const MARK: &[u8] = b"symphony recording ";
@@ -86,6 +86,8 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     /// These peers have declared room for the [`Input::Change`] that follows: a bit for each of
     /// [`PersistentState::peers`], from the lowest.
     PeersWithRoom(u64),
+    /// The only voter is about to get a second one: see [`crate::Boot`].
+    SkipBoots,
 }
 
 /// The latest message from a peer: see [`crate::Node::contact`].
@@ -242,6 +244,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
     pub(crate) fn count_boot(&mut self) {
         self.election.count_boot();
         self.note(|| Input::CountBoot);
+    }
+
+    pub(crate) fn skip_boots(&mut self) {
+        self.election.skip_boots();
+        self.note(|| Input::SkipBoots);
     }
 
     pub(crate) fn admit(&mut self, id: NodeId) {

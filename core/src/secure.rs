@@ -11,156 +11,12 @@
 //! - The *boot* counts the starts of the node, and is saved at each.
 //! - The *session* is drawn at every start.
 //!
-//! # Datagrams
+//! A datagram is a [`Header`], in handshakes a [`HandshakeHeader`], an encrypted [`Content`], and a tag. A node accepts
+//! a message only between the present incarnations of both nodes, which they learn from a [`Handshake`]. A handshake
+//! also tells a node that its state is lost or old. It then *retires*: it never sends anything again.
 //!
-//! A datagram is a header, an encrypted content, and a tag of 16 bytes that authenticates both. All parts are encoded
-//! with postcard. Ids, boots, sessions and counters have a fixed width, little-endian, so every header has a fixed
-//! length:
-//!
-//! | offset | bytes | [`Header`] |
-//! |---|---|---|
-//! | 0 | 1 | high half: 1 XChaCha20-Poly1305, 2 Ascon-AEAD128; low half: 0 message, 1 handshake request, 2 its reply, 3 document |
-//! | 1 | 1 | number of the key |
-//! | 2 | 2 | sender's id |
-//! | 4 | 2 | receiver's id |
-//! | 6 | 2 | first two bytes of the cluster's id |
-//! | 8 | 4 | sender's session |
-//! | 12 | 4 | receiver's session; in a handshake request the latest one known, or 0 |
-//! | 16 | 4 | counter: rises by one with each datagram to this receiver. In each run it starts at 1, or higher for a peer that is added during the run |
-//!
-//! In handshakes, the [`HandshakeHeader`] follows:
-//!
-//! | offset | bytes | |
-//! |---|---|---|
-//! | 20 | 8 | sender's salt |
-//! | 28 | 4 | sender's boot |
-//! | 32 | 4 | in a reply: counter of the request that it answers; in a request: 0 |
-//!
-//! The content is a [`crate::Message`], a [`crate::Document`], or a [`Handshake`] of 29 bytes. So a message or a
-//! document grows by 36 bytes, and all handshakes have 81 bytes.
-//!
-//! # Encryption
-//!
-//! - The nonce has 24 bytes: sender's salt (8), sender's boot (4), sender's id (2), receiver's id (2), sender's session
-//!   (4), counter (4). It does not repeat, because the boot is counted and saved before a node sends anything. If the
-//!   node is restored from an old state, the session differs, because every start has a new seed.
-//! - The associated data are all headers, the cluster's id (16), and the receiver's salt (8) and boot (4). The last two
-//!   are zero in a handshake request, whose sender may not know them.
-//! - XChaCha20-Poly1305 (draft-irtf-cfrg-xchacha-03) uses the key and the nonce as they are.
-//! - Ascon-AEAD128 (NIST SP 800-232) has shorter keys and nonces, so both are derived. Its nonce is the last 8 bytes of
-//!   the nonce above, followed by 8 zeros. Its key is the tag of an empty text, encrypted with Ascon-AEAD128 as
-//!   follows: the key is the first half of the shared key, the nonce is the first 16 bytes of the nonce above, and the
-//!   associated data are the second half of the shared key.
-//!
-//! # Handshake
-//!
-//! A node accepts a message only from the peer's latest known incarnation, only for its own current incarnation, and
-//! only once (a window of 64 counters, RFC 6479). The handshake is how two nodes learn each other's incarnation.
-//!
-//! 1. A node that starts sends a request to every peer. It repeats the request until the peer answers. The interval
-//!    begins at one heartbeat interval and doubles each time, but never exceeds four times the longest election
-//!    timeout.
-//! 2. The peer replies. The reply is authenticated together with the salt, boot and session of the node that asked, and
-//!    the counter of its request. So it cannot be a replay, and the node that asked now knows the incarnation of the
-//!    peer.
-//! 3. The request itself may be a replay, so the peer has learned nothing from it. If it comes from an unknown
-//!    incarnation, the reply asks for a reply in turn.
-//!
-//! With plain leases, a handshake looks like this. With [exclusive ones](#exclusive-leases), B asks in a request of its
-//! own.
-//!
-//! ```text
-//! A has restarted                               B knows A's earlier run
-//!     ---- request 1 ------------------------->  may be a replay, so B learns nothing
-//!     <--- reply 7: answers 1, wants a reply --
-//! A knows B's run
-//!     ---- reply 2: answers 7 ---------------->  B knows A's new run
-//! ```
-//!
-//! A node also sends a request when a peer has not answered for some time, because the peer may have restarted
-//! unnoticed.
-//!
-//! A node may have several unanswered requests to a peer, and accepts a reply to any of them. If only the latest
-//! counted, an attacker could keep the handshake from finishing. Each replay of an old request of the peer makes the
-//! node ask again (step 3). With more than one replay per round trip, every genuine reply would arrive too late.
-//!
-//! # Exclusive leases
-//!
-//! A node with [exclusive leases](crate::Config::with_exclusive_leases) declares them in its requests: see
-//! [`Handshake::voted_term`]. The statement is about the sender's incarnation, so it holds even in a replay. Such a node
-//! never asks for a reply in a reply (step 3), but sends a request one heartbeat interval later. So each incarnation of
-//! a peer has got the statement when it has answered. A peer that had no place for the node has not kept the statement,
-//! so a request without the node's session gets a request in turn, too. Release 0.1 ignores the statement.
-//!
-//! # Capacity
-//!
-//! A leader that gives up its vote must know that its successors have room for what it writes. So when a node hears a
-//! leader that has written a document, it sends that leader a request with its capacity: see
-//! [`Handshake::voted_term`]. The statement counts only for the sender's known incarnation. Releases up to 0.2.2 neither
-//! make nor read it.
-//!
-//! # Members
-//!
-//! Every handshake carries the sender's *origin*: a digest of the members that its cluster began with. Two groups that
-//! began with different lists could each elect a leader. So a node refuses a reply with another origin than its own,
-//! and raises an alarm. A joining node that [expects](crate::Config::expecting_origin) no origin takes it from the
-//! first reply that it accepts, and nobody accepts the joining node before that.
-//!
-//! A node normally refuses all ids that it does not know. But a node without a leader may have missed a change of
-//! members. If it gets an authentic request with its own origin from an unknown id, it starts a handshake with that id.
-//! If members occupy all its `PEERS_MAX` places, it only answers the request, and accepts nothing but a newer document
-//! from that id. A request of an unknown id with another origin raises an alarm.
-//!
-//! For a joining node without an origin, an unknown id may be a member of the cluster before a recovery. Three rules
-//! keep the two apart:
-//!
-//! - A recovered cluster answers the request of an unknown id without an origin, so the node learns the new origin
-//!   before it is added.
-//! - The node refuses unknown ids for the shortest election timeout after its first save. Afterwards it accepts only
-//!   one that leads, as its request says: see [`Handshake::voted_term`]. Releases 0.1 and 0.2 do not say that.
-//! - Only a member that the node has named can make it retire. If it has named several, the others get that same time
-//!   to answer first.
-//!
-//! # Copies and lost states
-//!
-//! The latest incarnation of each peer is part of the persistent state. A different salt means that another device uses
-//! the peer's id. An earlier boot, or the same boot with another session, means that somebody runs a copy of the peer,
-//! or the peer with an old state. Such an incarnation is never accepted, and raises an alarm.
-//!
-//! A node cannot tell by itself that it is a copy, so peers answer even a copy's handshakes. Every reply states what
-//! the peer remembers about the receiver's id: the latest incarnation, and the latest term in which that id voted for
-//! the peer. The receiver must be that incarnation, or a later boot with the same salt, and must not have forgotten
-//! that vote. Otherwise it could vote twice in one term, so it *retires*: it never sends anything again.
-//!
-//! A reply can make a node retire only if the node accepts the incarnation that sent it. Otherwise a copy of a whole
-//! cluster, started in reach of the original, would shut down both.
-//!
-//! A node accepts a reply from the incarnation that it knows, or from a later boot with the same salt. So a node with
-//! an old state accepts the replies of its real peers even if they have restarted since, and learns that it is
-//! outdated.
-//!
-//! A node with an old state is not detected if it reaches only peers that do not know its latest state. To give the
-//! handshakes time to find one that does, a node neither votes nor campaigns after its first save, for the length of
-//! the shortest election timeout.
-//!
-//! # Floods
-//!
-//! Anybody can send handshakes that look genuine until they are decrypted. A handshake is *plausible* if it claims the
-//! known incarnation of a peer, or a later one. Two rate limits for each peer bound the work that an attacker who does
-//! not see the traffic can cause. Each allows 16 handshakes at once, and one more every 10 ms:
-//!
-//! - One is for handshakes that are not plausible.
-//! - The other is for plausible requests that do not carry this node's session. It does not apply while this node is
-//!   still trying to learn the peer's incarnation. After both have restarted, neither knows the other's session, and a
-//!   flood must not keep them apart.
-//!
-//! All unknown ids share a third limit of the same size.
-//!
-//! No limit applies to messages and documents, or to plausible handshakes that carry this node's session.
-//!
-//! # Other implementations
-//!
-//! `tests/vectors` in the repository has datagrams of every kind. [`Envelope`] reads and decrypts single datagrams.
+//! `docs/protocol.md` in the repository specifies every byte and every rule, and `tests/vectors` has datagrams of every
+//! kind. [`Envelope`] reads and decrypts single datagrams.
 
 mod channel;
 mod cipher;
@@ -168,6 +24,7 @@ mod claim;
 mod content;
 mod datagram;
 mod handshake;
+mod outgoing;
 mod replay;
 mod stranger;
 
@@ -182,7 +39,7 @@ use crate::{
     rng::Rng,
     state::PersistentState,
     time::{Duration, Instant},
-    types::{ClusterId, Incarnation, NodeId, Session},
+    types::{ClusterId, Incarnation, Session},
 };
 pub(crate) use channel::Source;
 use channel::{Channel, RateLimit};
@@ -193,6 +50,7 @@ pub(crate) use content::{Reply, Request};
 pub(crate) use datagram::document_size_max;
 pub use datagram::{Content, Endpoints, Envelope, HandshakeHeader, Header, Kind};
 pub(crate) use handshake::HandshakeResult;
+use outgoing::Plaintext;
 pub(crate) use stranger::FromStranger;
 use stranger::Visitor;
 
@@ -250,6 +108,8 @@ pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     /// The counter of the latest datagram to any visitor.
     sent_to_visitors: u32,
     has_exclusive_leases: bool,
+    /// This node has skipped boots since its start and its latest change of the members.
+    pub(crate) has_skipped_boots: bool,
     retirement: Option<Retirement>,
     retirement_alarm: AlarmState,
     clock_alarm: AlarmState,
@@ -275,6 +135,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             visitor: None,
             sent_to_visitors: 0,
             has_exclusive_leases: config.has_exclusive_leases,
+            has_skipped_boots: false,
             retirement: None,
             retirement_alarm: AlarmState::Clear,
             clock_alarm: AlarmState::Clear,
@@ -333,6 +194,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     pub(crate) fn retire(&mut self, reason: Retirement) {
         self.retirement = Some(reason);
         self.retirement_alarm.set(true);
+        self.visitor = None;
     }
 
     pub(crate) fn raise_clock_alarm(&mut self) {
@@ -408,25 +270,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         outgoing: &Outgoing,
         buffer: &mut [u8],
     ) -> Option<usize> {
-        let sender = self.incarnation(local);
         let peer = local.state.peers.get(to)?;
-        let receiver = peer.incarnation;
-        if self.retirement.is_some() || !receiver.is_known() {
+        if self.retirement.is_some() || !peer.incarnation.is_known() {
             return None;
         }
         let channel = self.channels.get_mut(to)?;
         let counter = channel.next_counter()?;
         channel.record_message(self.unanswered_max);
-        let plaintext = buffer.get_mut(datagram::HEADER_SIZE..)?;
-        let (kind, encoded) = match outgoing {
-            Outgoing::Message(message) => (Kind::Message, postcard::to_slice(message, plaintext)),
-            Outgoing::Document => (Kind::Document, postcard::to_slice(&local.state.document, plaintext)),
+        let plaintext = match outgoing {
+            Outgoing::Message(message) => Plaintext::Message(*message),
+            Outgoing::Document => Plaintext::Document,
         };
-        let size = encoded.ok()?.len();
-        let header = header(local, kind, peer.id, &sender, &receiver, counter);
-        let Settings { keys, cluster, .. } = local.settings;
-        let ends = Endpoints { sender, receiver };
-        Envelope { header, handshake: None }.encrypt(keys, *cluster, &ends, size, buffer)
+        self.write_datagram(local, peer.id, &peer.incarnation, counter, &plaintext, buffer)
     }
 
     /// Ends the alarms whose cause has not recurred.
@@ -487,26 +342,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         for channel in &mut self.channels {
             channel.wear_out();
         }
-    }
-}
-
-fn header<const PEERS_MAX: usize, const VALUE_MAX: usize>(
-    local: Local<'_, PEERS_MAX, VALUE_MAX>,
-    kind: Kind,
-    to: NodeId,
-    sender: &Incarnation,
-    receiver: &Incarnation,
-    counter: u32,
-) -> Header {
-    Header {
-        kind,
-        key_id: local.settings.keys.primary().id(),
-        from: local.settings.id,
-        to,
-        cluster_tag: cluster_tag(local.settings.cluster),
-        from_session: sender.session,
-        to_session: receiver.session,
-        counter,
     }
 }
 

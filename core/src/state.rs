@@ -156,7 +156,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         self.vote
     }
 
-    /// Returns how often the node has been started.
+    /// Returns how often the node has been started, with the additions that [`Boot`] describes.
     #[must_use]
     pub const fn boot(&self) -> Boot {
         self.boot
@@ -259,7 +259,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         if self.boot == Boot(0) {
             self.promise = Promise::NONE;
         }
-        self.count_boot();
+        self.count_boots(1);
         if self.document.version == DocumentVersion::NONE {
             let (version, origin) = match config.origin {
                 0 => (DocumentVersion::NONE, config.expected_origin),
@@ -306,9 +306,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         }
     }
 
-    /// Counts a start. A node that cannot count further retires, because its nonces would repeat.
-    pub(crate) const fn count_boot(&mut self) {
-        match self.boot.0.checked_add(1) {
+    /// Counts starts. A node that cannot count further retires, because its nonces would repeat.
+    pub(crate) const fn count_boots(&mut self, boots: u32) {
+        match self.boot.0.checked_add(boots) {
             Some(boot) => self.boot = Boot(boot),
             None => self.retired = true,
         }

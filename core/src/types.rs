@@ -40,6 +40,9 @@ impl Term {
 }
 
 /// How often a node has been started.
+///
+/// It also rises when a running node needs a new incarnation: by one if its clock goes back or its counters run out, and
+/// by 1,000 before the only voter of a cluster gets a second one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Boot(#[serde(with = "postcard::fixint::le")] pub u32);

@@ -120,12 +120,13 @@ fn a_reply_to_a_reply_does_not_ask_for_another() {
 /// Its receiver then decrypts it during any flood, if it has not restarted.
 #[test]
 fn a_request_names_the_known_session_of_its_receiver_and_the_digest_of_the_members() {
-    for (mut host, session) in
-        [(acquainted_host(), Peer::new(2).incarnation.session.0), (host(State::with_value([1; 8])), 0)]
+    for (mut host, known) in
+        [(acquainted_host(), Peer::new(2).incarnation), (host(State::with_value([1; 8])), Incarnation::default())]
     {
+        let session = known.session.0;
         let sent = host.sent.clone();
         assert!(sent.len() == 2 && sent.iter().all(|(_, datagram)| datagram[12..16] == session.to_le_bytes()));
-        let expected = agreeing();
+        let expected = Handshake { known, ..agreeing() };
         assert_eq!(Peer::new(2).take_latest(&mut host, REQUEST).content, handshake(&expected));
     }
 }

@@ -5,7 +5,7 @@ use symphony_raft::{
     record::{FORMAT, Replay, ReplayError, Step, format_of},
 };
 
-use crate::common::{Cluster, SECRET, VALUE_MAX, ms, remove, voters};
+use crate::common::{Cluster, SECRET, VALUE_MAX, ms, remove, set, voters};
 
 fn replay(recording: &[u8]) -> Result<Vec<Step<6, VALUE_MAX>>, ReplayError> {
     Replay::new(recording)?.collect()
@@ -51,6 +51,16 @@ fn a_replay_knows_which_peers_have_room() {
         cluster.change(leader, Change { value, ..remove(leader) });
         assert_eq!(replay(cluster.node(leader).recording()).err(), None);
     }
+}
+
+#[test]
+fn a_replay_follows_the_only_voter_while_it_gets_a_second_one() {
+    let (mut cluster, leader) = Cluster::elected(1);
+    cluster.node(leader).begin_recording();
+    cluster.join(2, Member::voter(leader));
+    cluster.change(leader, set(Member::voter(2)));
+    cluster.run_until(|cluster| cluster.voters_of(2) == [1, 2]);
+    assert_eq!(replay(cluster.node(leader).recording()).err(), None);
 }
 
 /// The recorded leader removes itself and lengthens the value in one change, which later releases refuse.
@@ -99,8 +109,8 @@ fn a_later_recording_is_told_from_a_damaged_one() {
     let mut cluster = Cluster::voters(3);
     cluster.node(1).begin_recording();
     let recording = cluster.node(1).recording();
-    let later = [b"symphony recording \x06", recording].concat();
-    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, 6]);
+    let later = [b"symphony recording ", &[FORMAT + 1][..], recording].concat();
+    assert_eq!([recording, &recording[1..], &later].map(format_of), [FORMAT, 1, FORMAT + 1]);
     assert_eq!(replay(&later), Err(ReplayError::Unreadable));
 }
 

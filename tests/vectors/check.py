@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Encrypts and decrypts the datagrams of this folder, from the documentation in core/src/secure.rs alone.
+"""Encrypts and decrypts the datagrams of this folder, from docs/protocol.md alone.
 
 After a change of the format, edit the fields in the files, and regenerate the datagrams with --write.
 

@@ -7,6 +7,10 @@ use crate::{
     types::{Incarnation, Term},
 };
 
+/// How many boots the only voter skips before it shares the vote. A copy of its earlier state is known as old unless it
+/// starts more often than this before it hears a peer.
+const BOOTS_SKIPPED: u32 = 1000;
+
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// Records a later run of a peer. Its clock may have started again from zero, and it may have missed a document.
     pub(crate) fn set_incarnation(&mut self, peer: usize, incarnation: Incarnation) {
@@ -14,6 +18,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let has_changed = self.document().version.term > Term(0);
         if let Some(peer) = self.peers.get_mut(peer) {
             peer.forget_timestamps();
+            if self.preference.peer == Some(peer.member.id) {
+                self.preference.resets.note_restart();
+            }
             if has_changed {
                 peer.send(Pending::Document);
             }
@@ -23,7 +30,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Counts a start although the node was not restarted, because it needs new nonces or its clock went back. Retires
     /// if it cannot count further.
     pub(crate) fn count_boot(&mut self) {
-        self.persistence.count_boot();
+        self.count_boots(1);
+    }
+
+    /// Counts so many starts that copies of the state do not catch up: see `Node::must_skip_boots_for`.
+    pub(crate) fn skip_boots(&mut self) {
+        self.count_boots(BOOTS_SKIPPED);
+        // The handshakes interrupt the heartbeats. A promise from before them would end just after the joiner has got its
+        // vote, and the lease with it.
+        for peer in &mut self.peers {
+            peer.promised_until = Instant::MIN;
+        }
+    }
+
+    fn count_boots(&mut self, boots: u32) {
+        self.persistence.count_boots(boots);
         if self.persistence.state().retired {
             self.become_follower(Reason::Retired);
         }

@@ -7,7 +7,7 @@ use heapless::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Election, Exclusive, LastHeartbeat, Leadership, Peer, Preference, Reported, RoleState, Rounds, Rules, Turn,
+    Election, Exclusive, LastHeartbeat, Leadership, Peer, Preference, Reported, Resets, RoleState, Rounds, Rules, Turn,
     exclusive::WaitingTransfer,
 };
 use crate::{
@@ -33,6 +33,7 @@ impl Rules {
             withholds_removals: format >= 2,
             leaves_to_any_voter: format >= 3,
             checks_room: format >= 4,
+            waits_after_resets: format >= 6,
         }
     }
 }
@@ -42,7 +43,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(crate) fn to_recorded(&self) -> impl Serialize {
         let has_timed_out: Vec<bool, PEERS_MAX> = self.peers.iter().map(|peer| peer.has_timed_out).collect();
         let has_room: Vec<bool, PEERS_MAX> = self.peers.iter().map(|peer| peer.has_room).collect();
-        (self, SinceFormat3 { promise: self.state().promise.0, has_timed_out }, SinceFormat4 { has_room })
+        (
+            self,
+            SinceFormat3 { promise: self.state().promise.0, has_timed_out },
+            SinceFormat4 { has_room },
+            self.preference.resets,
+        )
     }
 
     /// Decodes the election that begins a recording of this format. Returns it with the bytes that follow.
@@ -70,6 +76,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             for (peer, has_room) in election.peers.iter_mut().zip(added.has_room) {
                 peer.has_room = has_room;
             }
+        }
+
+        if format >= 6 {
+            (election.preference.resets, rest) = postcard::take_from_bytes(rest)?;
         }
         Ok((election, rest))
     }
@@ -294,7 +304,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> From<Layout<PEERS_MAX, VALU
             is_reluctant: layout.is_reluctant,
             turn: Turn { has_let_others_go_first: layout.stood_back, has_postponed_campaign: layout.gave_way },
             rounds: Rounds { without_quorum: layout.rounds_without_quorum, is_isolated: layout.is_isolated },
-            preference: Preference { unproven_transfers: layout.unproven_transfers, peer: layout.preferred_peer },
+            preference: Preference {
+                unproven_transfers: layout.unproven_transfers,
+                peer: layout.preferred_peer,
+                resets: Resets::default(),
+            },
             exclusive: Exclusive {
                 is_enabled,
                 until,

@@ -5,7 +5,7 @@
 //! the document that it writes, must know that its successors have room.
 //!
 //! A peer that has saved a document has room for any that is no larger. For a larger document, the peer must have
-//! declared its capacity: see [`crate::secure`].
+//! declared its capacity: see `docs/protocol.md`.
 
 use super::Election;
 use crate::{

@@ -20,6 +20,8 @@ pub(super) struct Rules {
     pub(super) leaves_to_any_voter: bool,
     /// A leader that is no longer a voter writes only a document for which its successors have room.
     pub(super) checks_room: bool,
+    /// A preferred peer that keeps resetting waits for a multiple of the time that it has led.
+    pub(super) waits_after_resets: bool,
 }
 
 impl Rules {
@@ -31,5 +33,6 @@ impl Rules {
         withholds_removals: true,
         leaves_to_any_voter: true,
         checks_room: true,
+        waits_after_resets: true,
     };
 }

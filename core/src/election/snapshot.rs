@@ -179,7 +179,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             is_reluctant,
             turn: Turn { has_let_others_go_first, has_postponed_campaign },
             rounds: Rounds { without_quorum, is_isolated },
-            preference: Preference { unproven_transfers, peer: preferred_peer },
+            // Only handshakes reveal a reset, and an election without datagrams has none.
+            preference: Preference { unproven_transfers, peer: preferred_peer, resets: _ },
             exclusive:
                 Exclusive { is_enabled: _, until, is_of_this_leadership, inherited_until, followed_plain, has_asked },
             reported: _,

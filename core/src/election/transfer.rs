@@ -1,6 +1,6 @@
 //! Leadership transfer, on command and to better leaders, and the other commands.
 
-use super::{Election, Leadership, Peer, Pending, RoleState, exclusive::WaitingTransfer};
+use super::{Election, Leadership, Peer, Pending, Resets, RoleState, exclusive::WaitingTransfer};
 use crate::{
     config::Member,
     error::CommandError,
@@ -24,6 +24,7 @@ pub(super) struct Preference {
     pub(super) unproven_transfers: u8,
     /// The peer that got the latest of them.
     pub(super) peer: Option<NodeId>,
+    pub(super) resets: Resets,
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
@@ -165,9 +166,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let healthy =
             if is_urgent { Duration::ZERO } else { self.preferred_healthy_time(self.preference.unproven_transfers) };
         let Some(peer) = self.best_successor(None, healthy) else { return };
-        let Peer { member, .. } = *peer;
-        if is_better(member) {
+        let Peer { member, healthy_since, .. } = *peer;
+        let resets = if self.preference.peer == Some(member.id) { self.preference.resets } else { Resets::default() };
+        // A peer that keeps resetting is still better than a leader that cannot work.
+        let must_wait = self.rules().waits_after_resets && !is_reluctant && self.now - healthy_since < resets.wait();
+        if is_better(member) && !must_wait {
             self.preference.peer = Some(member.id);
+            self.preference.resets = resets;
             self.preference.unproven_transfers = (self.preference.unproven_transfers + 1).min(PREFERRED_DOUBLINGS_MAX);
             self.begin_transfer(member.id, Some(member.id));
         }
@@ -180,8 +185,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let Some(peer) = self.peers.get_mut(leader) else { return };
         if is_new {
             peer.healthy_since = self.now;
-        } else if self.preference.peer == Some(peer.member.id) && self.now - peer.healthy_since >= healthy {
-            self.preference.unproven_transfers = 0;
+        } else if self.preference.peer == Some(peer.member.id) {
+            let led = self.now - peer.healthy_since;
+            self.preference.resets.note_leadership(led);
+            if led >= healthy {
+                self.preference.unproven_transfers = 0;
+            }
         }
     }
 

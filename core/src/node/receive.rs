@@ -2,13 +2,13 @@
 
 use super::{Node, local};
 use crate::{
-    alarm::RecurringAlarm,
+    alarm::{RecurringAlarm, Retirement},
     document::{Document, DocumentVersion},
     error::DatagramError,
     secure::{FromStranger, HandshakeResult, Payload, Received, Reply, Source},
     stats::count,
     time::Instant,
-    types::NodeId,
+    types::{NodeId, Role},
 };
 
 /// A datagram that a node has accepted: see [`Node::receive`].
@@ -55,6 +55,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let Received { from, payload, source } = self.channels.decrypt(now, local(&self.election), datagram)?;
         let peer = *self.state().peers.get(from).ok_or(DatagramError::Sender)?;
         let is_fresh = match payload {
+            Payload::Message(_) if self.must_skip_boots_for(peer.id) => {
+                // The message is dropped, so the joiner gets its vote only when it knows the new incarnation.
+                self.channels.has_skipped_boots = true;
+                self.election.skip_boots();
+                self.restart_channels(now);
+                true
+            }
             Payload::Message(message) => {
                 self.election.receive(from, message);
                 self.declare_capacity(now, from);
@@ -66,7 +73,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 true
             }
             Payload::Request(request) => {
-                self.channels.handle_request(now, local(&self.election), from, source, &request);
+                if let Some(reason) = self.channels.handle_request(now, local(&self.election), from, source, &request) {
+                    self.retire(reason);
+                }
                 self.note_lease_kind(from, source);
                 // Even the request of the known run may have arrived before, when that run had no replay window yet.
                 false
@@ -80,7 +89,24 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         Ok(Receipt { sender: peer.id, is_fresh })
     }
 
-    /// Tells the leader how much room this node has. The leader needs that if it removes itself: see [`crate::secure`].
+    /// Returns whether this leader has the only vote, and is about to give a second one to this peer.
+    ///
+    /// Every copy of its state so far can elect itself. A copy from this run would start with the next boot, and pass
+    /// for a restart. So the node first skips boots, and its peers then know all those copies as old.
+    fn must_skip_boots_for(&self, peer: NodeId) -> bool {
+        if self.role() != Role::Leader || self.channels.has_skipped_boots || !self.election.has_quorum_of_one() {
+            return false;
+        }
+        let kind = self.document().member(peer).kind;
+        kind != kind.joined()
+    }
+
+    fn retire(&mut self, reason: Retirement) {
+        self.channels.retire(reason);
+        self.election.retire();
+    }
+
+    /// Tells the leader how much room this node has. The leader needs that if it removes itself.
     fn declare_capacity(&mut self, now: Instant, peer: usize) {
         let leads = self.state().peers.get(peer).is_some_and(|peer| Some(peer.id) == self.leader());
         // A leader writes its term into the document before its first change. Until then it needs no capacity.
@@ -101,6 +127,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             }
             // Any other joiner waits until it is added.
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
+            // The stranger is a former member, or this node has lost its state and the leader is a second one. The
+            // stranger's reply tells which.
+            FromStranger::Request { origin, leads, has_met_receiver: true, .. } if self.leader().is_some() => {
+                self.channels.ask_stranger(id, origin, leads);
+            }
+            FromStranger::Reply(reply) => {
+                let has_lease = self.election.has_lease();
+                if let Some(reason) = self.channels.handle_stranger_reply(local(&self.election), &reply, has_lease) {
+                    self.retire(reason);
+                }
+            }
             // A node with a leader gets every change from that leader.
             _ if self.leader().is_some() => return Err(DatagramError::Sender),
             // This node is joining, and the stranger may be of the cluster before a recovery. The named members get time
@@ -162,7 +199,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                     self.election.set_incarnation(from, source.sender);
                 }
             }
-            HandshakeResult::Retired => self.election.retire(),
+            HandshakeResult::Outdated(reason) => self.retire(reason),
         }
         result
     }

@@ -106,6 +106,7 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             }
             Input::PeersWithRoom(peers) => self.with_room = *peers,
             Input::CountBoot => election.count_boot(),
+            Input::SkipBoots => election.skip_boots(),
             Input::Admit(id) => election.admit(*id),
             Input::Origin(origin) => election.set_origin(*origin),
             Input::LeaseKind(peer, is_exclusive) => election.set_lease_kind(*peer, *is_exclusive),

@@ -10,10 +10,11 @@ use crate::{
 /// The bits of [`Handshake::voted_term`] in a request.
 const EXCLUSIVE_LEASES: u64 = 1;
 const LEADS: u64 = 2;
+const COUNTER_SHIFT: u32 = 16;
 const CAPACITY_SHIFT: u32 = 48;
 
-/// What the sender of a handshake request says about itself.
-#[derive(Clone, Copy, Debug)]
+/// What the sender of a handshake request says about itself, and remembers about the receiver.
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Request {
     /// See [`crate::Document::origin`].
     pub(crate) origin: u32,
@@ -21,6 +22,10 @@ pub(crate) struct Request {
     pub(crate) leads: bool,
     /// [`Capacity::UNKNOWN`] unless the sender has heard that the receiver leads and writes documents.
     pub(crate) capacity: Capacity,
+    /// The latest incarnation of the receiver that the sender knows. Releases up to 0.2.4 send none.
+    pub(crate) known: Incarnation,
+    /// The highest counter that the sender has received from that incarnation.
+    pub(crate) highest_counter: u32,
 }
 
 /// What the sender of a handshake reply says about itself, and remembers about the receiver.
@@ -36,8 +41,7 @@ pub(crate) struct Reply {
     pub(crate) voted_term: Term,
 }
 
-/// The encrypted content of a handshake. A request uses only `members_digest` and `voted_term`. The other fields are
-/// zero in it, so that it is as long as a reply.
+/// The encrypted content of a handshake. A request is as long as a reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Handshake {
@@ -53,8 +57,8 @@ pub struct Handshake {
     /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
     ///
     /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
-    /// The highest 6 bits may have its `PEERS_MAX`, and the next 10 its `VALUE_MAX`, up to 1,023. Receivers ignore the
-    /// other bits.
+    /// The highest 6 bits may have its `PEERS_MAX`, the next 10 its `VALUE_MAX`, up to 1,023, and the next 32 the
+    /// highest counter that it has received from `known`. Receivers ignore the other bits.
     #[serde(with = "postcard::fixint::le")]
     pub voted_term: u64,
 }
@@ -62,13 +66,14 @@ pub struct Handshake {
 impl Request {
     pub(super) fn encode(self) -> Handshake {
         let mut bits = u64::from(self.capacity.to_bits()) << CAPACITY_SHIFT;
+        bits |= u64::from(self.highest_counter) << COUNTER_SHIFT;
         if self.has_exclusive_leases {
             bits |= EXCLUSIVE_LEASES;
         }
         if self.leads {
             bits |= LEADS;
         }
-        Handshake { members_digest: self.origin, voted_term: bits, ..Handshake::default() }
+        Handshake { wants_reply: false, members_digest: self.origin, known: self.known, voted_term: bits }
     }
 
     pub(super) const fn decode(handshake: &Handshake) -> Self {
@@ -78,6 +83,8 @@ impl Request {
             has_exclusive_leases: bits & EXCLUSIVE_LEASES != 0,
             leads: bits & LEADS != 0,
             capacity: Capacity::from_bits((bits >> CAPACITY_SHIFT) as u16),
+            known: handshake.known,
+            highest_counter: (bits >> COUNTER_SHIFT) as u32,
         }
     }
 }

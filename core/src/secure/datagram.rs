@@ -226,7 +226,7 @@ impl Envelope {
         if self.handshake.is_some() { HEADER_SIZE + HANDSHAKE_HEADER_SIZE } else { HEADER_SIZE }
     }
 
-    /// Returns the nonce, as the module [`crate::secure`] specifies it.
+    /// Returns the nonce, as `docs/protocol.md` specifies it.
     fn nonce(&self, ends: &Endpoints) -> [u8; cipher::NONCE_SIZE] {
         let Header { from, to, from_session, counter, .. } = self.header;
         let sender = self.sender(&ends.sender);
@@ -240,7 +240,7 @@ impl Envelope {
         nonce
     }
 
-    /// Writes the associated data into `buffer` and returns them, as the module [`crate::secure`] specifies them.
+    /// Writes the associated data into `buffer` and returns them, as `docs/protocol.md` specifies them.
     fn associated<'a>(
         &self,
         header: &[u8],

@@ -3,10 +3,10 @@
 use core::cmp::Ordering;
 
 use super::{
-    Channels, Endpoints, Envelope, HandshakeHeader, Kind, Local, Reply, Request,
+    Channels, Local, Plaintext, Reply, Request,
     channel::{NextHandshake, Source},
     claim::{Claim, check_claim},
-    header, replay,
+    replay,
 };
 use crate::{
     alarm::Retirement,
@@ -31,11 +31,13 @@ pub(crate) enum HandshakeResult {
     /// The sender is the peer, in a new incarnation or in the known one.
     Accepted { is_new: bool },
     /// This node's state is not the latest: see [`crate::Alarm::Retired`].
-    Retired,
+    Outdated(Retirement),
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
     /// Answers a handshake request. It may be a replay, so it proves nothing about the peer's present incarnation.
+    ///
+    /// Returns why this node must retire, if the request shows that its memory has gone back.
     pub(crate) fn handle_request(
         &mut self,
         now: Instant,
@@ -43,12 +45,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         from: usize,
         source: Source,
         request: &Request,
-    ) {
-        let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else { return };
+    ) -> Option<Retirement> {
+        let own = self.incarnation(local);
+        let peer = local.state.peers.get(from)?;
+        let channel = self.channels.get_mut(from)?;
+        let is_accepted = check_claim(&peer.incarnation, &source.sender).is_accepted();
+        let own_claim = check_claim(&request.known, &own);
+        if is_accepted && own_claim == Claim::Known && request.highest_counter > channel.sent {
+            // The peer has received a datagram that this run has yet to send, so the machine has resumed from a
+            // snapshot. Counters only rise, so that holds in a replay too.
+            return Some(Retirement::RolledBack { by: peer.id });
+        }
         channel.reply_to(source, &peer.incarnation);
 
         // The recorded request of an earlier incarnation must not replace what the present one has declared.
-        if request.has_exclusive_leases && check_claim(&peer.incarnation, &source.sender).is_accepted() {
+        if request.has_exclusive_leases && is_accepted {
             channel.exclusive_session = source.sender.session;
         }
         // Only the capacity of the known incarnation counts. Another may run firmware with a different capacity.
@@ -58,10 +69,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
 
         // The peer may not have heard of this node's exclusive leases. Only a request tells it.
         let must_announce = self.has_exclusive_leases && (channel.looks_for_peer() || !source.knows_receiver);
-        // The peer may have restarted. Only its reply to a request of this node proves that.
-        if source.sender != peer.incarnation || must_announce {
+        // The peer may have restarted, or may know a later run of this node. Only its reply to a request proves either.
+        if source.sender != peer.incarnation || !own_claim.is_accepted() || must_announce {
             channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
+        None
     }
 
     /// Returns whether this incarnation of a peer has said that it has exclusive leases.
@@ -151,8 +163,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                 // The other members in its configuration get time to answer first.
                 return HandshakeResult::Refused;
             }
-            self.retire(retirement);
-            return HandshakeResult::Retired;
+            return HandshakeResult::Outdated(retirement);
         }
 
         channel.peer_found();
@@ -180,18 +191,24 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             return None;
         }
         let interval_max = local.settings.timing.election_timeout_max * REQUEST_INTERVAL_MAX;
-        let own = self.incarnation(local);
         for ((index, channel), peer) in self.channels.iter_mut().enumerate().zip(&local.state.peers) {
             let Some(next) = channel.next_handshake(now, interval_max) else { continue };
             let counter = channel.next_counter()?;
             let origin = local.state.document.origin;
-            let (kind, receiver, answers, handshake) = match next {
+            let (receiver, plaintext) = match next {
                 NextHandshake::Request => {
                     channel.record_request(counter);
                     let capacity =
                         if channel.declares_capacity { Capacity::new(PEERS_MAX, VALUE_MAX) } else { Capacity::UNKNOWN };
-                    let request = Request { origin, has_exclusive_leases: self.has_exclusive_leases, leads, capacity };
-                    (Kind::HandshakeRequest, peer.incarnation, 0, request.encode())
+                    let request = Request {
+                        origin,
+                        has_exclusive_leases: self.has_exclusive_leases,
+                        leads,
+                        capacity,
+                        known: peer.incarnation,
+                        highest_counter: channel.received.highest(),
+                    };
+                    (peer.incarnation, Plaintext::Request(request))
                 }
                 NextHandshake::Reply(source) => {
                     // A reply to a reply never asks in turn, or there would be no end to it. A node with exclusive
@@ -201,17 +218,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                         channel.record_request(counter);
                     }
                     let reply = Reply { origin, wants_reply, known: peer.incarnation, voted_term: channel.voted_term };
-                    (Kind::HandshakeReply, source.sender, source.counter, reply.encode())
+                    (source.sender, Plaintext::Reply { answers: source.counter, reply })
                 }
             };
-            let envelope = Envelope {
-                header: header(local, kind, peer.id, &own, &receiver, counter),
-                handshake: Some(HandshakeHeader { salt: own.salt, boot: own.boot, answers }),
-            };
-            let ends = Endpoints { sender: own, receiver };
-            let Settings { keys, cluster, .. } = local.settings;
-            let size = postcard::to_slice(&handshake, buffer.get_mut(envelope.size()..)?).ok()?.len();
-            return Some((index, envelope.encrypt(keys, *cluster, &ends, size, buffer)?));
+            return Some((index, self.write_datagram(local, peer.id, &receiver, counter, &plaintext, buffer)?));
         }
         None
     }

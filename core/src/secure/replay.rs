@@ -17,6 +17,11 @@ impl Window {
         Self { highest: counter, received: 1 }
     }
 
+    /// Returns the highest counter received; 0 before the first.
+    pub(crate) const fn highest(&self) -> u32 {
+        self.highest
+    }
+
     /// Returns whether a counter was certainly not received before.
     pub(crate) fn is_new(&self, counter: u32) -> bool {
         if counter > self.highest {

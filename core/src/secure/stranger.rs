@@ -1,20 +1,24 @@
 //! Datagrams of nodes that are not peers.
 
 use super::{
-    Channels, Endpoints, Envelope, HandshakeHeader, Kind, Local, Payload, Reply, Request, channel::Source, header,
+    Channels, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request, channel::Source,
+    handshake::check_own_state,
 };
 use crate::{
+    alarm::Retirement,
     config::Settings,
     message::{Body, Message},
     time::Instant,
-    types::{Incarnation, NodeId},
+    types::{Incarnation, NodeId, Session},
 };
 
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    /// A handshake request, with the origin of its sender, and whether that leads.
-    Request { source: Source, origin: u32, leads: bool },
+    /// A handshake request. It says whether its sender leads, and whether that has met a node with the receiver's id.
+    Request { source: Source, origin: u32, leads: bool, has_met_receiver: bool },
+    /// The reply of a stranger that this node has [asked](Channels::ask_stranger).
+    Reply(Reply),
     /// The handshake request of a joining node that has no origin yet.
     Joiner(Source),
     /// A message of the visitor. It needs no further care.
@@ -23,14 +27,17 @@ pub(crate) enum FromStranger<'a> {
     Document(&'a [u8]),
 }
 
-/// A stranger that may send its document, although there is no place for it among the peers.
+/// The one stranger that this node talks to, without a place among the peers.
 ///
-/// Its incarnation comes from a request, which may be a replay, and it has no replay window. So nothing but its
-/// document is used: that is accepted only if it is newer, and from any node.
+/// Its incarnation comes from a request, which may be a replay, and it has no replay window. So this node uses only
+/// what stays true in a replay: a newer document, or what the stranger remembers of this node.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Visitor {
     id: NodeId,
+    /// Unknown if the stranger is only [asked](Channels::ask_stranger), and may send no document.
     incarnation: Incarnation,
+    /// Whether the stranger that is asked has said that it leads.
+    leads: bool,
     /// The origin of the two. One of them may be joining, and have none yet.
     origin: u32,
     /// The counter of its request.
@@ -41,6 +48,8 @@ pub(super) struct Visitor {
 /// The next datagram for the visitor.
 #[derive(Clone, Copy, Debug)]
 enum Owed {
+    /// A handshake request.
+    Request,
     /// The reply to the handshake request.
     Reply,
     /// The version of this node's document. The visitor then sends its newer one.
@@ -59,14 +68,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let envelope = Envelope::read(datagram).ok()?;
         let Settings { id, keys, cluster, timing } = local.settings;
         let from = envelope.header.from;
-        let sender = match envelope.header.kind {
-            Kind::HandshakeRequest => envelope.sender(&Incarnation::default()),
-            // The datagram is for another run of this node.
-            Kind::Message | Kind::Document if envelope.header.to_session != self.session => return None,
-            Kind::Message | Kind::Document => self.visitor.filter(|visitor| visitor.id == from)?.incarnation,
-            // This node sends no requests to strangers.
-            Kind::HandshakeReply => return None,
-        };
+        let mut known = Incarnation::default();
+        if envelope.header.kind != Kind::HandshakeRequest {
+            known = self.visitor.as_ref().filter(|visitor| visitor.id == from)?.incarnation;
+            let was_asked = !known.is_known();
+            let is_reply = envelope.header.kind == Kind::HandshakeReply;
+            // A stranger that was asked may only reply, and no other may.
+            if envelope.header.to_session != self.session || is_reply != was_asked {
+                return None;
+            }
+        }
+        let sender = envelope.sender(&known);
         // Anybody can reflect this node's own datagrams, or make it decrypt a flood.
         if from == *id || !self.unknown_id_limit.allow(now) {
             return None;
@@ -86,9 +98,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                     self.other_cluster_alarm.raise(from, now, timing);
                     return None;
                 } else {
-                    FromStranger::Request { source, origin, leads }
+                    let has_met_receiver = envelope.header.to_session != Session(0);
+                    FromStranger::Request { source, origin, leads, has_met_receiver }
                 }
             }
+            Payload::Reply(reply) if reply.origin == own.origin => FromStranger::Reply(reply),
             Payload::Reply(_) => return None,
             Payload::Message(message) => {
                 // The visitor sends its newer document when it learns this node's version.
@@ -105,7 +119,34 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     /// Makes the sender of a request the visitor.
     pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source, origin: u32) {
         let owed = Some(Owed::Reply);
-        self.visitor = Some(Visitor { id, incarnation: request.sender, origin, request: request.counter, owed });
+        let incarnation = request.sender;
+        self.visitor = Some(Visitor { id, incarnation, leads: false, origin, request: request.counter, owed });
+    }
+
+    /// Asks a stranger what it remembers of this node. The request names no session of the stranger, so two strangers
+    /// do not ask each other for ever.
+    pub(crate) fn ask_stranger(&mut self, id: NodeId, origin: u32, leads: bool) {
+        let owed = Some(Owed::Request);
+        self.visitor = Some(Visitor { id, incarnation: Incarnation::default(), leads, origin, request: 0, owed });
+    }
+
+    /// Ends the visit of the stranger that was asked. Returns why this node must retire, if the reply shows that its
+    /// state is not the latest.
+    pub(crate) fn handle_stranger_reply(
+        &mut self,
+        local: Local<'_, PEERS_MAX, VALUE_MAX>,
+        reply: &Reply,
+        has_lease: bool,
+    ) -> Option<Retirement> {
+        let Visitor { id: by, leads, .. } = self.visitor.take()?;
+        let retirement = check_own_state(local.state, &self.incarnation(local), by, reply);
+
+        // Copies from the nodes' last run pass that check, and a majority of old members can elect a second leader with
+        // them. Of the two leaders, the one that has forgotten the other is outdated. A node with an intact state
+        // forgets a peer only to make room.
+        let has_forgotten_stranger = reply.known.is_known() && !local.state.peers.is_full();
+        let is_second_leader = has_lease && leads && has_forgotten_stranger;
+        retirement.or(is_second_leader.then_some(Retirement::RolledBack { by }))
     }
 
     /// Sends nothing more to this node as a visitor.
@@ -123,27 +164,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let owed = visitor.owed.take()?;
         let Visitor { id: to, incarnation: receiver, origin, request: answers, .. } = *visitor;
         self.sent_to_visitors = self.highest_counter().checked_add(1)?;
-        let sender = self.incarnation(local);
-        let document = &local.state.document;
-        let (kind, handshake) = match owed {
-            Owed::Reply => {
-                (Kind::HandshakeReply, Some(HandshakeHeader { salt: sender.salt, boot: sender.boot, answers }))
-            }
-            Owed::Version => (Kind::Message, None),
-        };
-        let header = header(local, kind, to, &sender, &receiver, self.sent_to_visitors);
-        let envelope = Envelope { header, handshake };
-        let plaintext = buffer.get_mut(envelope.size()..)?;
-        let encoded = match owed {
-            Owed::Reply => postcard::to_slice(&Reply { origin, ..Reply::default() }.encode(), plaintext),
+        let plaintext = match owed {
+            Owed::Request => Plaintext::Request(Request {
+                origin,
+                has_exclusive_leases: self.has_exclusive_leases,
+                ..Request::default()
+            }),
+            Owed::Reply => Plaintext::Reply { answers, reply: Reply { origin, ..Reply::default() } },
             Owed::Version => {
-                let message =
-                    Message { term: local.state.term, document: document.version, body: Body::CompareDocuments };
-                postcard::to_slice(&message, plaintext)
+                let document = local.state.document.version;
+                Plaintext::Message(Message { term: local.state.term, document, body: Body::CompareDocuments })
             }
         };
-        let size = encoded.ok()?.len();
-        let Settings { keys, cluster, .. } = local.settings;
-        Some((to, envelope.encrypt(keys, *cluster, &Endpoints { sender, receiver }, size, buffer)?))
+        Some((to, self.write_datagram(local, to, &receiver, self.sent_to_visitors, &plaintext, buffer)?))
     }
 }

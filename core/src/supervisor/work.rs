@@ -4,8 +4,10 @@
 //! |---|---|---|
 //! | *backoff* | 1 to 64 election timeouts | does not start the work, and leads only if no other can |
 //! | *deferral* | 2 to 32 times as long as the work took to fail | does not take the work from a leader of lower priority |
+//!
+//! A reset erases both. The wait after a reset is kept by the healthy leader: see the election's module `resets`.
 
-use crate::{Duration, Instant, NodeId, WorkFailure};
+use crate::{Duration, Instant, NodeId, WorkFailure, election::ATTEMPT_MAX};
 
 /// The longest backoff, in election timeouts. Each retry may cost an election, and so wears the flash of boards.
 const BACKOFF_TIMEOUTS_MAX: u32 = 64;
@@ -13,10 +15,6 @@ const BACKOFF_TIMEOUTS_MAX: u32 = 64;
 /// The longest deferral, as a multiple of the failed attempt. Work that always fails after 35 s is then tried every
 /// 19 minutes.
 const DEFERRAL_FACTOR_MAX: u32 = 32;
-
-/// Work that runs for longer has not waited for a timeout, but has worked. Linux gives up a TCP connection after about
-/// 15 minutes.
-const ATTEMPT_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// How long a failure is shown after its backoff, so that monitoring sees it.
 const ALARM_TIME: Duration = Duration::from_secs(600);

@@ -56,9 +56,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "node/receive.rs",
             "receive_from_peer",
-            "self.channels.handle_request(now, local(&self.election), from, source, &request);",
-            "self.channels.handle_request(now, local(&self.election), from, source, &request); \
-         self.election.set_incarnation(from, source.sender);",
+            "self.note_lease_kind(from, source); false",
+            "self.election.set_incarnation(from, source.sender); self.note_lease_kind(from, source); false",
         )],
     ),
     plant(

@@ -62,6 +62,7 @@ pub(super) fn describe(step: &Step) -> Option<String> {
         Input::Change(Some(MemberChange::Remove(id)), _) => format!("is told to remove node {}", id.0),
         Input::Change(None, _) => "is told to set the value".to_owned(),
         Input::PeersWithRoom(_) => return None,
+        Input::SkipBoots => "skips start numbers, so that copies of its state count as old".to_owned(),
         Input::CountBoot => "counts another start".to_owned(),
         Input::Retire => "learns that its state is not the latest".to_owned(),
         Input::ClockWentBack => "reads its clock".to_owned(),

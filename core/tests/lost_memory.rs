@@ -1,0 +1,230 @@
+//! A node that has lost its state, or has gone back to a backup or a snapshot, retires. No other node does.
+
+use symphony_raft::{
+    Alarm, Boot, Config, DatagramError, Event, Incarnation, Member, NodeId, Retirement, Role, Timing, secure::Handshake,
+};
+
+use crate::common::{
+    Cluster, Host, SECOND, START, State, TIMEOUT_MAX, config, ms,
+    peer::{Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host_with_peers},
+    remove, set, voters,
+};
+
+#[test]
+fn a_first_node_without_its_state_retires_although_it_leads_alone() {
+    for size in [2, 3] {
+        let (mut cluster, _) = Cluster::elected(1);
+        grow(&mut cluster, size);
+        start_cut_off(&mut cluster, 1, State::with_value([99; 8]));
+        assert!(cluster.lease_holders().contains(&1));
+
+        cluster.heal();
+        cluster.run_until(|cluster| cluster.hosts[&1].saved.is_retired());
+        assert!(matches!(retirement(&cluster.hosts[&1]), Some(Retirement::IdTaken { .. })));
+    }
+}
+
+#[test]
+fn a_backup_from_before_the_second_voter_retires_after_several_starts() {
+    let (mut cluster, _) = Cluster::elected(1);
+    let mut backup = cluster.hosts[&1].saved.clone();
+    grow(&mut cluster, 3);
+    for _ in 0..5 {
+        start_cut_off(&mut cluster, 1, backup);
+        backup = cluster.hosts[&1].saved.clone();
+    }
+
+    cluster.heal();
+    cluster.start(1);
+    cluster.run(SECOND);
+    assert_eq!(retired(&cluster), [1]);
+    assert_eq!(cluster.lease_holders().len(), 1);
+}
+
+#[test]
+fn a_backup_of_a_cluster_that_had_shrunk_to_one_voter_retires() {
+    let (mut cluster, _) = Cluster::elected(1);
+    grow(&mut cluster, 2);
+    cluster.change(1, remove(2));
+    let backup = cluster.hosts[&1].saved.clone();
+    grow(&mut cluster, 3);
+
+    start_cut_off(&mut cluster, 1, backup);
+    cluster.heal();
+    cluster.run(SECOND * 2);
+    assert_eq!(retired(&cluster), [1]);
+}
+
+#[test]
+fn two_founders_without_their_states_retire_although_they_have_elected_a_leader() {
+    let mut cluster = with_two_leaders(|_| State::with_value([99; 8]));
+    cluster.run(SECOND * 2);
+    assert_eq!(retired(&cluster), [1, 2]);
+}
+
+/// Their boots pass for a restart.
+#[test]
+fn the_leader_of_two_founders_with_backups_of_their_last_run_retires() {
+    let mut cluster = with_two_leaders(State::clone);
+    let holders = cluster.lease_holders();
+    cluster.run(SECOND * 2);
+    assert_eq!(retired(&cluster), holders[..1]);
+    assert_eq!(cluster.lease_holders(), holders[1..]);
+}
+
+#[test]
+fn the_only_voter_keeps_its_lease_while_it_gets_a_second_one() {
+    for save_millis in (0..100).step_by(5) {
+        let mut cluster = Cluster::voters(1);
+        cluster.configure = Config::with_exclusive_leases;
+        cluster.save_time = ms(save_millis);
+        cluster.start(1);
+        cluster.run(SECOND);
+        grow(&mut cluster, 2);
+        assert!(!cluster.hosts[&1].events.contains(&Event::LeaseLost), "saves of {save_millis} ms");
+    }
+}
+
+#[test]
+fn only_a_reply_that_knows_better_lets_a_stranger_retire_a_leader() {
+    let own = lone_leader().node.incarnation();
+    let origin = lone_leader().node.document().origin();
+    let other_device = Incarnation { salt: [9; 8], ..own };
+    for (name, members_digest, known, retires) in [
+        ("a former member", origin, Incarnation { boot: Boot(0), ..own }, false),
+        ("a former member that has met this run", origin, own, false),
+        ("a member from before a recovery", origin ^ 1, other_device, false),
+        ("another device", origin, other_device, true),
+        ("a later run", origin, Incarnation { boot: Boot(2), ..own }, true),
+    ] {
+        let mut host = lone_leader();
+        let mut stranger = Peer::new(2);
+        let request = Handshake { members_digest: origin, known, ..Handshake::default() };
+        let reply = handshake(&Handshake { members_digest, ..request });
+        assert_eq!(host.receive(&stranger.encrypt(REPLY, own, 1, &reply)), Err(DatagramError::Sender), "unasked");
+        host.receive(&encrypt_request(&mut stranger, &request)).unwrap();
+        assert_eq!(retirement(&host), None, "{name}: the request may be a recording");
+
+        let asked = stranger.take_latest(&mut host, REQUEST).counter;
+        let _ = host.receive(&stranger.encrypt(REPLY, own, asked, &reply));
+        assert_eq!(host.saved.is_retired(), retires, "{name}");
+        assert_eq!(host.saved.peers(), [], "{name}");
+    }
+}
+
+/// Otherwise two strangers would ask each other for ever.
+#[test]
+fn a_leader_does_not_ask_a_stranger_that_has_not_met_it() {
+    let mut host = lone_leader();
+    let request = Peer::new(2).request_with_origin(&host);
+    assert_eq!(host.receive(&request), Err(DatagramError::Sender));
+    assert_eq!(host.take_sent(), []);
+}
+
+#[test]
+fn a_machine_that_resumes_from_a_snapshot_retires_within_a_second() {
+    for (id, has_restarted_since) in (1..=3).flat_map(|id| [(id, false), (id, true)]) {
+        let (mut cluster, _) = Cluster::elected(3);
+        let snapshot = cluster.node(id).clone();
+        if has_restarted_since {
+            cluster.start(id);
+        }
+        cluster.run(SECOND * 5);
+
+        *cluster.node(id) = snapshot;
+        cluster.behind.insert(id, SECOND * 5);
+        cluster.run(SECOND);
+        assert_eq!(retired(&cluster), [id], "restarted since: {has_restarted_since}");
+    }
+}
+
+#[test]
+fn only_a_counter_that_this_run_has_not_sent_shows_a_snapshot() {
+    let own = acquainted_host().node.incarnation();
+    let two = Peer::new(2);
+    for (name, mut sender, known, counter, retires) in [
+        ("the latest counter", two.clone(), own, 1, false),
+        ("the next counter", two.clone(), own, 2, true),
+        ("a peer that has restarted", two.run(2, 9), own, 2, true),
+        ("a counter of an earlier run", two.clone(), Incarnation { boot: Boot(0), ..own }, 2, false),
+        ("a copy of the peer", two.copy(7), own, 2, false),
+    ] {
+        let mut host = acquainted_host();
+        let request = Handshake { known, voted_term: counter << 16, ..agreeing() };
+        host.receive(&encrypt_request(&mut sender, &request)).unwrap();
+        assert_eq!(retirement(&host), retires.then_some(Retirement::RolledBack { by: NodeId(2) }), "{name}");
+    }
+}
+
+#[test]
+fn a_request_tells_the_highest_counter_received() {
+    let (mut host, two, _) = host_with_peers();
+    for _ in 0..40 {
+        host.pass(TIMEOUT_MAX);
+    }
+    let expected = Handshake { known: two.incarnation, voted_term: u64::from(two.counter) << 16, ..agreeing() };
+    assert_eq!(two.take_latest(&mut host, REQUEST).content, handshake(&expected));
+}
+
+/// Makes the nodes up to `size` voters.
+fn grow(cluster: &mut Cluster, size: u16) {
+    let leader = cluster.leaders()[0];
+    for id in 2..=size {
+        if !cluster.hosts.contains_key(&id) {
+            cluster.join(id, Member::voter(1));
+        }
+        cluster.change(leader, set(Member::voter(id)));
+        cluster.run(SECOND);
+    }
+    assert_eq!(cluster.voters_of(leader).len(), usize::from(size));
+}
+
+fn start_cut_off(cluster: &mut Cluster, id: u16, state: State) {
+    cluster.stop(id);
+    cluster.cut_off(id);
+    cluster.states.insert(id, state);
+    cluster.start(id);
+    cluster.run(SECOND);
+}
+
+/// Returns five voters whose links have just come back. The two founders have a leader of their own, because each has
+/// started with what `restore` made of its state from before the others joined.
+fn with_two_leaders(restore: fn(&State) -> State) -> Cluster {
+    let (mut cluster, _) = Cluster::elected(2);
+    let states = [1, 2].map(|id| (id, restore(&cluster.hosts[&id].saved)));
+    grow(&mut cluster, 5);
+    cluster.cut_off(2);
+    for (id, state) in states {
+        start_cut_off(&mut cluster, id, state);
+    }
+
+    cluster.heal();
+    for joiner in 3..=5 {
+        cluster.cut(1, joiner);
+        cluster.cut(2, joiner);
+    }
+    cluster.run_until(|cluster| cluster.lease_holders().len() == 2);
+    cluster.heal();
+    cluster
+}
+
+fn encrypt_request(sender: &mut Peer, request: &Handshake) -> Vec<u8> {
+    let receiver = Incarnation { session: request.known.session, ..Incarnation::default() };
+    sender.encrypt(REQUEST, receiver, 0, &handshake(request))
+}
+
+fn lone_leader() -> Host {
+    let mut host = Host::new(config(1, &voters(1), Timing::LOCAL, 5), State::with_value([1; 8]), START);
+    host.poll();
+    host.pass(TIMEOUT_MAX);
+    assert_eq!(host.node.role(), Role::Leader);
+    host
+}
+
+fn retired(cluster: &Cluster) -> Vec<u16> {
+    cluster.hosts.iter().filter(|(_, host)| host.saved.is_retired()).map(|(id, _)| *id).collect()
+}
+
+fn retirement(host: &Host) -> Option<Retirement> {
+    host.node.alarms().find_map(|alarm| if let Alarm::Retired(reason) = alarm { Some(reason) } else { None })
+}
