@@ -41,6 +41,10 @@ pub struct Arguments {
     /// Run clusters whose members and shared value change, and whose nodes have different capacities.
     #[arg(long)]
     pub changes: bool,
+    /// Run clusters that were founded in different ways, and in which a node loses its RAM or its disk, or goes back to
+    /// a backup or a snapshot.
+    #[arg(long, conflicts_with = "changes")]
+    pub memory: bool,
     /// Check a small model of changing members; the program `model` checks larger ones.
     #[arg(long)]
     pub model: bool,

@@ -8,6 +8,7 @@ mod cluster;
 mod device;
 mod faults;
 pub(crate) mod history;
+pub mod memory;
 pub mod scenarios;
 mod trials;
 

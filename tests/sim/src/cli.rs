@@ -45,7 +45,10 @@ pub fn main() -> ExitCode {
         return model::changes::main(2, 2);
     }
     if arguments.changes {
-        return change_members(&arguments);
+        return change_members(&arguments, changes::run);
+    }
+    if arguments.memory {
+        return change_members(&arguments, changes::memory::run);
     }
     if let Some(seed) = arguments.seed
         && arguments.trace
@@ -93,11 +96,11 @@ pub fn replay_command(seed: u64, sizes: Sizes) -> String {
 }
 
 /// Runs clusters whose members change, on all processors.
-fn change_members(arguments: &Arguments) -> ExitCode {
+fn change_members(arguments: &Arguments, run_seed: fn(u64, bool) -> Result<changes::Summary, String>) -> ExitCode {
     let (start, seeds) = arguments.seed.map_or((arguments.start, arguments.seeds), |seed| (seed, 1));
     let threads = arguments.threads();
     let begun = Instant::now();
-    let run = |seed| changes::run(seed, arguments.trace);
+    let run = |seed| run_seed(seed, arguments.trace);
     let results = in_parallel(start, seeds, threads, run, |result| arguments.stop_early && result.is_err());
     let (mut commits, mut hours, mut failures) = (0, 0.0, 0);
     for (seed, result) in (start..).zip(&results) {

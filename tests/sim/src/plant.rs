@@ -10,6 +10,7 @@ mod document;
 mod edit;
 mod election;
 mod leases;
+mod memory;
 mod secure;
 mod succession;
 mod traffic;
@@ -48,6 +49,8 @@ pub enum Finder {
         /// The number of seeds to skip.
         skip: u64,
     },
+    /// Random runs in which a node loses a part of its memory.
+    Memory,
     /// The scenario with this name, because random runs find the mistake too rarely.
     Scenario(&'static str),
     /// The model checker for exclusive leases.
@@ -100,6 +103,7 @@ pub fn plants() -> impl Iterator<Item = &'static Plant> {
         leases::PLANTS,
         succession::PLANTS,
         secure::PLANTS,
+        memory::PLANTS,
         datagrams::PLANTS,
         traffic::PLANTS,
     ]

@@ -26,6 +26,13 @@ fn changing_members_violate_no_invariant() {
 }
 
 #[test]
+fn lost_memory_violates_no_invariant() {
+    for seed in 0..24 {
+        assert_eq!(symphony_sim::changes::memory::run(seed, false).err(), None, "--memory --seed {seed} --trace");
+    }
+}
+
+#[test]
 fn seeds_that_once_failed_do_not_fail_again() {
     for line in include_str!("seeds.txt").lines().filter(|line| !line.starts_with('#')) {
         let mut words = line.split_whitespace();

@@ -38,6 +38,8 @@ pub(super) struct Host {
     pub(super) program: Program,
     /// How many leases the node has reported as lost.
     pub(super) leases_lost: u32,
+    /// Its state is lost, old, or from before a recovery, so no invariant holds for it.
+    pub(super) is_outdated: bool,
     /// The state that is being written, and when that ends.
     saving: Option<(u64, Stored)>,
     /// A later state, to be written next.
@@ -91,6 +93,7 @@ impl Host {
             save_us: (100, QUICK_SAVE_US),
             program: Program::new(id(index)),
             leases_lost: 0,
+            is_outdated: false,
             saving: None,
             save_next: None,
             wake_us: u64::MAX,
@@ -142,7 +145,15 @@ impl Cluster {
         let (members, timing, disk) = (&host.configured[..], host.timing, &host.disk);
         let device = host.capacity.start(&Setup { id: id(node), members, timing, is_exclusive, seed, disk, now });
         host.program.start(is_exclusive, timing.election_timeout_min);
-        self.history.observe(id(node), &**host.node.insert(device), DocumentVersion::default())?;
+        self.resume(node, device)
+    }
+
+    /// Lets a machine that is down go on with this node.
+    pub(super) fn resume(&mut self, node: usize, device: Box<dyn Device>) -> Checked {
+        if !self.hosts[node].is_outdated {
+            self.history.observe(id(node), &*device, DocumentVersion::default())?;
+        }
+        self.hosts[node].node = Some(device);
         self.with(node, |_, _| {}).map(drop)
     }
 
@@ -177,7 +188,7 @@ impl Cluster {
     pub(super) fn change(&mut self, member: Option<MemberChange>, value: Option<&[u8]>) -> Checked<bool> {
         let mut is_accepted = false;
         for node in 0..NODES {
-            if self.node(node).is_some_and(|device| device.role() == Role::Leader) {
+            if self.leaders().any(|(leader, _)| leader == node) {
                 let result = self.with(node, |device, now| device.change(now, &Change { member, value }))?;
                 self.trace(node, || format!("{member:?}, value {value:?}: {result:?}"));
                 is_accepted |= matches!(result, Some(Ok(_)));
@@ -192,8 +203,7 @@ impl Cluster {
 
     /// Returns the leader of the latest term.
     pub(super) fn leader(&self) -> Option<usize> {
-        let leaders = self.running().filter(|(_, device)| device.role() == Role::Leader);
-        leaders.max_by_key(|(_, device)| device.term()).map(|(node, _)| node)
+        self.leaders().max_by_key(|(_, device)| device.term()).map(|(node, _)| node)
     }
 
     /// Returns the node that has a lease.
@@ -294,7 +304,8 @@ impl Cluster {
         if held_until < std::mem::replace(&mut host.held_until, held_until) {
             return self.fail("an exclusive lease never gets shorter");
         }
-        if let Err(overlap) = check_exclusive(self.hosts.iter().map(|host| &host.program), self.now_us) {
+        let programs = self.hosts.iter().filter(|host| !host.is_outdated).map(|host| &host.program);
+        if let Err(overlap) = check_exclusive(programs, self.now_us) {
             return self.fail(&format!("a reported lease stays exclusive: {overlap}"));
         }
         if self.holders().count() > 1 { self.fail("leases never overlap") } else { Ok(Some(result)) }
@@ -303,9 +314,11 @@ impl Cluster {
     fn poll(&mut self, node: usize, device: &mut dyn Device, mut before: DocumentVersion) -> Checked {
         let now = self.local(node);
         loop {
-            self.history.observe(id(node), device, before)?;
-            if device.version() != before && device.role() == Role::Leader {
-                self.check_promotions(node, device, before)?;
+            if !self.hosts[node].is_outdated {
+                self.history.observe(id(node), device, before)?;
+                if device.version() != before && device.role() == Role::Leader {
+                    self.check_promotions(node, device, before)?;
+                }
             }
             before = device.version();
             match device.poll(now) {
@@ -339,6 +352,7 @@ impl Cluster {
         let (host, (low, high)) = (&mut self.hosts[node], self.stop_us);
         host.program.handle_event(event, &host.clock, self.now_us, || self.rng.range(low, high));
         match event {
+            _ if host.is_outdated => {}
             Event::Committed { version } => {
                 self.commits += 1;
                 self.history.commit(version, |id| self.hosts[index(id)].disk.version)?;
@@ -349,6 +363,9 @@ impl Cluster {
             }
             Event::Alarm(Alarm::Removed) => {}
             Event::Alarm(Alarm::DocumentTooLarge { .. }) if host.capacity != Capacity::Large => {}
+            Event::Alarm(
+                Alarm::Impostor { peer } | Alarm::PeerRolledBack { peer } | Alarm::OtherCluster { node: peer },
+            ) if self.hosts[index(peer)].is_outdated => {}
             Event::Alarm(alarm) => return self.fail(&format!("no alarm is false: n{}: {alarm}", node + 1)),
             _ => {}
         }
@@ -376,9 +393,12 @@ impl Cluster {
         }
     }
 
+    fn leaders(&self) -> impl Iterator<Item = (usize, &dyn Device)> {
+        self.running().filter(|(node, device)| device.role() == Role::Leader && !self.hosts[*node].is_outdated)
+    }
+
     fn holders(&self) -> impl Iterator<Item = usize> {
-        let leaders = self.running().filter(|(_, device)| device.role() == Role::Leader);
-        leaders.filter(|(node, device)| device.lease(self.local(*node)).is_some()).map(|(node, _)| node)
+        self.leaders().filter(|(node, device)| device.lease(self.local(*node)).is_some()).map(|(node, _)| node)
     }
 
     fn local(&self, node: usize) -> Instant {

@@ -61,7 +61,7 @@ impl Setup<'_> {
         let configure = if is_founder { Config::new } else { Config::join };
         let config = configure(CLUSTER, self.id, self.members, self.timing, keys(), self.seed).expect("valid");
         let state = if self.disk.bytes.is_empty() {
-            PersistentState::with_value([self.id.0 as u8; 8])
+            PersistentState::with_value(self.seed.to_le_bytes())
         } else {
             PersistentState::decode(&self.disk.bytes).expect("the node has written it")
         };
@@ -81,6 +81,14 @@ impl Stored {
     pub(super) fn drop_promise(&mut self) {
         let state = PersistentState::<5, 4>::decode(&self.bytes).expect("the node has written it").with_promise(None);
         self.bytes = state.encode(&mut [0; DATAGRAM_SIZE_MAX]).expect("it fits").to_vec();
+    }
+
+    /// Makes the node the only member of a new cluster.
+    pub(super) fn recover(&mut self) {
+        let mut state = PersistentState::<5, 4>::decode(&self.bytes).expect("the node has written it");
+        state.recover(&[]).expect("the node is a member");
+        self.bytes = state.encode(&mut [0; DATAGRAM_SIZE_MAX]).expect("it fits").to_vec();
+        self.version = state.document().version();
     }
 }
 
@@ -103,6 +111,7 @@ pub(super) trait Device: Observed {
     fn lease(&self, now: Instant) -> Option<Duration>;
     fn held_lease(&self, now: Instant) -> Option<Duration>;
     fn alarms(&self) -> Vec<Alarm>;
+    fn duplicate(&self) -> Box<dyn Device>;
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Device for Node<PEERS_MAX, VALUE_MAX> {
@@ -146,5 +155,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Device for Node<PEERS_MAX, 
 
     fn alarms(&self) -> Vec<Alarm> {
         self.alarms().collect()
+    }
+
+    fn duplicate(&self) -> Box<dyn Device> {
+        Box::new(self.clone())
     }
 }

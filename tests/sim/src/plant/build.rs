@@ -110,6 +110,7 @@ impl Simulator {
         let (seed, found_by) = match plant.finder {
             Finder::Seeds { .. } => first_violation(&parse(&search("--json")?)?),
             Finder::Changes { .. } => first_failure(&search("--changes")?),
+            Finder::Memory => first_failure(&search("--memory")?),
             Finder::Model => first_failure(&self.run(number, &["--model"])?),
             Finder::LeaseModel => first_failure(&self.run(number, &["--lease-model"])?),
             Finder::Attack(name) => (None, fails("--attack", name)?),
