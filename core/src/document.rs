@@ -162,7 +162,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
             Some(member)
         });
         let (own, others) = Self::members_for(id, sender, listed)?;
-        Some(Self { version, origin, own, others, value: postcard::from_bytes(rest).ok()? })
+        let (value, []) = postcard::take_from_bytes(rest).ok()? else { return None };
+        Some(Self { version, origin, own, others, value })
     }
 
     /// Returns the document as node `id` keeps it; none if there is no room for its members.
