@@ -108,7 +108,7 @@ pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     /// The counter of the latest datagram to any visitor.
     sent_to_visitors: u32,
     has_exclusive_leases: bool,
-    /// This node has skipped boots since its start and its latest change of the members.
+    /// This node has skipped boots since its start and the latest change of the members.
     pub(crate) has_skipped_boots: bool,
     retirement: Option<Retirement>,
     retirement_alarm: AlarmState,

@@ -166,6 +166,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Stores a document under this leader's term and sends it to the peers.
     fn publish(&mut self, mut document: Document<PEERS_MAX, VALUE_MAX>) {
         let grows = document.outgrows(self.document());
+        let leaves_one_vote = self.rules().joiners_answer_only_voter && self.quorum > 1 && document.votes() == 1;
         document.version.term = self.term();
         if let Some(leadership) = self.leadership_mut() {
             leadership.document_age = 0;
@@ -175,6 +176,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         for peer in &mut self.peers {
             peer.has_document = false;
             peer.has_room &= !grows;
+            if leaves_one_vote && !peer.member.kind.has_vote() {
+                // A joiner must answer again, so that this node skips boots before it shares the vote.
+                peer.promised_until = Instant::MIN;
+            }
             peer.send(Pending::Document);
         }
         // The timer was set for the previous voters, so check the quorum again at once.

@@ -34,6 +34,7 @@ impl Rules {
             leaves_to_any_voter: format >= 3,
             checks_room: format >= 4,
             waits_after_resets: format >= 6,
+            joiners_answer_only_voter: format >= 6,
         }
     }
 }

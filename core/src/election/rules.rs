@@ -22,6 +22,8 @@ pub(super) struct Rules {
     pub(super) checks_room: bool,
     /// A preferred peer that keeps resetting waits for a multiple of the time that it has led.
     pub(super) waits_after_resets: bool,
+    /// When one voter is left, a joiner must answer again before it gets its vote.
+    pub(super) joiners_answer_only_voter: bool,
 }
 
 impl Rules {
@@ -34,5 +36,6 @@ impl Rules {
         leaves_to_any_voter: true,
         checks_room: true,
         waits_after_resets: true,
+        joiners_answer_only_voter: true,
     };
 }

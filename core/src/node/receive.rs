@@ -178,6 +178,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         }
         if is_newer {
             self.channels.too_large_alarm = RecurringAlarm::CLEAR;
+            self.channels.has_skipped_boots = false;
         }
         self.election.receive_document(from, document);
         self.channels.update(now, local(&self.election));
