@@ -1,6 +1,7 @@
 //! The decisions that the drivers for tokio and embassy share. This module is no part of the released interface.
 
 mod address;
+mod former_leader;
 mod handover;
 pub(crate) mod members;
 mod replacement;
@@ -11,7 +12,10 @@ mod work;
 
 use core::ops::ControlFlow;
 
-use self::{address::Addresses, handover::Handover, replacement::Replacements, silence::Silence, work::Work};
+use self::{
+    address::Addresses, former_leader::FormerLeader, handover::Handover, replacement::Replacements, silence::Silence,
+    work::Work,
+};
 pub use self::{
     members::MemberTask,
     told::ToldTime,
@@ -43,6 +47,7 @@ pub struct Supervisor<const P: usize, const V: usize> {
     handover: Handover,
     addresses: Addresses,
     silence: Silence<P>,
+    former_leader: FormerLeader,
     replacements: Replacements<P>,
     watchdog: Watchdog,
     /// The program sees no renewal of the lease beyond this time, and the supervisor releases the lease then.
@@ -74,6 +79,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             handover: Handover::new(),
             addresses: Addresses::new(timeout),
             silence: Silence::new(timeout),
+            former_leader: FormerLeader::new(),
             replacements: Replacements::new(),
             watchdog: Watchdog::Off,
             lease_limit: Instant::MAX,
@@ -101,6 +107,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         self.alarms = [failure.map(Alarm::WorkFailed), moved.map(|node| Alarm::AddressChanged { node })];
         self.silence.update(node, now, moved);
         self.silence.probe(node, now);
+        self.former_leader.probe(node, now);
     }
 
     /// Returns when [`Self::update`] is due at the latest.

@@ -1,6 +1,6 @@
 //! A program learns that its node has retired once that is saved, or cannot be saved.
 
-use symphony_raft::{Alarm, Retirement, supervisor::settled_retirement};
+use symphony_raft::{Alarm, Command, NodeId, Retirement, supervisor::settled_retirement};
 
 use super::world::{HEARTBEAT, MOMENT, TIMEOUT, VOTERS, World};
 
@@ -8,6 +8,21 @@ use super::world::{HEARTBEAT, MOMENT, TIMEOUT, VOTERS, World};
 fn a_healthy_node_has_no_retirement() {
     let world = World::working(&VOTERS);
     assert_eq!([true, false].map(|can_save| settled_retirement(world.node(1), can_save)), [None, None]);
+}
+
+#[test]
+fn a_former_leader_reveals_a_snapshot_before_the_next_election() {
+    let mut world = World::working(&VOTERS);
+    let snapshot = world.node(3).clone();
+    world.run(TIMEOUT * 10);
+    world.cut_off(3);
+    world.driver(1).command(Command::Transfer(Some(NodeId(2))));
+    world.await_worker(2, MOMENT);
+
+    world.driver(3).host.node = snapshot;
+    world.heal();
+    world.run(TIMEOUT * 5);
+    assert_eq!(settled_retirement(world.node(3), true), Some(Retirement::RolledBack { by: NodeId(1) }));
 }
 
 #[test]
