@@ -6,9 +6,12 @@ use symphony_raft::{
 
 use crate::common::{
     Cluster, Host, SECOND, START, State, TIMEOUT_MAX, config, ms,
-    peer::{Peer, REPLY, REQUEST, acquainted_host, agreeing, handshake, host_with_peers},
+    peer::{Peer, REQUEST, acquainted_host, agreeing, handshake, host_with_peers},
     remove, set, voters,
 };
+
+/// The bit of a handshake request that says that its sender leads.
+const LEADS: u64 = 2;
 
 #[test]
 fn a_first_node_without_its_state_retires_although_it_leads_alone() {
@@ -86,39 +89,66 @@ fn the_only_voter_keeps_its_lease_while_it_gets_a_second_one() {
 }
 
 #[test]
-fn only_a_reply_that_knows_better_lets_a_stranger_retire_a_leader() {
+fn only_a_reply_that_knows_better_lets_a_stranger_retire_a_lone_leader() {
     let own = lone_leader().node.incarnation();
     let origin = lone_leader().node.document().origin();
     let other_device = Incarnation { salt: [9; 8], ..own };
     for (name, members_digest, known, retires) in [
         ("a former member", origin, Incarnation { boot: Boot(0), ..own }, false),
-        ("a former member that has met this run", origin, own, false),
         ("a member from before a recovery", origin ^ 1, other_device, false),
         ("another device", origin, other_device, true),
         ("a later run", origin, Incarnation { boot: Boot(2), ..own }, true),
     ] {
         let mut host = lone_leader();
         let mut stranger = Peer::new(2);
-        let request = Handshake { members_digest: origin, known, ..Handshake::default() };
-        let reply = handshake(&Handshake { members_digest, ..request });
-        assert_eq!(host.receive(&stranger.encrypt(REPLY, own, 1, &reply)), Err(DatagramError::Sender), "unasked");
+        let reply = Handshake { members_digest, known, ..Handshake::default() };
+        assert_eq!(host.receive(&stranger.reply(&host, 1, &reply)), Err(DatagramError::Sender), "unasked");
+
+        let request = Handshake { members_digest: origin, known: other_device, ..reply };
         host.receive(&encrypt_request(&mut stranger, &request)).unwrap();
         assert_eq!(retirement(&host), None, "{name}: the request may be a recording");
 
-        let asked = stranger.take_latest(&mut host, REQUEST).counter;
-        let _ = host.receive(&stranger.encrypt(REPLY, own, asked, &reply));
+        let _ = stranger.answer(&mut host, &reply);
         assert_eq!(host.saved.is_retired(), retires, "{name}");
         assert_eq!(host.saved.peers(), [], "{name}");
     }
 }
 
-/// Otherwise two strangers would ask each other for ever.
+/// Each request would make the former member ask again.
 #[test]
-fn a_leader_does_not_ask_a_stranger_that_has_not_met_it() {
+fn a_leader_does_not_ask_a_former_member() {
     let mut host = lone_leader();
-    let request = Peer::new(2).request_with_origin(&host);
-    assert_eq!(host.receive(&request), Err(DatagramError::Sender));
+    let request = remembering(&host, Boot(0));
+    assert_eq!(host.receive(&encrypt_request(&mut Peer::new(2), &request)), Err(DatagramError::Sender));
     assert_eq!(host.take_sent(), []);
+}
+
+#[test]
+fn the_recorded_request_of_a_former_leader_retires_nobody() {
+    for (datagrams_since, session, retires) in [(15, 7, true), (16, 7, false), (0, 8, false)] {
+        let mut host = lone_leader();
+        let mut stranger = Peer::new(2);
+        let reply = remembering(&host, Boot(0));
+        host.receive(&encrypt_request(&mut stranger, &Handshake { voted_term: LEADS, ..reply })).unwrap();
+
+        stranger.counter += datagrams_since;
+        stranger.incarnation.session.0 = session;
+        let _ = stranger.answer(&mut host, &reply);
+        assert_eq!(host.saved.is_retired(), retires, "{datagrams_since} datagrams since, session {session}");
+    }
+}
+
+#[test]
+fn a_follower_in_a_clone_of_the_cluster_retires_nobody() {
+    for (bits, retires) in [(0, false), (LEADS, true)] {
+        let (mut cluster, _) = Cluster::elected(3);
+        let host = cluster.hosts.get_mut(&1).unwrap();
+        let mut stranger = Peer::new(4);
+        let reply = remembering(host, Boot(2));
+        host.receive(&encrypt_request(&mut stranger, &Handshake { voted_term: bits, ..reply })).unwrap();
+        stranger.answer(host, &reply).unwrap();
+        assert_eq!(host.saved.is_retired(), retires);
+    }
 }
 
 #[test]
@@ -206,6 +236,12 @@ fn with_two_leaders(restore: fn(&State) -> State) -> Cluster {
     cluster.run_until(|cluster| cluster.lease_holders().len() == 2);
     cluster.heal();
     cluster
+}
+
+/// Returns the handshake of a node of the same cluster that has met this boot of the host.
+fn remembering(host: &Host, boot: Boot) -> Handshake {
+    let known = Incarnation { boot, ..host.node.incarnation() };
+    Handshake { members_digest: host.node.document().origin(), known, ..Handshake::default() }
 }
 
 fn encrypt_request(sender: &mut Peer, request: &Handshake) -> Vec<u8> {

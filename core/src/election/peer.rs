@@ -83,6 +83,7 @@ pub(super) struct Peer {
 }
 
 impl Peer {
+    #[inline(never)] // Saves 200 bytes on a Cortex-M0+.
     pub(super) const fn new(member: Member, now: Instant) -> Self {
         Self {
             member,

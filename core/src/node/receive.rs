@@ -127,14 +127,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             }
             // Any other joiner waits until it is added.
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
-            // The stranger is a former member, or this node has lost its state and the leader is a second one. The
-            // stranger's reply tells which.
-            FromStranger::Request { origin, leads, has_met_receiver: true, .. } if self.leader().is_some() => {
-                self.channels.ask_stranger(id, origin, leads);
+            // This node may have lost its state, so that its leader is a second one. Only a reply can prove that.
+            FromStranger::Request { source, origin, leads, may_know_better: true } if self.leader().is_some() => {
+                self.channels.ask_stranger(id, source, origin, leads);
             }
-            FromStranger::Reply(reply) => {
+            FromStranger::Reply { counter, reply } => {
                 let has_lease = self.election.has_lease();
-                if let Some(reason) = self.channels.handle_stranger_reply(local(&self.election), &reply, has_lease) {
+                let retirement = self.channels.handle_stranger_reply(local(&self.election), counter, &reply, has_lease);
+                if let Some(reason) = retirement {
                     self.retire(reason);
                 }
             }

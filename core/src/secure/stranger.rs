@@ -2,7 +2,7 @@
 
 use super::{
     Channels, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request, channel::Source,
-    handshake::check_own_state,
+    claim::check_claim, handshake::check_own_state,
 };
 use crate::{
     alarm::Retirement,
@@ -12,13 +12,18 @@ use crate::{
     types::{Incarnation, NodeId, Session},
 };
 
+/// How many datagrams a stranger may have sent between its request and its reply. After more, the request may be a
+/// recording from when it led. A leader sends one at every heartbeat interval of the round trip.
+const REQUEST_AGE_MAX: u32 = 16;
+
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    /// A handshake request. It says whether its sender leads, and whether that has met a node with the receiver's id.
-    Request { source: Source, origin: u32, leads: bool, has_met_receiver: bool },
+    /// A handshake request. Its sender `may_know_better` if it has met a node with the receiver's id, and leads or would
+    /// refuse the receiver's incarnation.
+    Request { source: Source, origin: u32, leads: bool, may_know_better: bool },
     /// The reply of a stranger that this node has [asked](Channels::ask_stranger).
-    Reply(Reply),
+    Reply { counter: u32, reply: Reply },
     /// The handshake request of a joining node that has no origin yet.
     Joiner(Source),
     /// A message of the visitor. It needs no further care.
@@ -34,15 +39,23 @@ pub(crate) enum FromStranger<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Visitor {
     id: NodeId,
-    /// Unknown if the stranger is only [asked](Channels::ask_stranger), and may send no document.
     incarnation: Incarnation,
-    /// Whether the stranger that is asked has said that it leads.
-    leads: bool,
+    purpose: Purpose,
     /// The origin of the two. One of them may be joining, and have none yet.
     origin: u32,
     /// The counter of its request.
     request: u32,
     owed: Option<Owed>,
+}
+
+/// What this node wants from the visitor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    Document,
+    /// The reply to a handshake request. The visitor's own request has said whether it leads.
+    Reply {
+        leads: bool,
+    },
 }
 
 /// The next datagram for the visitor.
@@ -68,17 +81,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let envelope = Envelope::read(datagram).ok()?;
         let Settings { id, keys, cluster, timing } = local.settings;
         let from = envelope.header.from;
-        let mut known = Incarnation::default();
+        let visitor = self.visitor.as_ref().filter(|visitor| visitor.id == from);
+        let sender = envelope.sender(&visitor.map_or(Incarnation::default(), |visitor| visitor.incarnation));
         if envelope.header.kind != Kind::HandshakeRequest {
-            known = self.visitor.as_ref().filter(|visitor| visitor.id == from)?.incarnation;
-            let was_asked = !known.is_known();
+            let visitor = visitor.filter(|visitor| visitor.incarnation == sender)?;
+            let was_asked = visitor.purpose != Purpose::Document;
             let is_reply = envelope.header.kind == Kind::HandshakeReply;
             // A stranger that was asked may only reply, and no other may.
             if envelope.header.to_session != self.session || is_reply != was_asked {
                 return None;
             }
         }
-        let sender = envelope.sender(&known);
         // Anybody can reflect this node's own datagrams, or make it decrypt a flood.
         if from == *id || !self.unknown_id_limit.allow(now) {
             return None;
@@ -87,9 +100,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let ends = Endpoints { sender, receiver: self.incarnation(local) };
         let content = envelope.decrypt(datagram, keys, *cluster, &ends).ok()?;
         let own = &local.state.document;
+        let counter = envelope.header.counter;
         let received = match Payload::new(envelope.header.kind, content) {
-            Payload::Request(Request { origin, leads, .. }) => {
-                let counter = envelope.header.counter;
+            Payload::Request(Request { origin, leads, known, .. }) => {
                 let source = Source { sender, counter, is_request: true, knows_receiver: false };
                 if origin == 0 {
                     FromStranger::Joiner(source)
@@ -99,10 +112,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                     return None;
                 } else {
                     let has_met_receiver = envelope.header.to_session != Session(0);
-                    FromStranger::Request { source, origin, leads, has_met_receiver }
+                    let may_know_better =
+                        has_met_receiver && (leads || !check_claim(&known, &ends.receiver).is_accepted());
+                    FromStranger::Request { source, origin, leads, may_know_better }
                 }
             }
-            Payload::Reply(reply) if reply.origin == own.origin => FromStranger::Reply(reply),
+            Payload::Reply(reply) if reply.origin == own.origin => FromStranger::Reply { counter, reply },
             Payload::Reply(_) => return None,
             Payload::Message(message) => {
                 // The visitor sends its newer document when it learns this node's version.
@@ -119,34 +134,43 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     /// Makes the sender of a request the visitor.
     pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source, origin: u32) {
         let owed = Some(Owed::Reply);
-        let incarnation = request.sender;
-        self.visitor = Some(Visitor { id, incarnation, leads: false, origin, request: request.counter, owed });
+        let Source { sender: incarnation, counter: request, .. } = request;
+        self.visitor = Some(Visitor { id, incarnation, purpose: Purpose::Document, origin, request, owed });
     }
 
-    /// Asks a stranger what it remembers of this node. The request names no session of the stranger, so two strangers
-    /// do not ask each other for ever.
-    pub(crate) fn ask_stranger(&mut self, id: NodeId, origin: u32, leads: bool) {
+    /// Asks the sender of a request what it remembers of this node.
+    pub(crate) fn ask_stranger(&mut self, id: NodeId, request: Source, origin: u32, leads: bool) {
         let owed = Some(Owed::Request);
-        self.visitor = Some(Visitor { id, incarnation: Incarnation::default(), leads, origin, request: 0, owed });
+        let Source { sender: incarnation, counter: request, .. } = request;
+        self.visitor = Some(Visitor { id, incarnation, purpose: Purpose::Reply { leads }, origin, request, owed });
     }
 
-    /// Ends the visit of the stranger that was asked. Returns why this node must retire, if the reply shows that its
-    /// state is not the latest.
+    /// Ends the visit of the stranger that was asked. Returns why this node must retire, if the reply with this counter
+    /// shows that its state is not the latest.
     pub(crate) fn handle_stranger_reply(
         &mut self,
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
+        counter: u32,
         reply: &Reply,
         has_lease: bool,
     ) -> Option<Retirement> {
-        let Visitor { id: by, leads, .. } = self.visitor.take()?;
-        let retirement = check_own_state(local.state, &self.incarnation(local), by, reply);
+        let Visitor { id: by, purpose, request, .. } = self.visitor.take()?;
+        let is_request_recent = counter.wrapping_sub(request) <= REQUEST_AGE_MAX;
+        let leads = purpose == Purpose::Reply { leads: true } && is_request_recent;
 
-        // Copies from the nodes' last run pass that check, and a majority of old members can elect a second leader with
-        // them. Of the two leaders, the one that has forgotten the other is outdated. A node with an intact state
-        // forgets a peer only to make room.
-        let has_forgotten_stranger = reply.known.is_known() && !local.state.peers.is_full();
-        let is_second_leader = has_lease && leads && has_forgotten_stranger;
-        retirement.or(is_second_leader.then_some(Retirement::RolledBack { by }))
+        match check_own_state(local.state, &self.incarnation(local), by, reply) {
+            // A node that has joined a clone of this cluster knows later boots of all members. It must not shut down a
+            // cluster in which several voters agree, unless there are two leaders.
+            Some(Retirement::RolledBack { .. }) if !leads && local.state.document.votes() > 1 => None,
+            Some(retirement) => Some(retirement),
+            // Copies from the nodes' last run pass that check, and a majority of old members can elect a second leader
+            // with them. Of the two leaders, the one that has forgotten the other is outdated. A node with an intact
+            // state forgets a peer only to make room.
+            None => {
+                let has_forgotten_stranger = reply.known.is_known() && !local.state.peers.is_full();
+                (has_lease && leads && has_forgotten_stranger).then_some(Retirement::RolledBack { by })
+            }
+        }
     }
 
     /// Sends nothing more to this node as a visitor.
@@ -165,6 +189,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let Visitor { id: to, incarnation: receiver, origin, request: answers, .. } = *visitor;
         self.sent_to_visitors = self.highest_counter().checked_add(1)?;
         let plaintext = match owed {
+            // The request claims no knowledge and no leadership, so two strangers do not ask each other for ever.
             Owed::Request => Plaintext::Request(Request {
                 origin,
                 has_exclusive_leases: self.has_exclusive_leases,

@@ -87,7 +87,7 @@ pub enum ElectionError {
         "{path} is the state of a cluster of one, because this node was first started without the others; with it, the \
          node would ignore {setting} and lead beside them. Delete the file on every node that has run alone, and start \
          them again. To keep the fencing tokens, the shared value or the database of one of these nodes, keep its file \
-         and start it first, without {setting}; the others then join it",
+         and start it first, without {setting}; the others then join it. Do not do that if they have joined it before",
         path = .path.display()
     )]
     Alone {

@@ -19,12 +19,15 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "former-member-retires-survivor",
         "A node retires as soon as a stranger remembers it.",
-        &[part(
-            "secure/stranger.rs",
-            "handle_stranger_reply",
-            "has_lease && leads && has_forgotten_stranger",
-            "reply.known.is_known()",
-        )],
+        &[
+            part("secure/stranger.rs", "decrypt_from_stranger", "leads ||", "true ||"),
+            part(
+                "secure/stranger.rs",
+                "handle_stranger_reply",
+                "has_lease && leads && has_forgotten_stranger",
+                "reply.known.is_known()",
+            ),
+        ],
     )
     .found_by(Finder::Memory),
     plant(
