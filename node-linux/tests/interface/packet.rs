@@ -148,6 +148,13 @@ got its vote in term 12
 }
 
 #[test]
+fn the_bits_of_a_request_are_not_shown_as_a_vote() {
+    let vector = vector("handshake request with all statements");
+    let printed = VectorFolder::of(&vector).success(&datagram(&vector), &["--state", "sender"]);
+    assert!(printed.ends_with("got its vote in term 0\nrequest bits    118000001c200003\n"), "{printed}");
+}
+
+#[test]
 fn a_datagram_that_cannot_be_decrypted_says_why() {
     let vector = vector("heartbeat");
     let place = VectorFolder::of(&vector);

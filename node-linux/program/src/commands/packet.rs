@@ -98,7 +98,7 @@ fn decode(digits: &str, secrets: &Decryption) -> Result<Decoded, String> {
     }
     Ok(match decrypt(&envelope, &mut datagram, secrets) {
         Ok(content) => {
-            content::describe(&mut text, &content);
+            content::describe(&mut text, envelope.header.kind, &content);
             Decoded { text, decryption_error: None }
         }
         Err(reason) => Decoded { text, decryption_error: Some(reason) },

@@ -3,15 +3,15 @@
 use symphony_protocols::state_file::{PEERS_MAX, VALUE_MAX};
 use symphony_raft::{
     Body, Document, DocumentVersion, Incarnation, Instant, Member, Message, Verdict,
-    secure::{Content, Handshake},
+    secure::{Content, Handshake, Kind},
 };
 
 use super::line;
 
-pub(super) fn describe(text: &mut String, content: &Content<'_>) {
+pub(super) fn describe(text: &mut String, kind: Kind, content: &Content<'_>) {
     match content {
         Content::Message(message) => describe_message(text, message),
-        Content::Handshake(handshake) => describe_handshake(text, handshake),
+        Content::Handshake(handshake) => describe_handshake(text, kind, handshake),
         Content::Document(bytes) => match postcard::from_bytes(bytes) {
             Ok(document) => describe_document(text, &document),
             Err(error) => line(text, "document", format_args!("unreadable: {error}")),
@@ -90,7 +90,7 @@ fn describe_verdict(text: &mut String, verdict: Verdict) {
     }
 }
 
-fn describe_handshake(text: &mut String, handshake: &Handshake) {
+fn describe_handshake(text: &mut String, kind: Kind, handshake: &Handshake) {
     let Handshake { wants_reply, members_digest, known, voted_term } = handshake;
     line(text, "wants reply", wants_reply);
     line(text, "members digest", format_args!("{members_digest:08x}"));
@@ -102,5 +102,11 @@ fn describe_handshake(text: &mut String, handshake: &Handshake) {
             format_args!("salt {}, boot {}, session {:08x}", hex::encode(salt), boot.0, session.0),
         ),
     }
-    line(text, "got its vote in", format_args!("term {voted_term}"));
+    if kind == Kind::HandshakeRequest {
+        // A request tells no vote. It uses the field for the bits that docs/protocol.md lists.
+        line(text, "got its vote in", "term 0");
+        line(text, "request bits", format_args!("{voted_term:016x}"));
+    } else {
+        line(text, "got its vote in", format_args!("term {voted_term}"));
+    }
 }
