@@ -48,7 +48,13 @@ const TIMING: Timing = Timing { clock_drift_max_percent: 10, ..Timing::LOCAL };
 /// Node 1 leads alone, with a slow clock. It gives two observers a vote, does `then`, and is cut off. The two elect a
 /// leader as soon as their promises end, which is before the end of the lease that node 1 had alone.
 fn voters_added_within_a_lease(is_exclusive: bool, then: fn(&mut Cluster) -> Checked) -> Checked {
+    // An observer waits for a random timeout, and only a short one ends within that lease.
+    (0..10).try_for_each(|seed| add_voters_and_isolate(seed, is_exclusive, then))
+}
+
+fn add_voters_and_isolate(seed: u64, is_exclusive: bool, then: fn(&mut Cluster) -> Checked) -> Checked {
     let mut cluster = prepare(&[Member::voter(1), Member::observer(2), Member::observer(3)]);
+    cluster.rng = Rng::new(seed, 9);
     if is_exclusive {
         cluster.hosts[0].timing = stretch(TIMING, 300);
     }
