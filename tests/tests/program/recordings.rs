@@ -36,7 +36,7 @@ fn a_recording_of_release_0_1_replays() {
 
 #[test]
 fn a_later_recording_is_refused_as_later() {
-    for (content, expected) in [(r#"{"format":2}"#.to_owned(), 1), (with_part(b"symphony recording \x06"), 3)] {
+    for (content, expected) in [(r#"{"format":2}"#.to_owned(), 1), (with_part(b"symphony recording \x7f"), 3)] {
         let (code, output) = replay(&content);
         assert!(code == Some(expected) && output.contains("later version") && !output.contains("damaged"), "{output}");
     }
