@@ -7,7 +7,10 @@ use std::{
 
 use symphony_raft::{Alarm, Body, Member, MemberKind, Message, NodeId, Role, Term, Verdict};
 
-use crate::plan::{State, own_part};
+use crate::{
+    plan::State,
+    rules::{Ballots, Breach, Rule},
+};
 
 /// A promise of the core that the simulator checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -113,8 +116,7 @@ pub struct View {
 pub struct Checker {
     members: Vec<Member>,
     leaders: BTreeMap<Term, usize>,
-    votes: BTreeMap<(usize, Term), NodeId>,
-    terms_sent: Vec<Term>,
+    ballots: Vec<Ballots>,
     checks_leases: bool,
     /// Machines whose state is not the latest one of their id.
     outdated: BTreeSet<usize>,
@@ -128,8 +130,7 @@ impl Checker {
         Self {
             members: members.to_vec(),
             leaders: BTreeMap::new(),
-            votes: BTreeMap::new(),
-            terms_sent: vec![Term(0); members.len()],
+            ballots: vec![Ballots::default(); members.len()],
             checks_leases: true,
             outdated: BTreeSet::new(),
             violation: None,
@@ -151,14 +152,14 @@ impl Checker {
     /// Adds another machine with the id of a member.
     pub fn add(&mut self, member: Member) {
         self.members.push(member);
-        self.terms_sent.push(Term(0));
+        self.ballots.push(Ballots::default());
     }
 
     /// Expects this machine to retire, because its state is not the latest. Alarms about it are correct from now on.
     pub fn expect_retirement(&mut self, machine: usize) {
         self.outdated.insert(machine);
         // Its terms may be earlier than those that the node has sent before.
-        self.terms_sent[machine] = Term(0);
+        self.ballots[machine].forget_term();
     }
 
     /// Returns the machines that should retire.
@@ -210,29 +211,23 @@ impl Checker {
         memory: &State,
         disk: Option<&State>,
     ) {
-        let id = self.members[machine].id;
-        if memory.is_retired() {
-            self.fail(at_us, Invariant::RetiredNodesAreSilent, || format!("n{} sends to n{}", id.0, to.0));
+        let Member { id, kind, .. } = self.members[machine];
+        if let Err(Breach { rule, detail }) = self.ballots[machine].check_sent(id, to, message, memory, disk) {
+            let invariant = match rule {
+                Rule::OutdatedNodesRetire => Invariant::RetiredNodesAreSilent,
+                Rule::TermsAdvance => Invariant::TermsNeverDecrease,
+                Rule::OneVotePerTerm => Invariant::OneVotePerTerm,
+                _ => Invariant::SavedBeforeSent,
+            };
+            self.fail(at_us, invariant, || format!("{rule}: n{} {detail}", id.0));
         }
-        if disk.map(own_part) != Some(own_part(memory)) {
-            let detail = || format!("n{} sends with {memory:?}, its disk has {disk:?}", id.0);
-            self.fail(at_us, Invariant::SavedBeforeSent, detail);
-        }
+
         let Some(Message { term, body, .. }) = message else { return };
-        if term != memory.term() {
-            let detail = || format!("n{} sends {message:?} in {:?}", id.0, memory.term());
-            self.fail(at_us, Invariant::SavedBeforeSent, detail);
-        }
-        let before = self.terms_sent[machine];
-        if term < before {
-            let detail = || format!("n{} sends {message:?} after {before:?}", id.0);
-            self.fail(at_us, Invariant::TermsNeverDecrease, detail);
-        }
-        self.terms_sent[machine] = before.max(term);
         match body {
-            Body::RequestVote { .. } => self.check_vote(at_us, machine, term, id, memory),
-            Body::RequestVoteReply { verdict: Verdict::Granted, .. } => {
-                self.check_vote(at_us, machine, term, to, memory);
+            Body::RequestVote { .. } | Body::RequestVoteReply { verdict: Verdict::Granted, .. }
+                if kind == MemberKind::Observer =>
+            {
+                self.fail(at_us, Invariant::OnlyVotersCampaign, || format!("n{} is an observer and votes", id.0));
             }
             Body::Heartbeat { .. } | Body::TimeoutNow { .. } => self.check_leader(at_us, machine, term),
             _ => {}
@@ -244,23 +239,6 @@ impl Checker {
         if first != machine {
             let detail = || format!("machines {} and {} lead in {term:?}", first + 1, machine + 1);
             self.fail(at_us, Invariant::OneLeaderPerTerm, detail);
-        }
-    }
-
-    fn check_vote(&mut self, at_us: u64, machine: usize, term: Term, candidate: NodeId, memory: &State) {
-        let member = self.members[machine];
-        let id = member.id.0;
-        if memory.vote() != Some(candidate) {
-            let detail = || format!("n{id} votes for n{}, and has saved {memory:?}", candidate.0);
-            self.fail(at_us, Invariant::SavedBeforeSent, detail);
-        }
-        if member.kind == MemberKind::Observer {
-            self.fail(at_us, Invariant::OnlyVotersCampaign, || format!("n{id} is an observer and votes"));
-        }
-        let earlier = *self.votes.entry((machine, term)).or_insert(candidate);
-        if earlier != candidate {
-            let detail = || format!("n{id} votes for n{} in {term:?}, after n{}", candidate.0, earlier.0);
-            self.fail(at_us, Invariant::OneVotePerTerm, detail);
         }
     }
 

@@ -16,6 +16,7 @@ use crate::{
     encryption::{self, TAG_SIZE},
     invariant::Invariant,
     plan::State,
+    rules::succeeds,
 };
 
 /// How many counters behind the highest one a receiver still tells apart.
@@ -234,9 +235,7 @@ impl Ledger {
         }
         for (old, new) in before.peers().iter().zip(after.peers()).filter(|(old, new)| old != new) {
             let (id, old, new) = (new.id, old.incarnation, new.incarnation);
-            let is_first = old == Incarnation::default();
-            let is_later = is_first || new.salt == old.salt && new.boot > old.boot;
-            if kind != Ok(Kind::HandshakeReply) || !is_later || !self.incarnations(id).contains(&new) {
+            if kind != Ok(Kind::HandshakeReply) || !succeeds(new, old) || !self.incarnations(id).contains(&new) {
                 return Err((Invariant::IncarnationsAdvance, format!("n{}: {old:?} became {new:?}", id.0)));
             }
         }

@@ -29,6 +29,7 @@ pub mod plant;
 pub mod program;
 pub mod report;
 pub mod rng;
+pub mod rules;
 pub mod run;
 mod saving;
 mod timekeeping;
