@@ -91,16 +91,16 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
         let previous = Arc::clone(&self.record.document);
         let has_changed = *self.node.state() != *self.approved;
+        self.judge_document(cause, has_changed);
         if has_changed {
             self.judge_incarnations(cause);
         }
-        self.judge_document(cause, has_changed);
         self.judge_election(cause);
         self.judge_leases(&previous);
 
         if has_changed {
+            self.record.ledger.forget_displaced(self.approved.peers(), self.node.state().peers());
             self.approved = Arc::new(self.node.state().clone());
-            self.record.ledger.keep_only(self.approved.peers());
         }
     }
 

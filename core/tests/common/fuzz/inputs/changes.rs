@@ -3,7 +3,7 @@
 use symphony_raft::{
     Change, DocumentVersion, Member, MemberChange,
     MemberKind::{self, JoiningVoter, JoiningWitness, NonMember, Observer, Voter, Witness},
-    Role,
+    NodeId, Role,
 };
 
 use super::{messages::version_near, noise};
@@ -48,21 +48,25 @@ impl Subject {
     pub(super) fn send_wild_document(&mut self, rng: &mut Rng) {
         let from = self.any_peer(rng);
         let members = (0..rng.below(8)).map(|_| any_member(rng)).collect();
-        let document = PlainDocument { members, ..self.plausible_document(rng) };
+        let document = PlainDocument { members, ..self.plausible_document(rng, from) };
         self.on_copy(|copy| {
             copy.receive_content(from, DOCUMENT, &document.encode(from));
             copy.campaign(rng);
         });
     }
 
-    /// Returns a document that is mostly newer than the node's, and differs in one member.
-    pub(super) fn plausible_document(&self, rng: &mut Rng) -> PlainDocument {
+    /// Returns a document that is mostly newer than the node's, and differs in a member or two.
+    pub(super) fn plausible_document(&self, rng: &mut Rng, from: NodeId) -> PlainDocument {
         let present = &self.record.document;
         let mut member = any_member(rng);
         if self.kind_of(self.id) != Voter && rng.percent(60) {
             member = Member::voter(self.id.0);
         }
         let mut members = present.members.clone();
+        if self.kind_of(from) == NonMember && members.len() > 1 && rng.percent(60) {
+            // The sender has replaced a member.
+            members.last_mut().unwrap().id = from;
+        }
         members.retain(|other| other.id != member.id);
         members.extend((member.kind != NonMember).then_some(member));
 

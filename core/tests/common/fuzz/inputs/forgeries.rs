@@ -11,6 +11,7 @@ use crate::common::{
         datagram::{Datagram, KINDS},
         journal,
         rng::Rng,
+        rules::succeeds,
         setup::{Keys, Stage},
     },
     ms,
@@ -51,7 +52,7 @@ pub fn forgeries(input: &[u8]) {
         forge(original, bytes);
     }
     for datagram in &genuine {
-        subject.deliver(datagram);
+        subject.on_copy(|copy| copy.deliver_after_forgeries(datagram, GENUINE.0.would_accept(datagram)));
     }
 }
 
@@ -61,6 +62,10 @@ impl Subject {
         let heading = self.heading(self.any_peer(rng), rng.pick(&KINDS));
         let plaintext = self.plausible_plaintext(rng, heading);
         let genuine = self.seal(heading, &plaintext);
+        // A flood may hold strangers and copies back.
+        let run = heading.sender;
+        let is_plausible = self.known(heading.from).is_some_and(|known| run == known || succeeds(run, known));
+        let was_acceptable = is_plausible && self.would_accept(&genuine);
 
         // Twenty exhaust a rate limit.
         for _ in 0..rng.pick(&[2, 2, 2, 2, 20]) {
@@ -76,7 +81,16 @@ impl Subject {
             };
             self.deliver(&Arc::new(forgery));
         }
-        self.deliver(&genuine);
+        self.deliver_after_forgeries(&genuine, was_acceptable);
+    }
+
+    fn would_accept(&self, datagram: &Datagram) -> bool {
+        self.node.clone().receive(self.clock, &mut datagram.bytes.clone()).is_ok()
+    }
+
+    fn deliver_after_forgeries(&mut self, genuine: &Arc<Datagram>, was_acceptable: bool) {
+        let error = self.deliver(genuine);
+        require!(OnlyAuthentic, error.is_none() || !was_acceptable, "lets forgeries shut out the genuine datagram");
     }
 
     /// Encrypts a datagram again, with one wrong ingredient.

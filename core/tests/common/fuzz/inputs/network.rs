@@ -153,7 +153,7 @@ impl Subject {
     pub(super) fn plausible_plaintext(&self, rng: &mut Rng, heading: Heading) -> Vec<u8> {
         match heading.kind {
             MESSAGE => self.plausible_message(rng, heading.from),
-            DOCUMENT => self.plausible_document(rng).encode(heading.from),
+            DOCUMENT => self.plausible_document(rng, heading.from).encode(heading.from),
             REQUEST => self.plausible_request(rng, heading.sender),
             _ => self.plausible_reply(rng, heading),
         }

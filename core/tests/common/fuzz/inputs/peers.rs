@@ -62,6 +62,10 @@ impl Subject {
     pub(super) fn visit(&mut self, rng: &mut Rng) {
         let strangers: Vec<_> = self.peers.keys().copied().filter(|id| self.known(*id).is_none()).collect();
         let id = rng.pick(&strangers);
+        if rng.percent(40) {
+            self.send(rng, self.heading(id, REQUEST));
+            self.is_busy |= rng.percent(60);
+        }
         self.send_all_kinds(rng, id, self.peers[&id].incarnation);
     }
 

@@ -8,7 +8,7 @@ use super::Cause;
 use crate::common::{
     fuzz::{
         Subject,
-        datagram::{Content, Datagram, Declaration, PlainDocument},
+        datagram::{Content, Datagram, Declaration},
         rules::succeeds,
     },
     peer::{REPLY, REQUEST},
@@ -129,7 +129,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let is_same = state.is_retired() == self.approved.is_retired();
         require!(OutdatedNodesRetire, is_same || replier.is_some(), "retires or returns without a reason");
 
-        if state.peers() == self.approved.peers() {
+        let document = &self.record.document;
+        if state.peers() == self.approved.peers() || !document.is_regular() {
             return;
         }
         for peer in state.peers() {
@@ -142,10 +143,9 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
                 peer.id.0
             );
         }
-        let document = PlainDocument::new(state.document());
         let has_place = |id| id == self.id || state.peers().iter().any(|peer| peer.id == id);
         let keeps_all = document.members.iter().all(|member| has_place(member.id));
-        require!(IncarnationsAdvance, keeps_all || !document.is_regular(), "forgets the run of a member");
+        require!(IncarnationsAdvance, keeps_all, "forgets the run of a member");
     }
 
     pub(super) fn judge_own_request(&mut self, to: NodeId, counter: u32, request: &Handshake) {

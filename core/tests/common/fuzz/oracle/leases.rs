@@ -195,7 +195,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         leadership.answered_at.insert(from, self.now);
         let until = leadership.promised_until.entry(from).or_default();
         *until = end.max(*until);
-        if self.record.leases.inherited_until > elected_at {
+        if self.record.leases.inherited_until > self.now {
             // The predecessor may have had this promise too.
             self.inherit(elected_at, promise);
         }
