@@ -170,13 +170,16 @@ pub fn encode_message(message: &Message) -> Vec<u8> {
     postcard::to_slice(message, &mut [0; DATAGRAM_SIZE_MAX]).unwrap().to_vec()
 }
 
-/// What a handshake request says about its sender: see [`Handshake::voted_term`].
+/// What a handshake request says: see [`Handshake::voted_term`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Declaration {
     pub is_exclusive: bool,
     pub leads: bool,
     pub peers_max: usize,
     pub value_max: usize,
+    /// The latest run of the receiver that the sender knows, and the highest counter that it has got from that run.
+    pub known: Incarnation,
+    pub highest_counter: u32,
 }
 
 impl Declaration {
@@ -187,13 +190,18 @@ impl Declaration {
             leads: bits & 2 != 0,
             peers_max: (bits >> 58) as usize,
             value_max: (bits >> 48 & 1023) as usize,
+            known: request.known,
+            highest_counter: (bits >> 16) as u32,
         }
     }
 
     /// Returns the plaintext of the request.
     pub fn encode(self, origin: u32) -> Vec<u8> {
         let capacity = (self.peers_max as u64) << 58 | (self.value_max as u64) << 48;
-        let voted_term = capacity | u64::from(self.leads) << 1 | u64::from(self.is_exclusive);
-        handshake(&Handshake { members_digest: origin, voted_term, ..Handshake::default() }).to_vec()
+        let voted_term = capacity
+            | u64::from(self.highest_counter) << 16
+            | u64::from(self.leads) << 1
+            | u64::from(self.is_exclusive);
+        handshake(&Handshake { members_digest: origin, voted_term, known: self.known, wants_reply: false }).to_vec()
     }
 }

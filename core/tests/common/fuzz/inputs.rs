@@ -11,6 +11,7 @@ mod forgeries;
 pub mod lengths;
 mod messages;
 mod network;
+mod outdated;
 mod peers;
 mod program;
 
@@ -54,7 +55,7 @@ const PLAUSIBLE: &[Action] = &[
     (3, Subject::restart_peer),
     (2, Subject::intrude),
     (3, Subject::visit),
-    (2, Subject::challenge_state),
+    (5, Subject::challenge_state),
     (1, Subject::audit_any),
     (4, Subject::restart_node),
     (2, Subject::change_keys),

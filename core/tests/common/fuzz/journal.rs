@@ -127,10 +127,12 @@ impl fmt::Display for Content {
                 write!(f, "term {}, {}, {body:?}", term.0, name(*document))
             }
             Self::Request(request) => {
-                let Declaration { is_exclusive, leads, value_max, .. } = Declaration::parse(request);
+                let Declaration { is_exclusive, leads, value_max, known, highest_counter, .. } =
+                    Declaration::parse(request);
                 let leases = if is_exclusive { "exclusive" } else { "plain" };
                 let role = if leads { ", leads" } else { "" };
-                write!(f, "handshake request, origin {:x}, {leases}, room {value_max}{role}", request.members_digest)
+                write!(f, "handshake request, origin {:x}, {leases}, room {value_max}{role}", request.members_digest)?;
+                write!(f, ", knows boot {} #{highest_counter}", known.boot.0)
             }
             Self::Reply(reply) => {
                 write!(f, "handshake reply, origin {:x}, ", reply.members_digest)?;

@@ -10,7 +10,8 @@
 //! | `promises` | 10, 14 | when the node must neither vote nor campaign |
 //! | `leases` | 11 to 13 | leases and hand-overs |
 //! | `documents` | 15, 16 | the documents that the node takes, writes and commits |
-//! | `handshakes` | 16 to 18 | incarnations and retirement |
+//! | `handshakes` | 16 to 18 | the runs of peers, and what the node says about them |
+//! | `retirement` | 18 | when the node retires |
 //!
 //! The peers have the key and may lie, which no node can detect. So the oracle takes their messages at their word.
 
@@ -21,6 +22,7 @@ mod leases;
 mod outputs;
 mod promises;
 mod receipts;
+mod retirement;
 mod votes;
 
 use std::sync::Arc;
@@ -46,6 +48,8 @@ pub struct Record {
     votes: votes::Votes,
     leases: leases::Leases,
     commits: documents::Commits,
+    /// The node has skipped boots since it has the only vote.
+    has_skipped_boots: bool,
 }
 
 impl Record {
@@ -59,6 +63,7 @@ impl Record {
             votes: Default::default(),
             leases: Default::default(),
             commits: Default::default(),
+            has_skipped_boots: false,
         }
     }
 }
@@ -80,7 +85,12 @@ pub enum Cause<'a> {
 
 impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     /// Records a call, checks all that it has changed, and approves the new state.
-    pub(super) fn judge(&mut self, cause: Cause<'_>) {
+    pub(super) fn judge(&mut self, mut cause: Cause<'_>) {
+        if self.node.state().boot() != self.approved.boot() {
+            self.judge_skipped_boots(cause);
+            // The message was for the earlier incarnation.
+            cause = Cause::Other;
+        }
         if (self.node.role(), self.node.term()) != (self.record.votes.role, self.approved.term()) {
             self.note(Entry::Became(self.node.role(), self.node.term()));
         }

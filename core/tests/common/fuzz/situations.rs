@@ -12,7 +12,10 @@ use super::{
     datagram::{Content, Flaw, KINDS},
     journal::{self, Arrival, Entry, Line},
 };
-use crate::common::{TIMEOUT_MAX, ms};
+use crate::common::{
+    TIMEOUT_MAX, ms,
+    peer::{REPLY, REQUEST},
+};
 
 /// Something that happens to the node, or that it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,15 +45,16 @@ pub enum Situation {
     HandsOver,
     AcquiresLease,
     AsksForRelease,
-    Retires,
+    /// A handshake of this kind, from such a member, makes the node retire.
+    Retires(u8, MemberKind),
 }
 
 /// Returns the situations that must come up.
 pub fn required() -> Vec<Situation> {
     use Situation::*;
     let kinds = [Voter, Witness, Observer, JoiningVoter, JoiningWitness, NonMember];
-    let mut all =
-        vec![DuplicateVote, AcceptsSecondKey, Commits, Votes, HandsOver, AcquiresLease, AsksForRelease, Retires];
+    let mut all = vec![DuplicateVote, AcceptsSecondKey, Commits, Votes, HandsOver, AcquiresLease, AsksForRelease];
+    all.extend([Retires(REQUEST, Voter), Retires(REPLY, Voter), Retires(REPLY, NonMember)]);
     all.extend(kinds.map(HearsAs));
     all.extend(kinds.into_iter().filter(|kind| *kind != NonMember).map(Writes));
     for role in [Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader] {
@@ -78,6 +82,8 @@ pub fn reached() -> Vec<Situation> {
 struct Survey {
     reached: Vec<Situation>,
     second_key: Option<u8>,
+    /// The situation if the latest datagram makes the node retire.
+    retirement: Option<Situation>,
     /// The sender, its session and the counter of each fresh datagram.
     counters: BTreeSet<(u16, u32, u32)>,
     /// The sender and the term of each vote.
@@ -95,7 +101,7 @@ impl Survey {
             Entry::Event(Event::Committed { .. }) => self.reached.push(Situation::Commits),
             Entry::Event(Event::LeaseAcquired) => self.reached.push(Situation::AcquiresLease),
             Entry::Event(Event::ReleaseRequested) => self.reached.push(Situation::AsksForRelease),
-            Entry::Event(Event::Alarm(Alarm::Retired(_))) => self.reached.push(Situation::Retires),
+            Entry::Event(Event::Alarm(Alarm::Retired(_))) => self.reached.extend(self.retirement.take()),
             Entry::Sent(_, Content::Message(message)) => match message.body {
                 Body::RequestVoteReply { verdict: Verdict::Granted, .. } => self.reached.push(Situation::Votes),
                 Body::TimeoutNow { .. } => self.reached.push(Situation::HandsOver),
@@ -107,6 +113,7 @@ impl Survey {
 
     fn read_arrival(&mut self, line: &Line, arrival: &Arrival) {
         let datagram = &arrival.datagram;
+        self.retirement = Some(Situation::Retires(datagram.kind, arrival.sender_kind));
         match (arrival.result, &datagram.content) {
             (Some(Err(DatagramError::Malformed | DatagramError::DocumentTooLarge)), Content::Malformed(flaw)) => {
                 self.reached.push(Situation::Damaged(datagram.kind, *flaw));

@@ -8,10 +8,9 @@ use super::{STEP_SIZE, network::KEY_IDS};
 use crate::common::{
     fuzz::{
         Subject,
-        datagram::{Datagram, KINDS},
+        datagram::{Datagram, Declaration, KINDS},
         journal,
         rng::Rng,
-        rules::succeeds,
         setup::{Keys, Stage},
     },
     ms,
@@ -59,13 +58,15 @@ pub fn forgeries(input: &[u8]) {
 impl Subject {
     /// Passes in forgeries of a datagram that is on its way, and then that datagram.
     pub(super) fn send_forged(&mut self, rng: &mut Rng) {
-        let heading = self.heading(self.any_peer(rng), rng.pick(&KINDS));
+        let from = if rng.percent(30) { self.any_stranger(rng) } else { self.any_peer(rng) };
+        if self.known(from).is_none() {
+            self.request(from, Declaration::default());
+        }
+        let heading = self.heading(from, rng.pick(&KINDS));
         let plaintext = self.plausible_plaintext(rng, heading);
         let genuine = self.seal(heading, &plaintext);
         // A flood may hold strangers and copies back.
-        let run = heading.sender;
-        let is_plausible = self.known(heading.from).is_some_and(|known| run == known || succeeds(run, known));
-        let was_acceptable = is_plausible && self.would_accept(&genuine);
+        let was_acceptable = self.is_acceptable(heading.from, heading.sender) && self.would_accept(&genuine);
 
         // Twenty exhaust a rate limit.
         for _ in 0..rng.pick(&[2, 2, 2, 2, 20]) {
@@ -126,6 +127,10 @@ impl Subject {
             5 if is_peer => {
                 peer.incarnation = Default::default();
                 "of no run"
+            }
+            7 if kind != REQUEST => {
+                receiver.session.0 ^= 1;
+                "for another session of the same boot"
             }
             6 if is_peer && kind == REQUEST => {
                 answers = 1;

@@ -64,6 +64,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             require!(OnlyAuthentic, error != Some(DatagramError::Forged), "calls an authentic datagram forged");
             let is_in_limit = length <= DATAGRAM_SIZE_MAX;
             require!(OnlyAuthentic, is_in_limit || error == Some(DatagramError::TooLong), "reads {length} bytes");
+            let must_read = is_in_limit && kind == DOCUMENT;
+            require!(OnlyAuthentic, !must_read || error != Some(DatagramError::TooLong), "refuses {length} bytes");
         }
     }
 

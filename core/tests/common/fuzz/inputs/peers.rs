@@ -1,6 +1,6 @@
-//! Handshakes: peers restart, copies and strangers speak, and replies claim that the node is outdated.
+//! Handshakes: peers restart, and copies and strangers speak.
 
-use symphony_raft::{Boot, Incarnation, NodeId, Session, secure::Handshake};
+use symphony_raft::{Incarnation, NodeId, secure::Handshake};
 
 use super::{audit::ROOMS, network::Heading};
 use crate::common::{
@@ -9,7 +9,6 @@ use crate::common::{
         datagram::{Declaration, KINDS},
         rng::Rng,
         rules::succeeds,
-        setup::Stage,
     },
     peer::{REPLY, REQUEST, handshake},
 };
@@ -60,49 +59,12 @@ impl Subject {
 
     /// Lets a node that has no place send all kinds of datagram.
     pub(super) fn visit(&mut self, rng: &mut Rng) {
-        let strangers: Vec<_> = self.peers.keys().copied().filter(|id| self.known(*id).is_none()).collect();
-        let id = rng.pick(&strangers);
+        let id = self.any_stranger(rng);
         if rng.percent(40) {
             self.send(rng, self.heading(id, REQUEST));
             self.is_busy |= rng.percent(60);
         }
         self.send_all_kinds(rng, id, self.peers[&id].incarnation);
-    }
-
-    /// Lets a reply tell a copy of the node about a run or a vote that is near its own, and tries to wake it afterwards.
-    pub(super) fn challenge_state(&mut self, rng: &mut Rng) {
-        let from = self.any_peer(rng);
-        self.on_copy(|copy| {
-            copy.provoke_request(from);
-            let mut known = copy.node.incarnation();
-            let mut voted_term = 0;
-            match rng.below(8) {
-                0 => known.salt = [0xDD; 8],
-                1 => known = Incarnation { salt: [0xDD; 8], boot: Boot(1), session: Session(1) },
-                2..4 => known.boot = Boot(known.boot.0.saturating_add_signed(rng.pick(&[-1, 1]))),
-                4 => known.session = Session(1),
-                _ => voted_term = copy.node.term().0.saturating_add_signed(rng.pick(&[-1, 0, 0, 1])),
-            }
-            if voted_term > 0 && rng.percent(50) {
-                known.boot.0 -= 1;
-            }
-            let members_digest = copy.any_origin(rng);
-            let reply = Handshake { wants_reply: rng.percent(50), members_digest, known, voted_term };
-            if rng.percent(30) {
-                // Answers that wait to be sent must not outlast a retirement.
-                copy.is_busy = true;
-                copy.visit(rng);
-                copy.send_any_kind(rng);
-            }
-            copy.receive_content(from, REPLY, &handshake(&reply));
-            copy.catch_up();
-
-            if copy.approved.is_retired() {
-                copy.save();
-                rng.pick(&[Self::restart_node, Self::visit, Self::follow, Self::give_command])(copy, rng);
-                copy.campaign_until(Stage::AsksForPreVotes);
-            }
-        });
     }
 
     /// Completes a handshake with each peer whose present run, or whose exclusive leases, the node does not know.
@@ -113,7 +75,7 @@ impl Subject {
             if self.known(id).is_some_and(|known| succeeds(run, known)) {
                 self.meet(id);
             } else if is_undeclared {
-                self.request(id);
+                self.request(id, Declaration::default());
             }
         }
     }
@@ -122,7 +84,7 @@ impl Subject {
     pub(super) fn provoke_request(&mut self, id: NodeId) {
         if !self.record.ledger.awaits_reply(id) {
             self.begin_run_of(id, true);
-            self.introduce(id);
+            self.introduce(id, Declaration::default());
         }
     }
 
@@ -130,6 +92,11 @@ impl Subject {
     pub(super) fn other_run(&self, rng: &mut Rng, id: NodeId) -> Incarnation {
         let others: Vec<_> = self.other_runs.iter().filter(|peer| peer.id == id).collect();
         if others.is_empty() { self.peers[&id].incarnation } else { rng.pick(&others).incarnation }
+    }
+
+    pub(super) fn any_stranger(&self, rng: &mut Rng) -> NodeId {
+        let strangers: Vec<_> = self.peers.keys().copied().filter(|id| self.known(*id).is_none()).collect();
+        rng.pick(&strangers)
     }
 
     /// Mostly returns the origin of the node's cluster.
@@ -140,8 +107,13 @@ impl Subject {
     pub(super) fn plausible_request(&self, rng: &mut Rng, sender: Incarnation) -> Vec<u8> {
         let value_max = rng.pick(&ROOMS);
         let peers_max = if value_max == 0 { 0 } else { 6 };
-        let declaration =
-            Declaration { is_exclusive: is_exclusive(sender), leads: rng.percent(50), peers_max, value_max };
+        let declaration = Declaration {
+            is_exclusive: is_exclusive(sender),
+            leads: rng.percent(50),
+            peers_max,
+            value_max,
+            ..Declaration::default()
+        };
         declaration.encode(self.any_origin(rng))
     }
 
@@ -160,7 +132,7 @@ impl Subject {
     /// Completes a handshake with the present run of a peer. No earlier event may prevent that.
     fn meet(&mut self, id: NodeId) {
         let run = self.peers[&id].incarnation;
-        self.introduce(id);
+        self.introduce(id, Declaration::default());
         if self.known(id).is_some_and(|known| succeeds(run, known)) && !self.approved.is_retired() {
             self.reply(id);
             require!(IncarnationsAdvance, self.known(id) == Some(run), "fails the handshake with n{}", id.0);
@@ -168,10 +140,10 @@ impl Subject {
     }
 
     /// Sends the request of a peer's present run, and waits until the node has asked in turn.
-    fn introduce(&mut self, id: NodeId) {
+    pub(super) fn introduce(&mut self, id: NodeId, declaration: Declaration) {
         self.catch_up();
         self.save();
-        self.request(id);
+        self.request(id, declaration);
         if self.options.has_exclusive_leases {
             // Such a node does not ask in its reply, but with a request of its own.
             self.wait(self.now - self.clock + self.options.timing.heartbeat_interval);
@@ -179,8 +151,9 @@ impl Subject {
         }
     }
 
-    fn request(&mut self, id: NodeId) {
-        let declaration = Declaration { is_exclusive: is_exclusive(self.peers[&id].incarnation), ..Default::default() };
+    /// Passes in a request of a present run, with its true kind of lease.
+    pub(super) fn request(&mut self, id: NodeId, declaration: Declaration) {
+        let declaration = Declaration { is_exclusive: is_exclusive(self.peers[&id].incarnation), ..declaration };
         self.receive_content(id, REQUEST, &declaration.encode(self.origin()));
     }
 

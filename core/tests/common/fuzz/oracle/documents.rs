@@ -70,6 +70,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             _ => {}
         }
         if has_changed {
+            self.record.has_skipped_boots &= new.electorate().len() == 1;
             self.record.document = new;
             self.end_assumed_promise();
         }
@@ -101,6 +102,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         require!(DocumentsAdvance, changed_votes <= 1, "changes {changed_votes} votes at once");
         if changed_votes > 0 {
             self.expect_free_to_change_voters(old);
+            self.judge_second_vote(old, new);
         }
 
         // A document that is too large for a voter is never committed, so a smaller one may replace it.

@@ -51,7 +51,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let is_of_stranger = before.state.peers().iter().all(|peer| peer.id != datagram.from);
         match result {
             Ok(receipt) if receipt.is_fresh => return self.judge_election_timer(before, datagram),
-            // The document of a visitor and a reply that retires the node count, although they are not fresh.
+            // The document of a visitor and a handshake that retires the node count, although they are not fresh.
             Ok(_) if datagram.kind == DOCUMENT || self.approved.is_retired() => return,
             Ok(_) => require!(CountsOnce, self.election_view() == before.election, "acts on a possible recording"),
             Err(_) => {

@@ -1,10 +1,10 @@
-//! Judges handshakes: which runs the node accepts, what it says about them, and when it retires.
+//! Judges handshakes: which runs the node accepts, and what it says about them.
 
 use std::collections::BTreeSet;
 
-use symphony_raft::{Body, Incarnation, MemberKind, Message, NodeId, Role, Term, Verdict, secure::Handshake};
+use symphony_raft::{Body, Incarnation, Message, NodeId, Role, Term, Verdict, secure::Handshake};
 
-use super::Cause;
+use super::{Cause, retirement::AskedStranger};
 use crate::common::{
     fuzz::{
         Subject,
@@ -67,6 +67,11 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         self.approved.peers().iter().find(|peer| peer.id == id).map(|peer| peer.incarnation)
     }
 
+    /// Returns whether a run of a peer is the known one, or may take its place.
+    pub fn is_acceptable(&self, id: NodeId, run: Incarnation) -> bool {
+        self.known(id).is_some_and(|known| run == known || succeeds(run, known))
+    }
+
     /// Returns whether the known run of a peer has declared exclusive leases.
     pub fn may_be_exclusive(&self, id: NodeId) -> bool {
         let session = self.known(id).unwrap_or_default().session;
@@ -81,53 +86,54 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     /// Checks what the node has made of a handshake reply that it has read.
     pub(super) fn judge_reply(&self, datagram: &Datagram, reply: &Handshake, is_fresh: bool) {
         let Datagram { from, sender, .. } = *datagram;
-        let has_retired = self.node.state().is_retired();
-        let has_counted = is_fresh || has_retired;
+        let has_counted = is_fresh || self.node.state().is_retired();
 
         let origin = self.record.document.origin;
         if reply.members_digest == 0 || origin != 0 && reply.members_digest != origin {
             return require!(OneOrigin, !has_counted, "accepts a reply without its origin");
         }
-        let known = self.known(from).unwrap_or_default();
-        if sender != known && !succeeds(sender, known) {
+        if !self.is_acceptable(from, sender) {
             return require!(IncarnationsAdvance, !has_counted, "accepts the reply of a copy or an earlier run");
         }
 
         if self.is_outdated_by(from, reply) {
-            // A joining node may hear the cluster from before a recovery, in which another node had its id.
-            let others_may_answer = self.has_just_started() && self.record.document.members.len() > 1;
-            let must_doubt = origin == 0 && (self.kind_of(from) == MemberKind::NonMember || others_may_answer);
-            require!(OutdatedNodesRetire, !is_fresh && (has_retired || must_doubt), "ignores that it is outdated");
-            require!(OutdatedNodesRetire, !(has_retired && must_doubt), "retires before it knows its cluster");
+            self.expect_retired(!self.must_doubt(from));
+            require!(OutdatedNodesRetire, !is_fresh, "accepts a peer that knows it to be outdated");
         } else {
-            require!(OutdatedNodesRetire, !has_retired, "retires although its state is the latest");
+            self.expect_retired(false);
             let is_known = self.node.state().peers().iter().any(|peer| (peer.id, peer.incarnation) == (from, sender));
             require!(IncarnationsAdvance, is_fresh && is_known, "does not accept the latest run of n{}", from.0);
         }
     }
 
     /// Checks that the node was right to accept the request of a node that is no peer.
-    pub(super) fn judge_stranger(&self, request: &Handshake) {
+    pub(super) fn judge_stranger(&mut self, id: NodeId, request: &Handshake) {
+        let leads = Declaration::parse(request).leads;
         let is_welcome = match (self.record.document.origin, request.members_digest) {
             // A recovered cluster tells its origin to a joining node.
             (_, 0) => self.approved.term().recoveries() > 0,
-            (0, _) => Declaration::parse(request).leads && !self.has_just_started(),
+            (0, _) => leads && !self.has_just_started(),
             (own, theirs) => own == theirs,
         };
         require!(OneOrigin, is_welcome, "accepts a stranger that may be of another cluster");
+        self.expect_retired(false);
+
+        if self.record.votes.leader.is_some() && request.members_digest != 0 {
+            self.record.ledger.asked_stranger = Some(AskedStranger { id, leads });
+        }
     }
 
-    /// Checks that only a handshake reply changes a known run, or makes the node retire.
+    /// Checks that only a reply changes a known run, and only a handshake makes the node retire.
     pub(super) fn judge_incarnations(&self, cause: Cause<'_>) {
         let state = self.node.state();
         let replier = match cause {
             Cause::Datagram(datagram, is_fresh) if datagram.kind == REPLY => Some((datagram.from, is_fresh)),
             _ => None,
         };
-        let is_same_run = (state.salt(), state.boot()) == (self.approved.salt(), self.approved.boot());
-        require!(IncarnationsAdvance, is_same_run, "changes its own incarnation without a reason");
-        let is_same = state.is_retired() == self.approved.is_retired();
-        require!(OutdatedNodesRetire, is_same || replier.is_some(), "retires or returns without a reason");
+        require!(IncarnationsAdvance, state.salt() == self.approved.salt(), "changes its salt");
+        if !matches!(cause, Cause::Datagram(Datagram { kind: REQUEST | REPLY, .. }, _)) {
+            self.expect_retired(self.approved.is_retired());
+        }
 
         let document = &self.record.document;
         if state.peers() == self.approved.peers() || !document.is_regular() {
@@ -150,11 +156,17 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
     pub(super) fn judge_own_request(&mut self, to: NodeId, counter: u32, request: &Handshake) {
         self.record_request(to, counter);
-        let Declaration { is_exclusive, leads, peers_max, value_max } = Declaration::parse(request);
+        let Declaration { is_exclusive, leads, peers_max, value_max, known, highest_counter } =
+            Declaration::parse(request);
         require!(OneOrigin, request.members_digest == self.record.document.origin, "names another origin");
         require!(LeaseStaysExclusive, is_exclusive == self.options.has_exclusive_leases, "misstates its kind of lease");
-        require!(LeadershipIsEarned, leads == (self.record.votes.role == Role::Leader), "misstates whether it leads");
+
         require!(DocumentsAdvance, peers_max <= PEERS && value_max <= VALUE, "declares more room than it has");
+
+        let Some(run) = self.known(to) else { return };
+        require!(LeadershipIsEarned, leads == (self.record.votes.role == Role::Leader), "misstates whether it leads");
+        let is_true = known == run && highest_counter == self.record.ledger.link_mut(to).highest_counter();
+        require!(OutdatedNodesRetire, is_true, "misstates the latest run or counter of n{}", to.0);
     }
 
     /// Checks that a reply tells its receiver all that could show it to be outdated.
@@ -177,13 +189,5 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     fn record_request(&mut self, to: NodeId, counter: u32) {
         self.record.outbox.requests.insert(to, counter);
         self.record.ledger.first_open_request.entry(to).or_insert(counter);
-    }
-
-    /// Returns whether a peer remembers a run or a vote that the node's state lacks.
-    fn is_outdated_by(&self, peer: NodeId, reply: &Handshake) -> bool {
-        let own = self.node.incarnation();
-        let term = self.approved.term().0;
-        let has_vote = reply.voted_term < term.max(1) || reply.voted_term == term && self.approved.vote() == Some(peer);
-        !has_vote || own != reply.known && !succeeds(own, reply.known)
     }
 }

@@ -55,6 +55,12 @@ impl Leases {
         self.leadership.as_ref()?.promised_until.get(&peer).copied()
     }
 
+    pub(super) fn forget_promises(&mut self) {
+        if let Some(leadership) = &mut self.leadership {
+            leadership.promised_until.clear();
+        }
+    }
+
     fn exclusive_until(&self) -> Instant {
         self.held_until.max(self.inherited_until)
     }

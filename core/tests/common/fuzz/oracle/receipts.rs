@@ -4,12 +4,13 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
     sync::Arc,
 };
 
 use symphony_raft::{DATAGRAM_SIZE_MAX, DatagramError, Instant, KnownPeer, NodeId, Receipt, Term};
 
-use super::{Cause, handshakes::Statements};
+use super::{Cause, handshakes::Statements, retirement::AskedStranger};
 use crate::common::{
     fuzz::{
         Subject,
@@ -31,6 +32,7 @@ pub struct Ledger {
     sent: BTreeMap<NodeId, u32>,
     /// The counter of the first handshake request to each peer since its latest fresh reply.
     pub(super) first_open_request: BTreeMap<NodeId, u32>,
+    pub(super) asked_stranger: Option<AskedStranger>,
     links: BTreeMap<NodeId, Link>,
 }
 
@@ -41,6 +43,8 @@ pub struct Link {
     counted: BTreeSet<u32>,
     /// The counter of the reply that made this run known; 0 if the node has started with that knowledge.
     met_at: u32,
+    /// The node has sent something to the peer since that has its place.
+    is_addressed: bool,
     /// The term and the time of the latest heartbeat of this run that the node has followed.
     pub(super) heartbeat: (Term, Instant),
     pub statements: Statements,
@@ -57,6 +61,12 @@ pub(super) enum Expected {
     Either,
     /// It is ordinary traffic.
     Accepted,
+}
+
+impl Link {
+    pub(super) fn highest_counter(&self) -> u32 {
+        self.counted.last().copied().unwrap_or(0)
+    }
 }
 
 impl Ledger {
@@ -77,10 +87,22 @@ impl Ledger {
         self.links.entry(peer).or_default()
     }
 
-    /// Begins a run of the node, whose counters start again.
-    pub(super) fn begin_run(&mut self) {
+    /// Returns the bounds of the node's counter for a peer. That of a new peer may begin at the highest of all.
+    pub fn latest_counter(&self, peer: NodeId) -> RangeInclusive<u32> {
+        let sent = self.sent.get(&peer).copied().unwrap_or(0);
+        let highest = self.sent.values().copied().max().unwrap_or(0);
+        sent..=if self.link(peer).is_some_and(|link| link.is_addressed) { sent } else { highest }
+    }
+
+    /// Begins an incarnation of the node, whose counters start again.
+    pub(super) fn begin_incarnation(&mut self) {
         self.sent.clear();
         self.first_open_request.clear();
+        self.asked_stranger = None;
+    }
+
+    pub(super) fn begin_run(&mut self) {
+        self.begin_incarnation();
         for link in self.links.values_mut() {
             link.heartbeat = Default::default();
             link.statements.begin_run();
@@ -97,6 +119,7 @@ impl Ledger {
     }
 
     pub(super) fn record_sent(&mut self, to: NodeId, counter: u32) {
+        self.links.entry(to).and_modify(|link| link.is_addressed = true);
         let previous = self.sent.insert(to, counter).unwrap_or(0);
         require!(NonceIsUnique, previous < counter, "sends counter {counter} to n{} after {previous}", to.0);
     }
@@ -164,6 +187,11 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let is_known = self.known(from) == Some(sender);
         let is_of_other_run = self.known(from).is_some() && !is_known;
         let link = self.record.ledger.link(from).filter(|_| is_known);
+        let is_awaited = match self.known(from) {
+            Some(_) => self.record.ledger.is_open(from, answers),
+            // What a stranger remembers of this incarnation stays true, whichever request it answers.
+            None => self.record.ledger.asked_stranger.is_some_and(|stranger| stranger.id == from),
+        };
 
         let bars = [
             (self.approved.is_retired(), Rule::OutdatedNodesRetire, "a datagram after it has retired"),
@@ -172,16 +200,15 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             (!self.options.keys.contains(datagram.key_id), Rule::OnlyAuthentic, "a key that is not in its ring"),
             (kind != REQUEST && !is_for_this_run, Rule::CountsOnce, "a datagram for another run"),
             (matches!(kind, MESSAGE | DOCUMENT) && is_of_other_run, Rule::CountsOnce, "a datagram of another run"),
-            (kind == REPLY && !self.record.ledger.is_open(from, answers), Rule::CountsOnce, "an unrequested reply"),
+            (kind == REPLY && !is_awaited, Rule::CountsOnce, "an unrequested reply"),
             (link.is_some_and(|link| link.counted.contains(&counter)), Rule::CountsOnce, "a datagram again"),
         ];
         if let Some((_, rule, why)) = bars.into_iter().find(|(applies, ..)| *applies) {
             return Expected::Ignored(rule, why);
         }
 
-        let is_late = link.is_some_and(|link| {
-            counter < link.met_at || link.counted.last().is_some_and(|last| last.saturating_sub(counter) >= WINDOW)
-        });
+        let is_late =
+            link.is_some_and(|link| counter < link.met_at || link.highest_counter().saturating_sub(counter) >= WINDOW);
         // The node may have given up the request that a reply answers.
         if is_known && is_for_this_run && !is_late && kind != REPLY { Expected::Accepted } else { Expected::Either }
     }
@@ -189,16 +216,14 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     fn judge_receipt(&mut self, datagram: &Datagram, Receipt { sender, is_fresh, .. }: Receipt) {
         require!(OnlyAuthentic, sender == datagram.from, "names n{} as the sender", sender.0);
         let is_peer = self.known(sender).is_some();
+        // A stranger has no replay window, and a request may have arrived before its sender had one.
+        require!(CountsOnce, !is_fresh || is_peer && datagram.kind != REQUEST, "calls a possible recording fresh");
         match &datagram.content {
-            Content::Reply(reply) => self.judge_reply(datagram, reply, is_fresh),
-            Content::Request(request) => {
-                require!(CountsOnce, !is_fresh, "calls a request fresh, which may be a recording");
-                if !is_peer {
-                    self.judge_stranger(request);
-                }
-            }
-            // A stranger has no replay window.
-            _ => require!(CountsOnce, is_fresh == is_peer, "misstates whether a datagram is fresh"),
+            Content::Reply(reply) if is_peer => self.judge_reply(datagram, reply, is_fresh),
+            Content::Reply(reply) => self.judge_reply_of_stranger(sender, reply),
+            Content::Request(request) if is_peer => self.judge_snapshot(datagram, request),
+            Content::Request(request) => self.judge_stranger(sender, request),
+            _ => require!(CountsOnce, is_fresh || !is_peer, "does not call ordinary traffic fresh"),
         }
 
         self.record_received(datagram, is_fresh);
