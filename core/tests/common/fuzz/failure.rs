@@ -53,7 +53,8 @@ pub fn check(target: &dyn Fn(&[u8]), input: &[u8]) -> Result<(), Failure> {
     Err(failure)
 }
 
-fn attempt(target: &dyn Fn(&[u8]), input: &[u8]) -> Result<(), Failure> {
+/// Runs an input, and catches its failure.
+pub fn attempt(target: &dyn Fn(&[u8]), input: &[u8]) -> Result<(), Failure> {
     static HOOK: Once = Once::new();
     HOOK.call_once(capture_panics);
 

@@ -5,9 +5,10 @@
 
 mod audit;
 mod changes;
+pub mod contents;
 mod elections;
 pub mod extremes;
-mod forgeries;
+pub mod forgeries;
 pub mod lengths;
 mod messages;
 mod network;
@@ -15,18 +16,13 @@ mod outdated;
 mod peers;
 mod program;
 
-use std::sync::LazyLock;
-
 use symphony_raft::{Member, NodeId};
 
 use super::{
-    Subject,
-    datagram::KINDS,
-    journal,
+    Subject, journal,
     rng::Rng,
     setup::{MEMBERS, Options, Stage},
 };
-pub use forgeries::forgeries;
 
 /// The bytes of one step.
 pub const STEP_SIZE: usize = 4;
@@ -57,7 +53,7 @@ const PLAUSIBLE: &[Action] = &[
     (3, Subject::visit),
     (5, Subject::challenge_state),
     (1, Subject::audit_any),
-    (4, Subject::restart_node),
+    (6, Subject::restart_node),
     (2, Subject::change_keys),
     (6, Subject::give_command),
     (2, Subject::use_storage),
@@ -89,17 +85,6 @@ pub fn traffic(input: &[u8]) {
 /// Like [`traffic`], but peers also send any numbers and any members, and the clock jumps.
 pub fn operations(input: &[u8]) {
     play(input, &[PLAUSIBLE, WILD].concat());
-}
-
-/// Authentic datagrams of every kind with this plaintext reach a node at every stage.
-pub fn contents(plaintext: &[u8]) {
-    static SUBJECTS: LazyLock<[Subject; Stage::ALL.len()]> = LazyLock::new(|| Stage::ALL.map(Subject::at));
-    for subject in SUBJECTS.iter() {
-        for kind in KINDS {
-            journal::take();
-            subject.clone().receive_content(NodeId(2), kind, plaintext);
-        }
-    }
 }
 
 /// Returns random bytes.

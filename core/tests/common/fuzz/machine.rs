@@ -96,8 +96,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
         self.node = Node::new(self.options.config(self.id), stored.unwrap(), self.clock);
         self.offered.clear();
-        self.record.ledger.crash();
         self.judge_start(&Arc::clone(&self.saved));
+        self.record_creation();
         self.poll();
     }
 

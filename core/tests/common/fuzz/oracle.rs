@@ -50,11 +50,15 @@ pub struct Record {
     commits: documents::Commits,
     /// The node has skipped boots since it has the only vote.
     has_skipped_boots: bool,
+    /// The node has started as the only member, and has not campaigned since. No honest peer can lead then, so the node
+    /// need not store the length of its promises.
+    is_solitary: bool,
 }
 
 impl Record {
     pub fn new(document: PlainDocument) -> Self {
         Self {
+            is_solitary: false,
             document: Arc::new(document),
             ledger: Default::default(),
             outbox: Default::default(),
@@ -137,6 +141,12 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         record.leases = Default::default();
         self.approved = Arc::new(state.clone());
         self.now = self.clock;
+    }
+
+    /// Records that the node was created, and so has nothing in its memory.
+    pub(super) fn record_creation(&mut self) {
+        self.record.ledger.crash();
+        self.record.is_solitary = self.record.document.members.len() == 1 && self.kind_of(self.id) == MemberKind::Voter;
     }
 
     pub(super) fn kind_of(&self, id: NodeId) -> MemberKind {

@@ -134,6 +134,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             delayed: Vec::new(),
         };
         subject.note(Entry::Started(subject.options.clone()));
+        subject.record_creation();
         subject.poll();
 
         if stage >= Stage::HasSaved {

@@ -21,6 +21,9 @@ impl Subject {
         if self.node.role() != Role::Leader && rng.percent(90) {
             self.elect(rng);
         }
+        if rng.percent(10) {
+            self.withhold_confirmations();
+        }
         for _ in 0..rng.range(1, 4) {
             self.propose_any(rng);
             if self.node.role() != Role::Leader {

@@ -2,7 +2,7 @@
 
 use symphony_raft::{Message, NodeId, Role, Term};
 
-use super::messages::Fields;
+use super::messages::{Fields, version_near};
 use crate::common::{
     TICK,
     fuzz::{Subject, datagram::encode_message, rng::Rng, setup::Stage},
@@ -109,6 +109,15 @@ impl Subject {
             if rng.percent(70) {
                 self.save();
             }
+        }
+    }
+
+    /// Lets most peers show that they have no leader.
+    pub(super) fn time_out(&mut self, rng: &mut Rng) {
+        let mut fields = self.fields(self.any_peer(rng));
+        fields.document = version_near(rng, fields.document);
+        for from in self.placed_peers() {
+            self.transmit_message(rng, from, fields.request_pre_vote());
         }
     }
 

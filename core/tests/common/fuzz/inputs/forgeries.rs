@@ -1,6 +1,6 @@
 //! Datagrams that no member has made for the node. The genuine datagram follows each, and must still be accepted.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use symphony_raft::{NodeId, Session};
 
@@ -20,17 +20,14 @@ use crate::common::{
 /// The input itself reaches a node, and then genuine datagrams with changes. Each step makes one change: to which
 /// datagram, where, which bits, and whether the datagram is cut there.
 pub fn forgeries(input: &[u8]) {
-    static GENUINE: LazyLock<(Subject, [Arc<Datagram>; 4])> = LazyLock::new(|| {
-        let mut subject = Subject::at(Stage::JustStarted);
-        subject.save();
-        let datagrams = KINDS.map(|kind| {
-            let heading = subject.heading(NodeId(2), kind);
-            subject.seal(heading, &subject.plausible_plaintext(&mut Rng::new(0, 0), heading))
-        });
-        (subject, datagrams)
-    });
-    let (mut subject, genuine) = GENUINE.clone();
     journal::take();
+    let mut subject = Subject::at(Stage::JustStarted);
+    subject.save();
+    let genuine = KINDS.map(|kind| {
+        let heading = subject.heading(NodeId(2), kind);
+        subject.seal(heading, &subject.plausible_plaintext(&mut Rng::new(0, 0), heading))
+    });
+    let undisturbed = subject.clone();
 
     let mut forge = |original: &Datagram, bytes: Vec<u8>| {
         if genuine.iter().all(|genuine| genuine.bytes != bytes) {
@@ -51,7 +48,7 @@ pub fn forgeries(input: &[u8]) {
         forge(original, bytes);
     }
     for datagram in &genuine {
-        subject.on_copy(|copy| copy.deliver_after_forgeries(datagram, GENUINE.0.would_accept(datagram)));
+        subject.on_copy(|copy| copy.deliver_after_forgeries(datagram, undisturbed.would_accept(datagram)));
     }
 }
 
@@ -99,7 +96,7 @@ impl Subject {
         let Datagram { from, kind, mut receiver, mut answers, .. } = *genuine;
         let mut peer = self.peers[&from].clone();
         let is_peer = self.known(from).is_some();
-        let how = match rng.below(9) {
+        let how = match rng.below(11) {
             0 => {
                 peer.cluster.0[rng.pick(&[0, 2, 15])] ^= 1;
                 "of another cluster"
@@ -128,13 +125,21 @@ impl Subject {
                 peer.incarnation = Default::default();
                 "of no run"
             }
-            7 if kind != REQUEST => {
+            6 if kind != REQUEST => {
                 receiver.session.0 ^= 1;
                 "for another session of the same boot"
             }
-            6 if is_peer && kind == REQUEST => {
+            7 if is_peer && kind == REQUEST => {
                 answers = 1;
                 "a request that answers"
+            }
+            8 if self.known(from) == Some(peer.incarnation) => {
+                peer.counter = u32::MAX;
+                "with counter 0"
+            }
+            9 => {
+                peer.key = (u8::MAX, Keys::secret(rng.pick(&KEY_IDS)));
+                "with the number of no key"
             }
             _ => {
                 peer.key.1 = Keys::secret((peer.key.0 + 1) % KEY_IDS.len() as u8);

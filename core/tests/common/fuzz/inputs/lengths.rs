@@ -39,7 +39,10 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     pub fn full_in_every_role() -> Vec<Self> {
         let at = |id, stage| Self::new(NodeId(id), Options::new(&member_list(PEERS + 1)), &[0xFF; VALUE], stage);
         let followers = [1, 4, 5].into_iter().map(|id| at(id, Stage::MayVote).following(SENDER));
-        followers.chain(Stage::ALL.into_iter().map(|stage| at(1, stage))).collect()
+        followers
+            .chain(Stage::ALL.into_iter().map(|stage| at(1, stage)))
+            .map(|subject| subject.awaiting_reply(SENDER))
+            .collect()
     }
 
     /// Passes in datagrams that were made without the key: noise, and noise behind a genuine header.

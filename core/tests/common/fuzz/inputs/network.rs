@@ -117,13 +117,14 @@ impl Subject {
         }
     }
 
-    /// Loses about as many datagrams of a peer as the replay window remembers.
+    /// Loses about as many datagrams of a peer as the replay window remembers. The first and the last come late.
     pub(super) fn lose_many(&mut self, rng: &mut Rng) {
         let heading = self.heading(self.any_peer(rng), MESSAGE);
         let plaintext = self.plausible_plaintext(rng, heading);
         self.send(rng, heading);
         self.seal(heading, &plaintext);
-        self.peers.get_mut(&heading.from).unwrap().counter += rng.pick(&[30, 31, 60, 61, 62, 63, 64, 1 << 16]);
+        self.peers.get_mut(&heading.from).unwrap().counter += rng.pick(&[29, 30, 59, 60, 61, 62, 63, 1 << 16]);
+        self.seal(heading, &plaintext);
         self.send(rng, heading);
         self.replay(rng);
         self.replay(rng);

@@ -21,6 +21,7 @@ impl Subject {
             rng.pick(&[Self::challenge_by_reply, Self::challenge_by_request, Self::challenge_as_stranger])(copy, rng);
             copy.catch_up();
             if copy.approved.is_retired() {
+                copy.save_offer(0);
                 copy.save();
                 rng.pick(&[Self::restart_node, Self::visit, Self::follow, Self::give_command])(copy, rng);
                 copy.campaign_until(Stage::AsksForPreVotes);

@@ -23,6 +23,13 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         self.receive_content(from, REPLY, &handshake(&reply));
     }
 
+    /// Returns the node with an open request to a peer, which has claimed to know another device with the node's id.
+    pub(super) fn awaiting_reply(mut self, from: NodeId) -> Self {
+        let known = Incarnation { salt: [0xDD; 8], ..self.node.incarnation() };
+        self.receive_content(from, REQUEST, &Declaration { known, ..Declaration::default() }.encode(self.origin()));
+        self
+    }
+
     pub(super) fn origin(&self) -> u32 {
         Some(self.record.document.origin).filter(|origin| *origin != 0).unwrap_or(ORIGIN)
     }

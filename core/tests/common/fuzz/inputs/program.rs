@@ -41,7 +41,7 @@ impl Subject {
             let interval = self.options.timing.heartbeat_interval;
             self.turn_clock_back(rng.pick(&[interval, interval + TICK, interval * 6]));
         } else {
-            if rng.percent(15) {
+            if rng.percent(25) {
                 // An earlier release has written the state.
                 self.saved = Arc::new(PersistentState::clone(&self.saved).with_promise(None));
             }
@@ -51,7 +51,7 @@ impl Subject {
 
         if rng.percent(70) {
             self.save();
-            rng.pick(&[Self::replay, Self::follow, Self::pass_time, Self::restart_node])(self, rng);
+            rng.pick(&[Self::replay, Self::follow, Self::time_out, Self::pass_time, Self::restart_node])(self, rng);
         }
         self.tempt(rng);
     }

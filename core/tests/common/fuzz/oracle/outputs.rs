@@ -73,6 +73,12 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let offered = self.offered.last().unwrap_or(&self.saved);
         let has_document = offered.document().version() == self.record.document.version;
         require!(SavedBeforeSent, is_saved(&self.approved, offered) && has_document, "does not ask for a save");
+        let asks_again = time <= self.options.timing.heartbeat_interval;
+        require!(
+            SavedBeforeSent,
+            asks_again || is_saved(&self.approved, &self.saved),
+            "takes an unsaved state for saved"
+        );
         self.judge_waiting_leader();
     }
 
@@ -140,7 +146,9 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
                 self.record.outbox.time = sent;
             }
             Body::RequestPreVote { round } => self.record.outbox.time = round,
-            Body::HeartbeatReply { echo, promise, .. } => self.record.promises.record_reply(to, echo, promise),
+            Body::HeartbeatReply { echo, promise, .. } => {
+                self.record.promises.record_reply(to, echo, promise, !self.record.is_solitary)
+            }
             Body::TimeoutNow { .. } => self.judge_handover(to),
             _ => {}
         }

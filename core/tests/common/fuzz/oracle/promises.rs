@@ -28,6 +28,7 @@ struct Promise {
     until: Instant,
     term: Term,
     is_of_this_run: bool,
+    outlasts_run: bool,
 }
 
 /// The first arrival of a heartbeat. A promise counts from then.
@@ -42,15 +43,15 @@ impl Promises {
     /// Begins a run of the node. Its clock may have gone back, so each promise keeps the time that it had left.
     pub(super) fn begin_run(&mut self, ended: Instant, now: Instant, lease_end: Instant, is_recorded: bool) {
         // The program may still work under a lease. The new run does not know its term, so any leader can release it.
-        self.given.push(Promise { until: lease_end, term: Term(0), is_of_this_run: false });
+        self.given.push(Promise { until: lease_end, term: Term(0), is_of_this_run: false, outlasts_run: true });
 
         let moved = |old: &Promise| Promise { until: now + (old.until - ended), is_of_this_run: false, ..*old };
-        let given = self.given.iter().map(moved).collect();
+        let given = self.given.iter().filter(|promise| promise.outlasts_run).map(moved).collect();
         *self = Self { given, timed_out: (!is_recorded).then(BTreeSet::new), ..Self::default() };
     }
 
     /// Records a heartbeat reply of the node.
-    pub(super) fn record_reply(&mut self, to: NodeId, echo: Option<Instant>, promise: Duration) {
+    pub(super) fn record_reply(&mut self, to: NodeId, echo: Option<Instant>, promise: Duration, outlasts_run: bool) {
         if promise == Duration::ZERO {
             return;
         }
@@ -58,7 +59,12 @@ impl Promises {
             fail(Rule::LateDoesNotCount, "gives a promise for a heartbeat that was late, or has not arrived");
         };
         if !heartbeat.is_released {
-            self.given.push(Promise { until: heartbeat.at + promise, term: heartbeat.term, is_of_this_run: true });
+            self.given.push(Promise {
+                until: heartbeat.at + promise,
+                term: heartbeat.term,
+                is_of_this_run: true,
+                outlasts_run,
+            });
         }
     }
 
@@ -126,6 +132,17 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         require!(PromiseIsKept, !self.has_just_started(), "{deed} within its restart wait");
         let end = self.promises_end();
         require!(PromiseIsKept, end <= self.now, "{deed} within a promise that lasts until {}", end.as_micros());
+    }
+
+    /// Checks that no recorded promise of an earlier run lasts, which may stand for a lease.
+    pub(super) fn expect_no_earlier_lease(&self) {
+        let Promises { given, timed_out, .. } = &self.record.promises;
+        let lasts = given.iter().any(|promise| !promise.is_of_this_run && promise.until > self.now);
+        require!(
+            PromiseIsKept,
+            !lasts || timed_out.is_some(),
+            "announces a timeout within a promise of an earlier run"
+        );
     }
 
     fn promises_end(&self) -> Instant {

@@ -127,6 +127,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
                 let has_term = asked_terms.get(&to) >= Some(&self.approved.term());
                 require!(TermsAdvance, has_term, "grants a pre-vote for a term that is over");
             }
+            // Unless it is an answer, it tells the peer that the node has no lease.
+            Body::CompareDocuments if !documents.contains_key(&to) => self.expect_no_earlier_lease(),
             _ => {}
         }
     }
@@ -191,6 +193,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let has_pre_votes = self.record.document.has_majority(|id| id == self.id || pre_votes.contains(&id));
         require!(LeadershipIsEarned, is_released || has_pre_votes, "campaigns with the pre-votes of {pre_votes:?}");
 
+        self.record.is_solitary = false;
         self.record.votes.campaign = Some(Campaign {
             term: self.node.term(),
             document: self.record.document.version,
