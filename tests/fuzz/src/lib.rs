@@ -7,4 +7,4 @@
 #[path = "../../../core/tests/common/mod.rs"]
 mod common;
 
-pub use common::fuzz::inputs::{contents, forgeries, operations, traffic};
+pub use common::fuzz::inputs::{contents::contents, forgeries::forgeries, operations, traffic};
