@@ -16,7 +16,7 @@ mod outdated;
 mod peers;
 mod program;
 
-use symphony_raft::{Member, NodeId};
+use symphony_raft::{Member, MemberKind, NodeId};
 
 use super::{
     Subject, journal,
@@ -68,7 +68,13 @@ const WILD: &[Action] =
 /// The founders of the cluster. The node has four places, so five members leave none for a stranger.
 const CLUSTERS: [&[Member]; 8] = [
     &MEMBERS,
-    &MEMBERS,
+    &[
+        Member::voter(1),
+        Member::voter(2),
+        Member::voter(3),
+        Member { kind: MemberKind::JoiningWitness, ..Member::witness(4) },
+        Member { kind: MemberKind::JoiningVoter, ..Member::voter(5) },
+    ],
     &[Member::voter(1), Member::voter(2), Member::voter(3), Member::voter(4), Member::voter(5)],
     &[Member::voter(1), Member::voter(2), Member::voter(3), Member::observer(4)],
     &[Member::voter(1), Member::voter(2), Member::voter(3)],

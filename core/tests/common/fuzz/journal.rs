@@ -108,7 +108,7 @@ impl fmt::Display for Arrival {
         match (forgery, content) {
             (Some(how), _) => write!(f, "forgery of {} bytes, {how}", bytes.len())?,
             (None, Content::Malformed(_)) => {
-                write!(f, "{content}, kind {}, {} bytes", self.datagram.kind, bytes.len())?
+                write!(f, "{content}, kind {}, {} bytes", self.datagram.kind, bytes.len())?;
             }
             (None, _) => write!(f, "{content}")?,
         }

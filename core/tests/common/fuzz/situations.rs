@@ -96,7 +96,7 @@ impl Survey {
             Entry::Received(arrival) => self.read_arrival(line, arrival),
             Entry::Keys(keys) => self.second_key = keys.secondary.filter(|id| *id != keys.primary),
             Entry::Wrote(document) => {
-                self.reached.extend(document.members.iter().map(|member| Situation::Writes(member.kind)))
+                self.reached.extend(document.members.iter().map(|member| Situation::Writes(member.kind)));
             }
             Entry::Event(Event::Committed { .. }) => self.reached.push(Situation::Commits),
             Entry::Event(Event::LeaseAcquired) => self.reached.push(Situation::AcquiresLease),

@@ -26,7 +26,7 @@ impl Subject {
         match rng.below(10) {
             0 => self.restart_peer(rng),
             1 => self.send_document(rng),
-            2 => self.release_delayed(rng),
+            2..4 => self.release_delayed(rng),
             _ => {}
         }
         self.answer(rng);
@@ -34,6 +34,10 @@ impl Subject {
 
     /// Makes the node the leader, with a lease.
     pub(super) fn elect(&mut self, rng: &mut Rng) {
+        if self.options.has_exclusive_leases && rng.percent(25) {
+            // The new run may be the only one with plain leases.
+            self.restart_peer(rng);
+        }
         self.meet_peers();
         self.campaign_until(Stage::HasLease);
         // The node may have inherited a lease, and gets its own only afterwards.
@@ -60,6 +64,12 @@ impl Subject {
 
         let fields = self.fields(self.any_peer(rng));
         let message = self.twist(rng, fields).awaited_by(role);
+        if rng.percent(40) {
+            let electorate = self.record.document.electorate();
+            for from in self.placed_peers().into_iter().filter(|id| !electorate.contains(id)) {
+                self.receive(from, message);
+            }
+        }
         for _ in 0..rng.range(1, 5) {
             let from = self.any_peer(rng);
             self.transmit_message(rng, from, message);

@@ -78,11 +78,11 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             Cause::Command(Command::ReleaseLease) => self.record.leases.held_until = Instant::MIN,
             Cause::Message(from, Message { term, body, .. }) if term == self.approved.term() => match body {
                 Body::HeartbeatReply { echo: Some(echo), promise, .. } => {
-                    self.record_heartbeat_reply(from, echo, promise)
+                    self.record_heartbeat_reply(from, echo, promise);
                 }
                 // The leader's declaration may arrive after its first heartbeat.
                 Body::Heartbeat { .. } if self.may_be_exclusive(from) => {
-                    self.record.leases.is_predecessor_plain = false
+                    self.record.leases.is_predecessor_plain = false;
                 }
                 _ => {}
             },

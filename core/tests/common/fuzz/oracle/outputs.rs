@@ -147,7 +147,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             }
             Body::RequestPreVote { round } => self.record.outbox.time = round,
             Body::HeartbeatReply { echo, promise, .. } => {
-                self.record.promises.record_reply(to, echo, promise, !self.record.is_solitary)
+                self.record.promises.record_reply(to, echo, promise, !self.record.is_solitary);
             }
             Body::TimeoutNow { .. } => self.judge_handover(to),
             _ => {}
