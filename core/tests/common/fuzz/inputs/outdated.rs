@@ -4,7 +4,7 @@ use symphony_raft::{Boot, Incarnation, Session, secure::Handshake};
 
 use super::network::Heading;
 use crate::common::{
-    fuzz::{Subject, datagram::Declaration, rng::Rng, rules::succeeds, setup::Stage},
+    fuzz::{Subject, datagram::Declaration, rng::Rng, setup::Stage},
     ms,
     peer::{REPLY, REQUEST, handshake},
 };
@@ -43,7 +43,6 @@ impl Subject {
 
     fn challenge_by_request(&mut self, rng: &mut Rng) {
         let from = self.any_peer(rng);
-        let own = self.node.incarnation();
         let known = self.run_near_own(rng);
         let highest_counter =
             self.record.ledger.latest_counter(from).end().saturating_add_signed(rng.pick(&[-1, 0, 1, 1]));
@@ -53,7 +52,7 @@ impl Subject {
             let heading = Heading { sender: self.other_run(rng, from), ..self.heading(from, REQUEST) };
             return self.transmit(rng, heading, &declaration.encode(self.origin()));
         }
-        let must_ask = self.is_acceptable(from, self.peers[&from].incarnation) && own != known && !succeeds(own, known);
+        let must_ask = self.is_acceptable(from, self.peers[&from].incarnation) && self.is_refused_by(known);
         self.introduce(from, declaration);
         let has_asked = self.record.ledger.awaits_reply(from);
         require!(OutdatedNodesRetire, has_asked || !must_ask, "does not ask a peer that may know a later run");
@@ -67,14 +66,21 @@ impl Subject {
         self.save();
 
         let from = self.any_stranger(rng);
-        let must_ask = self.node.leader().is_some();
-        self.record.outbox.requests.remove(&from);
-        self.request(from, Declaration { leads: rng.percent(60), ..Declaration::default() });
-        let has_asked = self.record.outbox.requests.contains_key(&from);
-        require!(OutdatedNodesRetire, has_asked || !must_ask, "does not ask a stranger that has met it");
-
         let reply = self.doubtful_reply(rng);
-        let must_read = must_ask && reply.members_digest == self.origin();
+        let leads = rng.percent(60);
+        let must_ask = self.node.leader().is_some() && (leads || self.is_refused_by(reply.known));
+        self.record.outbox.requests.remove(&from);
+        self.request(from, Declaration { leads, known: reply.known, ..Declaration::default() });
+        let has_asked = self.record.outbox.requests.contains_key(&from);
+        require!(OutdatedNodesRetire, has_asked || !must_ask, "does not ask a stranger that may know better");
+
+        let restarts = rng.percent(10);
+        if restarts {
+            self.begin_run_of(from, true);
+        }
+        // The request may be a recording.
+        self.peers.get_mut(&from).unwrap().counter += rng.pick(&[0, 0, 0, 15, 16]);
+        let must_read = must_ask && !restarts && reply.members_digest == self.origin();
         let error = self.receive_content(from, REPLY, &handshake(&reply));
         require!(
             OutdatedNodesRetire,

@@ -164,7 +164,7 @@ impl Subject {
         self.receive_content(id, REQUEST, &declaration.encode(self.origin()));
     }
 
-    fn begin_run_of(&mut self, id: NodeId, is_exclusive: bool) {
+    pub(super) fn begin_run_of(&mut self, id: NodeId, is_exclusive: bool) {
         let earlier = self.peers[&id].clone();
         self.peers.insert(id, earlier.run(earlier.incarnation.boot.0 + 1, self.new_session(is_exclusive)));
         self.other_runs.push(earlier);

@@ -107,7 +107,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     }
 
     /// Checks that the node was right to accept the request of a node that is no peer.
-    pub(super) fn judge_stranger(&mut self, id: NodeId, request: &Handshake) {
+    pub(super) fn judge_stranger(&mut self, datagram: &Datagram, request: &Handshake) {
         let leads = Declaration::parse(request).leads;
         let is_welcome = match (self.record.document.origin, request.members_digest) {
             // A recovered cluster tells its origin to a joining node.
@@ -119,7 +119,11 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         self.expect_retired(false);
 
         if self.record.votes.leader.is_some() && request.members_digest != 0 {
-            self.record.ledger.asked_stranger = Some(AskedStranger { id, leads });
+            self.record.ledger.asked_stranger = Some(AskedStranger {
+                id: datagram.from,
+                run: datagram.sender,
+                leads_at: leads.then_some(datagram.counter),
+            });
         }
     }
 

@@ -190,7 +190,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let is_awaited = match self.known(from) {
             Some(_) => self.record.ledger.is_open(from, answers),
             // What a stranger remembers of this incarnation stays true, whichever request it answers.
-            None => self.record.ledger.asked_stranger.is_some_and(|stranger| stranger.id == from),
+            None => self.record.ledger.asked_stranger.is_some_and(|asked| (asked.id, asked.run) == (from, sender)),
         };
 
         let bars = [
@@ -220,9 +220,9 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         require!(CountsOnce, !is_fresh || is_peer && datagram.kind != REQUEST, "calls a possible recording fresh");
         match &datagram.content {
             Content::Reply(reply) if is_peer => self.judge_reply(datagram, reply, is_fresh),
-            Content::Reply(reply) => self.judge_reply_of_stranger(sender, reply),
+            Content::Reply(reply) => self.judge_reply_of_stranger(datagram, reply),
             Content::Request(request) if is_peer => self.judge_snapshot(datagram, request),
-            Content::Request(request) => self.judge_stranger(sender, request),
+            Content::Request(request) => self.judge_stranger(datagram, request),
             _ => require!(CountsOnce, is_fresh || !is_peer, "does not call ordinary traffic fresh"),
         }
 

@@ -1,6 +1,6 @@
 //! Judges when the node retires, and that the only voter makes the copies of its state recognisable.
 
-use symphony_raft::{MemberKind, NodeId, Role, secure::Handshake};
+use symphony_raft::{Incarnation, MemberKind, NodeId, Role, secure::Handshake};
 
 use super::Cause;
 use crate::common::fuzz::{
@@ -12,20 +12,30 @@ use crate::common::fuzz::{
 /// How many boots the only voter skips before it shares the vote.
 const BOOTS_SKIPPED: u32 = 1000;
 
+/// After more datagrams of a stranger, its request may be a recording from when it led.
+const REQUEST_AGE_MAX: u32 = 16;
+
 /// The stranger that a node with a leader has decided to ask what it remembers.
 #[derive(Clone, Copy)]
 pub struct AskedStranger {
     pub id: NodeId,
-    pub leads: bool,
+    pub run: Incarnation,
+    /// The counter of its request, if that says that it leads.
+    pub leads_at: Option<u32>,
 }
 
 impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     /// Returns whether a reply remembers a run or a vote that the node's state lacks.
     pub(super) fn is_outdated_by(&self, from: NodeId, reply: &Handshake) -> bool {
-        let own = self.node.incarnation();
         let term = self.approved.term().0;
         let has_vote = reply.voted_term < term.max(1) || reply.voted_term == term && self.approved.vote() == Some(from);
-        !has_vote || own != reply.known && !succeeds(own, reply.known)
+        !has_vote || self.is_refused_by(reply.known)
+    }
+
+    /// Returns whether a peer that knows this run of the node would refuse the present one.
+    pub fn is_refused_by(&self, known: Incarnation) -> bool {
+        let own = self.node.incarnation();
+        own != known && !succeeds(own, known)
     }
 
     /// Returns whether the node is joining, and may hear a cluster from before a recovery, where its id was another's.
@@ -47,14 +57,18 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         }
     }
 
-    pub(super) fn judge_reply_of_stranger(&mut self, from: NodeId, reply: &Handshake) {
+    pub(super) fn judge_reply_of_stranger(&mut self, datagram: &Datagram, reply: &Handshake) {
         require!(OneOrigin, reply.members_digest == self.record.document.origin, "accepts a reply without its origin");
-        let leads = self.record.ledger.asked_stranger.take().is_some_and(|stranger| stranger.leads);
+        let leads_at = self.record.ledger.asked_stranger.take().and_then(|stranger| stranger.leads_at);
+        let leads = leads_at.is_some_and(|request| (request..=request + REQUEST_AGE_MAX).contains(&datagram.counter));
+        let has_met = reply.known.session.0 != 0;
 
         // A node with an intact state forgets a peer only to make room.
-        let has_forgotten = reply.known.session.0 != 0 && self.approved.peers().len() < PEERS;
-        if self.is_outdated_by(from, reply) {
-            self.expect_retired(true);
+        let has_forgotten = has_met && self.approved.peers().len() < PEERS;
+        if self.is_outdated_by(datagram.from, reply) {
+            // A node that has joined a clone of the cluster knows later boots too, but no other salt.
+            let is_lost = has_met && reply.known.salt != self.approved.salt();
+            self.expect_retired(is_lost || leads || self.record.document.electorate().len() <= 1);
         } else if !(leads && has_forgotten && self.is_backed_now()) {
             self.expect_retired(false);
         } else if self.record.leases.end() > self.now && !self.options.has_exclusive_leases {
