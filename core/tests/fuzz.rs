@@ -1,4 +1,4 @@
-//! Whatever happens, no node breaks a safety rule: seeded inputs, and the kept inputs of the fuzz targets in `tests/fuzz`.
+//! Whatever happens, no node breaks a safety rule: seeded inputs, and the kept inputs of the targets in `tests/fuzz`.
 //!
 //! | variable | effect |
 //! |---|---|

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures `cargo test -p symphony-raft fuzz` with a seeded sample of mutants of the code that packets reach.
 
-cargo-mutants lists the mutants. Each is tried in a copy of the repository, until the first test fails. One that does not
-compile is replaced by the next. Whether a survivor breaks a safety rule is left to the reader.
+cargo-mutants lists the mutants. Each is tried in a copy of the repository, until the first test fails. One that does
+not compile is replaced by the next. Whether a survivor breaks a safety rule is left to the reader.
 """
 
 import argparse
@@ -83,7 +83,7 @@ def build_with(mutant: Mutant) -> str | None:
 
 def build() -> str | None:
     """Returns the test program; none if it does not compile."""
-    command = ["cargo", "test", "--locked", "--package=symphony-raft", "--test=core", "--no-run", "--message-format=json"]
+    command = ["cargo", "test", "--locked", "-p", "symphony-raft", "--test=core", "--no-run", "--message-format=json"]
     variables = os.environ | {"CARGO_INCREMENTAL": "1", "CARGO_TARGET_DIR": str(WORK / "target")}
     result = subprocess.run(command, cwd=COPY, env=variables, capture_output=True, text=True, check=False)
     programs = [json.loads(line).get("executable") for line in result.stdout.splitlines()]

@@ -1,5 +1,5 @@
-//! What the node believes about a peer's capacity and kind of lease shows only in rare decisions of a leader. An *audit*
-//! leads a copy of the node to those decisions.
+//! What the node believes about a peer's capacity and kind of lease shows only in rare decisions of a leader. An
+//! *audit* leads a copy of the node to those decisions.
 
 use symphony_raft::{Change, ChangeError, DocumentVersion, Member, MemberChange, NodeId, Role};
 

@@ -85,7 +85,9 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
     /// Returns a newer document with up to `count` members, whose value fills a datagram of this length.
     fn document_of_length(&self, length: usize, count: usize, rng: &mut Rng) -> Option<PlainDocument> {
-        let version = DocumentVersion { term: Term(self.node.term().0 + 1), number: 2 };
+        // The longest version leaves no spare byte in the stored state. It fits into a datagram of 67 bytes.
+        let number = if length < 67 { 2 } else { u64::MAX };
+        let version = DocumentVersion { term: Term(number), number };
         let empty = PlainDocument { version, origin: self.origin(), members: Vec::new(), value: Vec::new() };
         let spare = length.checked_sub(header_size(DOCUMENT) + empty.encode(SENDER).len() + TAG_SIZE)?;
 

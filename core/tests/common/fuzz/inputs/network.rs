@@ -119,13 +119,24 @@ impl Subject {
 
     /// Loses about as many datagrams of a peer as the replay window remembers. The first and the last come late.
     pub(super) fn lose_many(&mut self, rng: &mut Rng) {
-        let heading = self.heading(self.any_peer(rng), MESSAGE);
+        let from = self.any_peer(rng);
+        let is_new_run = rng.percent(40);
+        if is_new_run {
+            self.begin_run_of(from, true);
+        } else {
+            self.send(rng, self.heading(from, MESSAGE));
+        }
+
+        let heading = self.heading(from, MESSAGE);
         let plaintext = self.plausible_plaintext(rng, heading);
-        self.send(rng, heading);
         self.seal(heading, &plaintext);
         self.peers.get_mut(&heading.from).unwrap().counter += rng.pick(&[29, 30, 59, 60, 61, 62, 63, 1 << 16]);
         self.seal(heading, &plaintext);
-        self.send(rng, heading);
+        if is_new_run {
+            self.meet(from);
+        } else {
+            self.send(rng, heading);
+        }
         self.replay(rng);
         self.replay(rng);
     }

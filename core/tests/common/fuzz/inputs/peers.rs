@@ -48,7 +48,7 @@ impl Subject {
         }
     }
 
-    /// Lets an earlier run, a copy or another device try to take a peer's place, and checks what the node then believes.
+    /// Lets an earlier run, a copy or another device try to take a peer's place, and checks what the node believes.
     pub(super) fn intrude(&mut self, rng: &mut Rng) {
         let id = self.any_peer(rng);
         self.send(rng, self.heading(id, REQUEST));
@@ -137,7 +137,7 @@ impl Subject {
     }
 
     /// Completes a handshake with the present run of a peer. No earlier event may prevent that.
-    fn meet(&mut self, id: NodeId) {
+    pub(super) fn meet(&mut self, id: NodeId) {
         let run = self.peers[&id].incarnation;
         self.introduce(id, Declaration::default());
         if self.known(id).is_some_and(|known| succeeds(run, known)) && !self.approved.is_retired() {

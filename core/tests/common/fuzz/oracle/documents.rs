@@ -119,7 +119,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         require!(DocumentsAdvance, can_elect || new.members == old.members, "leaves a majority without a voter");
     }
 
-    /// Checks that a leader writes what its program has asked for. On its own, it only gives joining members their vote.
+    /// Checks that a leader writes what its program has asked for. On its own, it only gives joiners their vote.
     fn judge_contents(&self, cause: Cause<'_>, old: &PlainDocument, new: &PlainDocument) {
         let mut expected = PlainDocument { version: new.version, ..old.clone() };
         if let Cause::Change(change, version) = cause {

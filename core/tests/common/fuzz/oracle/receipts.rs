@@ -111,7 +111,7 @@ impl Ledger {
 
     /// Forgets the nodes that have lost their place among the peers.
     ///
-    /// The replay window is lost with the place. If such a node returns in the same run, its last datagrams count again.
+    /// The replay window is lost with the place. If that node returns in the same run, its last datagrams count again.
     pub(super) fn forget_displaced(&mut self, before: &[KnownPeer], after: &[KnownPeer]) {
         for (old, _) in before.iter().zip(after).filter(|(old, new)| old.id != new.id) {
             self.links.remove(&old.id);
