@@ -89,7 +89,7 @@ fn a_small_node_takes_only_the_documents_that_fit() {
 }
 
 #[test]
-fn the_default_traffic_reaches_every_situation_in_three_inputs() {
+fn the_default_traffic_reaches_every_situation_three_times() {
     let mut missing = situations::required().repeat(3);
     for input in traffic_inputs(0) {
         // The test of this traffic reports a broken rule.
@@ -198,7 +198,7 @@ fn check(target: &dyn Fn(&[u8]), input: &[u8]) {
         let features = if cfg!(feature = "ascon") { " --features ascon" } else { "" };
         let test = thread::current().name().unwrap_or_default().to_owned();
         println!("{failure}\nTo repeat it with all events:");
-        println!("FUZZ_INPUT={input} cargo test -p symphony-raft{features} {test}");
+        println!("FUZZ_INPUT={input} cargo test -p symphony-raft{features} --test core {test}");
     }
     // Unlike `panic!`, this prints no backtrace.
     panic::resume_unwind(Box::new(()));

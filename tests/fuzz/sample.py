@@ -19,7 +19,7 @@ ROOT = Path(__file__).resolve().parents[2]
 WORK = ROOT / "target/fuzz-sample"
 COPY = WORK / "source"
 
-# Files in core/src. Those left out serve recordings and tests.
+# Files in core/src. LEFT_OUT are those among them that only serve recordings and tests.
 REACHED = ["secure.rs", "secure/*", "node.rs", "node/*", "election.rs", "election/*", "capacity.rs", "document.rs",
            "keys.rs", "message.rs", "persistence.rs", "promise.rs", "quorum.rs"]
 LEFT_OUT = ["election/recorded.rs", "election/snapshot.rs", "election/typed.rs"]

@@ -9,7 +9,7 @@ use std::{
 
 use super::{
     inputs::STEP_SIZE,
-    journal::{self, Line},
+    journal::{self, Entry, Line},
     rules::Rule,
 };
 
@@ -85,7 +85,11 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = self.events.len();
         let shown = if f.alternate() { count } else { count.min(EVENTS_SHOWN) };
-        writeln!(f, "Broken: {}\n", self.text)?;
+        writeln!(f, "Broken: {}\ndocs/protocol.md has the rules.\n", self.text)?;
+        if let Some(start) = self.events[..count - shown].iter().rfind(|line| matches!(line.entry, Entry::Started(..)))
+        {
+            writeln!(f, "Earlier:\n{start}")?;
+        }
         writeln!(f, "The last {shown} of {count} events, with the node's clock in microseconds:")?;
         self.events[count - shown..].iter().try_for_each(|line| writeln!(f, "{line}"))
     }

@@ -3,8 +3,8 @@
 use std::{cell::RefCell, fmt, sync::Arc};
 
 use symphony_raft::{
-    Command, DatagramError, DocumentVersion, Event, Instant, MemberChange, MemberKind, Message, NodeId, Receipt, Role,
-    Term,
+    Command, CommandError, DatagramError, DocumentVersion, Event, Instant, MemberChange, MemberKind, Message, NodeId,
+    Receipt, Role, Term,
 };
 
 use super::{
@@ -25,13 +25,14 @@ pub struct Line {
 }
 
 pub enum Entry {
-    Started(Options),
+    Started(NodeId, Options),
     ClockWentBack,
     Keys(Keys),
     Received(Arrival),
     Sent(NodeId, Content),
     Saved(Term, Option<NodeId>, DocumentVersion),
     Command(Command),
+    Refused(CommandError),
     Proposed(Option<MemberChange>),
     Event(Event),
     Became(Role, Term),
@@ -78,10 +79,14 @@ impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:>10}  ", self.at.as_micros())?;
         match &self.entry {
-            Entry::Started(Options { timing, has_exclusive_leases, .. }) => {
+            Entry::Started(id, Options { timing, has_exclusive_leases, .. }) => {
                 let leases = if *has_exclusive_leases { "exclusive" } else { "plain" };
                 let timeout = timing.election_timeout_min.as_millis();
-                write!(f, "starts: {leases} leases, timeout {timeout} ms, drift {} %", timing.clock_drift_max_percent)
+                write!(
+                    f,
+                    "starts as n{}: {leases} leases, timeout {timeout} ms, drift {} %",
+                    id.0, timing.clock_drift_max_percent
+                )
             }
             Entry::ClockWentBack => write!(f, "its clock has gone back"),
             Entry::Keys(keys) => write!(f, "gets {keys:?}"),
@@ -92,6 +97,7 @@ impl fmt::Display for Line {
                 write!(f, "has saved term {}, vote {vote}, {}", term.0, name(*version))
             }
             Entry::Command(command) => write!(f, "gets the command {command:?}"),
+            Entry::Refused(error) => write!(f, "refuses it: {error:?}"),
             Entry::Proposed(Some(member)) => write!(f, "is asked for {member:?}"),
             Entry::Proposed(None) => write!(f, "is asked to write the value"),
             Entry::Event(event) => write!(f, "reports {event:?}"),
@@ -104,7 +110,11 @@ impl fmt::Display for Line {
 impl fmt::Display for Arrival {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Datagram { from, sender, key_id, counter, content, forgery, bytes, .. } = &*self.datagram;
-        write!(f, "from n{} ({:?}, boot {}, key {key_id}, #{counter}): ", from.0, self.sender_kind, sender.boot.0)?;
+        write!(
+            f,
+            "from n{} ({:?}, boot {}, key {key_id}, counter {counter}): ",
+            from.0, self.sender_kind, sender.boot.0
+        )?;
         match (forgery, content) {
             (Some(how), _) => write!(f, "forgery of {} bytes, {how}", bytes.len())?,
             (None, Content::Malformed(_)) => {
@@ -131,8 +141,12 @@ impl fmt::Display for Content {
                     Declaration::parse(request);
                 let leases = if is_exclusive { "exclusive" } else { "plain" };
                 let role = if leads { ", leads" } else { "" };
-                write!(f, "handshake request, origin {:x}, {leases}, room {value_max}{role}", request.members_digest)?;
-                write!(f, ", knows boot {} #{highest_counter}", known.boot.0)
+                write!(
+                    f,
+                    "handshake request, origin {:x}, {leases}, room for {value_max} bytes{role}",
+                    request.members_digest
+                )?;
+                write!(f, ", knows boot {} up to counter {highest_counter}", known.boot.0)
             }
             Self::Reply(reply) => {
                 write!(f, "handshake reply, origin {:x}, ", reply.members_digest)?;

@@ -70,6 +70,9 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     pub fn command(&mut self, command: Command) {
         self.note(Entry::Command(command));
         let result = self.node.handle_command(self.clock, command);
+        if let Err(error) = result {
+            self.note(Entry::Refused(error));
+        }
         self.judge(result.map_or(Cause::Other, |()| Cause::Command(command)));
         self.poll();
     }
@@ -89,7 +92,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
     /// Lets the node crash, and starts it with the bytes that it has saved.
     pub fn restart(&mut self) {
-        self.note(Entry::Started(self.options.clone()));
+        self.note(Entry::Started(self.id, self.options.clone()));
         let mut buffer = vec![0; PersistentState::<PEERS, VALUE>::SIZE_MAX];
         let stored = self.saved.encode(&mut buffer).and_then(PersistentState::decode);
         require!(SavedBeforeSent, stored.as_ref() == Ok(&self.saved), "cannot read the state that it has saved");

@@ -5,7 +5,7 @@
 //! |---|---|---|
 //! | `receipts` | 2, 3 | which datagrams count |
 //! | `effects` | 2, 3, 14 | what the others may change |
-//! | `outputs` | 1, 4, 5 | what the node returns when it is polled |
+//! | `outputs` | 1, 4, 5, 14 | what the node returns when it is polled |
 //! | `votes` | 6 to 9, 12, 14 | terms, votes, campaigns and who leads |
 //! | `promises` | 10, 14 | when the node must neither vote nor campaign |
 //! | `leases` | 11 to 13 | leases and hand-overs |
@@ -14,6 +14,8 @@
 //! | `retirement` | 18 | when the node retires |
 //!
 //! The peers have the key and may lie, which no node can detect. So the oracle takes their messages at their word.
+//! It parses messages and handshakes with the core's types, whose encoding the test vectors check. What the node has
+//! kept of its peers' declarations (rule 17) shows only when it is asked, which `inputs::audit` does.
 
 mod documents;
 mod effects;
@@ -25,9 +27,9 @@ mod receipts;
 mod retirement;
 mod votes;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
-use symphony_raft::{Change, Command, DocumentVersion, MemberKind, Message, NodeId, PersistentState, Role};
+use symphony_raft::{Change, Command, DocumentVersion, Instant, MemberKind, Message, NodeId, PersistentState, Role};
 
 use super::{
     Subject,
@@ -43,6 +45,8 @@ pub struct Record {
     pub document: Arc<PlainDocument>,
     pub ledger: receipts::Ledger,
     pub outbox: outputs::Outbox,
+    /// The times that peers have sent to this run, which it may echo.
+    times_of_peers: BTreeSet<(NodeId, Instant)>,
     ballots: Ballots,
     promises: promises::Promises,
     votes: votes::Votes,
@@ -62,6 +66,7 @@ impl Record {
             document: Arc::new(document),
             ledger: Default::default(),
             outbox: Default::default(),
+            times_of_peers: BTreeSet::new(),
             ballots: Default::default(),
             promises: Default::default(),
             votes: Default::default(),
@@ -98,6 +103,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         if (self.node.role(), self.node.term()) != (self.record.votes.role, self.approved.term()) {
             self.note(Entry::Became(self.node.role(), self.node.term()));
         }
+        self.record_time_of_peer(cause);
         self.record_promises(cause);
         self.record_votes(cause);
         self.record_backing(cause);
@@ -137,6 +143,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         record.document = Arc::new(PlainDocument::new(state.document()));
         record.ledger.begin_run();
         record.outbox = Default::default();
+        record.times_of_peers.clear();
         record.votes = Default::default();
         record.leases = Default::default();
         self.approved = Arc::new(state.clone());

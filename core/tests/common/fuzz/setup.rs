@@ -96,7 +96,11 @@ impl Keys {
     }
 
     pub fn ring(self) -> KeyRing {
-        let key = |id| Key::new(id, Self::secret(id));
+        self.ring_with(Self::secret)
+    }
+
+    pub fn ring_with(self, secret: fn(u8) -> [u8; 32]) -> KeyRing {
+        let key = |id| Key::new(id, secret(id));
         self.secondary.map(key).into_iter().fold(KeyRing::new(key(self.primary)), KeyRing::also_accepting)
     }
 }
@@ -133,7 +137,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             recording: Vec::new(),
             delayed: Vec::new(),
         };
-        subject.note(Entry::Started(subject.options.clone()));
+        subject.note(Entry::Started(id, subject.options.clone()));
         subject.record_creation();
         subject.poll();
 

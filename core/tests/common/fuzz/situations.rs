@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use symphony_raft::{
-    Alarm, Body, DatagramError, Event,
+    Alarm, Body, DatagramError, Event, Instant,
     MemberKind::{self, JoiningVoter, JoiningWitness, NonMember, Observer, Voter, Witness},
-    Message, Role, Verdict,
+    Message, NodeId, Role, Verdict,
 };
 
 use super::{
@@ -38,6 +38,11 @@ pub enum Situation {
     /// The node refuses a datagram that a member has made.
     Refuses(DatagramError),
     AcceptsSecondKey,
+    /// The node restarts while its promise lasts.
+    RestartsWithinPromise,
+    /// The leader that has got this promise restarts meanwhile.
+    LeaderRestartsWithinPromise,
+    ClockGoesBack,
     /// The node writes a document that lists such a member.
     Writes(MemberKind),
     Commits,
@@ -55,6 +60,7 @@ pub fn required() -> Vec<Situation> {
     let kinds = [Voter, Witness, Observer, JoiningVoter, JoiningWitness, NonMember];
     let mut all = vec![DuplicateVote, AcceptsSecondKey, Commits, Votes, HandsOver, AcquiresLease, AsksForRelease];
     all.extend([Retires(REQUEST, Voter), Retires(REPLY, Voter), Retires(REPLY, NonMember)]);
+    all.extend([RestartsWithinPromise, LeaderRestartsWithinPromise, ClockGoesBack]);
     all.extend(kinds.map(HearsAs));
     all.extend(kinds.into_iter().filter(|kind| *kind != NonMember).map(Writes));
     for role in [Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader] {
@@ -82,6 +88,9 @@ pub fn reached() -> Vec<Situation> {
 struct Survey {
     reached: Vec<Situation>,
     second_key: Option<u8>,
+    /// The receiver of the latest promise.
+    leader: Option<NodeId>,
+    promised_until: Instant,
     /// The situation if the latest datagram makes the node retire.
     retirement: Option<Situation>,
     /// The sender, its session and the counter of each fresh datagram.
@@ -94,6 +103,8 @@ impl Survey {
     fn read(&mut self, line: &Line) {
         match &line.entry {
             Entry::Received(arrival) => self.read_arrival(line, arrival),
+            Entry::Started(..) if line.at < self.promised_until => self.reached.push(Situation::RestartsWithinPromise),
+            Entry::ClockWentBack => self.reached.push(Situation::ClockGoesBack),
             Entry::Keys(keys) => self.second_key = keys.secondary.filter(|id| *id != keys.primary),
             Entry::Wrote(document) => {
                 self.reached.extend(document.members.iter().map(|member| Situation::Writes(member.kind)));
@@ -102,8 +113,12 @@ impl Survey {
             Entry::Event(Event::LeaseAcquired) => self.reached.push(Situation::AcquiresLease),
             Entry::Event(Event::ReleaseRequested) => self.reached.push(Situation::AsksForRelease),
             Entry::Event(Event::Alarm(Alarm::Retired(_))) => self.reached.extend(self.retirement.take()),
-            Entry::Sent(_, Content::Message(message)) => match message.body {
+            Entry::Sent(to, Content::Message(message)) => match message.body {
                 Body::RequestVoteReply { verdict: Verdict::Granted, .. } => self.reached.push(Situation::Votes),
+                Body::HeartbeatReply { promise, .. } => {
+                    self.leader = Some(*to);
+                    self.promised_until = line.at + promise;
+                }
                 Body::TimeoutNow { .. } => self.reached.push(Situation::HandsOver),
                 _ => {}
             },
@@ -133,6 +148,9 @@ impl Survey {
 
         let key = |counter| (datagram.from.0, datagram.sender.session.0, counter);
         reach(Situation::Overtaken(role), self.counters.range(key(datagram.counter)..key(u32::MAX)).next().is_some());
+        let is_new_run = self.counters.range(key(0)..key(u32::MAX)).next().is_none();
+        let has_promise = self.leader == Some(datagram.from) && line.at < self.promised_until;
+        reach(Situation::LeaderRestartsWithinPromise, is_new_run && has_promise);
         self.counters.insert(key(datagram.counter));
 
         let Some(Message { term, body, .. }) = datagram.content.message() else { return };

@@ -95,6 +95,7 @@ impl Subject {
         let timing = self.options.timing;
         for beat in 0..timing.election_timeout_max.as_micros() / timing.heartbeat_interval.as_micros() {
             self.wait(timing.heartbeat_interval);
+            // One answer, halfway through the timeout, keeps the leader from stepping down.
             for from in self.record.document.electorate().into_iter().filter(|_| beat == 3) {
                 let mut fields = self.fields(from);
                 fields.document = DocumentVersion::FIRST;

@@ -63,6 +63,16 @@ impl Subject {
             let heading = Heading { key_id, ..self.heading(self.any_peer(rng), rng.pick(&KINDS)) };
             self.send(rng, heading);
         }
+        self.on_copy(Self::replace_secrets);
+    }
+
+    /// Gives the node new secrets under the same ids, as after a theft. Nothing that was sent before may count.
+    fn replace_secrets(&mut self) {
+        self.node.set_keys(self.options.keys.ring_with(|id| Keys::secret(!id)));
+        for datagram in self.recording.iter().rev().take(KEY_IDS.len() * 2) {
+            let result = self.node.receive(self.clock, &mut datagram.bytes.clone());
+            require!(OnlyAuthentic, result.is_err(), "accepts a key whose secret has been replaced");
+        }
     }
 
     /// Gives some commands, often to a leader with a lease.

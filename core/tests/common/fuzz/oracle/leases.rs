@@ -35,7 +35,7 @@ struct Leadership {
     elected_at: Instant,
     /// Until when each peer's delivered promises hold on the node's clock, in the worst case.
     promised_until: BTreeMap<NodeId, Instant>,
-    /// When each peer's latest heartbeat reply has arrived.
+    /// When the latest heartbeat was sent that each peer has answered. A reply that is held back proves nothing later.
     answered_at: BTreeMap<NodeId, Instant>,
     /// The peer that has been sent a `TimeoutNow`.
     successor: Option<NodeId>,
@@ -198,7 +198,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             return;
         }
 
-        leadership.answered_at.insert(from, self.now);
+        let answered_at = leadership.answered_at.entry(from).or_default();
+        *answered_at = echo.max(*answered_at);
         let until = leadership.promised_until.entry(from).or_default();
         *until = end.max(*until);
         if self.record.leases.inherited_until > self.now {

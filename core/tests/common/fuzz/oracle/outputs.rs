@@ -140,6 +140,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         require!(SavedBeforeSent, document == self.saved.document().version(), "names a document that is not saved");
 
         self.judge_election_message(to, body);
+        self.judge_times(to, body);
         match body {
             Body::Heartbeat { sent, .. } => {
                 require!(LeaseIsEarned, sent <= self.now, "postdates a heartbeat");
@@ -152,5 +153,32 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             Body::TimeoutNow { .. } => self.judge_handover(to),
             _ => {}
         }
+    }
+
+    /// Checks the times by which a follower tells that its leader's messages are recent.
+    fn judge_times(&self, to: NodeId, body: Body) {
+        if let Body::Heartbeat { echo, .. } | Body::TimeoutNow { echo } = body {
+            let was_delivered = echo.is_none_or(|echo| self.record.times_of_peers.contains(&(to, echo)));
+            require!(LateDoesNotCount, was_delivered, "echoes a time that n{} has not sent", to.0);
+        } else {
+            require!(LateDoesNotCount, time_of_sender(body) <= Some(self.now), "postdates a message");
+        }
+    }
+
+    pub(super) fn record_time_of_peer(&mut self, cause: Cause<'_>) {
+        if let Cause::Message(from, message) = cause {
+            self.record.times_of_peers.extend(time_of_sender(message.body).map(|time| (from, time)));
+        }
+    }
+}
+
+const fn time_of_sender(body: Body) -> Option<Instant> {
+    match body {
+        Body::Heartbeat { sent, .. }
+        | Body::HeartbeatReply { sent, .. }
+        | Body::RequestPreVote { round: sent }
+        | Body::RequestPreVoteReply { sent, .. }
+        | Body::RequestVoteReply { sent, .. } => Some(sent),
+        Body::RequestVote { .. } | Body::TimeoutNow { .. } | Body::CompareDocuments => None,
     }
 }
