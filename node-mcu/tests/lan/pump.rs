@@ -24,9 +24,10 @@ const HANDOVER: Duration = Duration::from_millis(20);
 
 #[test]
 fn tutorial() {
-    for part in tell(1) {
-        println!("{part}");
-        assert!(PAGE.contains(&format!("```text\n{part}```")), "the page has other output");
+    let parts = tell(1);
+    println!("{}", parts.join("\n"));
+    for part in parts {
+        assert!(PAGE.contains(&format!("```text\n{part}```")), "the page has other output than:\n{part}");
     }
 }
 
