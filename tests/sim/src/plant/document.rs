@@ -127,7 +127,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A leader that has given up its vote writes a document that no voter has room for.",
         &[body("election/room.rs", "check_room", "Ok(())")],
     )
-    .found_by(Finder::Changes { skip: 100_722 }),
+    .found_by(Finder::Changes { skip: 104_078 }),
     plant(
         "room-alarm-lapses",
         "The alarm about a document that is too large ends although the node has no leader.",
@@ -142,13 +142,13 @@ pub(super) const PLANTS: &[Plant] = &[
         "A node without a spare place for peers ignores members that it does not know.",
         &[body("secure/stranger.rs", "begin_visit", "")],
     )
-    .found_by(Finder::Changes { skip: 1122 }),
+    .found_by(Finder::Changes { skip: 1999 }),
     plant(
         "joiner-refuses-visitor",
         "A joiner without a spare place for peers ignores a leader that it does not know.",
         &[part("node/receive.rs", "receive_document", "origin != 0 &&", "")],
     )
-    .found_by(Finder::Changes { skip: 614 }),
+    .found_by(Finder::Changes { skip: 3172 }),
     plant(
         "removal-sent-early",
         "A removed node gets its removal before that is committed.",
@@ -177,11 +177,11 @@ pub(super) const PLANTS: &[Plant] = &[
             "if theirs > peer.document && theirs.term == own.term",
         )],
     )
-    .found_by(Finder::Changes { skip: 12_310 }),
+    .found_by(Finder::Changes { skip: 13_570 }),
     plant(
         "silent-joiner-promoted",
         "A joiner gets its vote although it has stopped answering.",
         &[part("election/document.rs", "complete_changes", "&& keeps_up", "&& (keeps_up || peer.has_document)")],
     )
-    .found_by(Finder::Changes { skip: 459 }),
+    .found_by(Finder::Changes { skip: 2215 }),
 ];

@@ -130,7 +130,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "A leader hands over before the inherited lease has ended.",
         &[body(EXCLUSIVE, "bars_successor", "self.holds_lease()")],
     )
-    .found_by(Finder::Changes { skip: 620 }),
+    .found_by(Finder::Changes { skip: 1847 }),
     plant(
         "plain-voter-ignored",
         "A new leader inherits nothing from a voter with plain leases.",
