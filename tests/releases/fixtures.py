@@ -1,7 +1,7 @@
 """Runs the program of a release, and keeps what it has written as fixtures/COMMIT.zip. Usage: fixtures.py COMMIT
 
 It needs git's history, PostgreSQL, and root, so that it can hide the name of this machine from the program.
-tests/tests/program/releases.rs and tests/tests/system/releases.rs open these folders of the archive:
+tests/quick/releases.rs and tests/system/pipeline/releases.rs open these folders of the archive:
 
 - `sqlite` and `postgres`: a pipeline with one web node, stopped while new prices wait in its queue.
 - `cluster`: the state files of three nodes after a hand-over.

@@ -1,0 +1,4 @@
+//! The cases that every database and every queue must pass.
+
+pub(crate) mod database;
+pub(crate) mod queue;

@@ -1,0 +1,53 @@
+//! A node that blocks publishers, because its disk is full.
+
+use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
+use symphony_protocols::broker::request::AskError;
+use symphony_test_support::{PATIENCE, until};
+use symphony_tests::queue::ready;
+
+use super::*;
+
+pub(super) fn run() {
+    let node = RabbitMq::started();
+    let url = node.url();
+    block_on(async {
+        ready(&url, QUEUE).await.close().await;
+        let (connection, channel) = channel(&url).await;
+        for message in [bad("bad"), bad(""), bad(""), good(1)] {
+            publish(&channel, &message).await;
+        }
+        connection.close(200, "done".into()).await.unwrap();
+    });
+    node.control(&["set_disk_free_limit", "1000000GB"]);
+    let roles = Roles::new(&url);
+    let manager = block_on(async {
+        let tls = Tls::new(None).unwrap();
+        let is_blocked = |it: &Finding| matches!(it, Finding::Fault(flaw) if flaw.reason.contains("blocks publishers"));
+        until("the alarm", async || check(&url, QUEUE, &tls, true).await.into_iter().find(is_blocked)).await;
+        // The first request may be confirmed before the connection is blocked.
+        let asker = ready(&url, QUEUE).await;
+        let ask = async || asker.server().unwrap().ask("work?".into(), PATIENCE).await.err();
+        until("a blocked request", async || ask().await.filter(|it| matches!(it, AskError::Disconnected(_)))).await;
+        let manager = roles.start_manager();
+        roles.stores(1).await;
+        assert!(roles.letters(1).await[0].reason.starts_with("not an item"));
+        let is_told = async || queue_failure(&roles).await?.as_str()?.contains("low on disk").then_some(());
+        until("the server's reason in the queue's stage", is_told).await;
+        manager
+    });
+    node.control(&["set_disk_free_limit", "1MB"]);
+    block_on(async {
+        let letters = roles.letters(3).await;
+        assert!(letters[1..].iter().all(|letter| letter.reason.contains("message_id")), "{letters:?}");
+        let delivered = roles.counter(&roles.cluster.manager, "symphony_broker_delivered_total").await;
+        assert_eq!(delivered, 2, "{}", manager.log());
+        until("a queue that works", async || queue_failure(&roles).await.filter(Value::is_null)).await;
+    });
+}
+
+/// Returns the reason why the queue's stage has failed; null if it works.
+async fn queue_failure(roles: &Roles) -> Option<Value> {
+    let report: Value = roles.visitor.try_json(&format!("{}/v1/pipeline", roles.cluster.manager)).await?;
+    let stage = report["stages"].as_array()?.iter().find(|stage| stage["name"] == "queue")?;
+    Some(stage["diagnosis"]["reason"].clone())
+}
