@@ -19,6 +19,7 @@ use std::{
     env,
     net::{SocketAddr, TcpListener},
     ops::RangeInclusive,
+    panic::Location,
 };
 
 use axum::Router;
@@ -32,13 +33,14 @@ pub const PASSIVE_PORTS: RangeInclusive<u16> = 30_000..=32_767;
 
 /// Returns a test that needs `programs`: ignored where one is missing, or failed if `SYMPHONY_REQUIRE_SERVERS` is set.
 #[must_use]
+#[track_caller]
 pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     let missing = missing(programs);
     if !missing.is_empty() {
         return impossible(name, &missing.join(", "));
     }
     let declared = programs.iter().map(ToString::to_string).collect();
-    Trial::test(name, move || {
+    Trial::test(with_subject(name), move || {
         programs::declare_for_thread(declared);
         test();
         Ok(())
@@ -47,20 +49,32 @@ pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static
 
 /// Returns a test whose requirement `need` is missing. It is ignored, or fails if `SYMPHONY_REQUIRE_SERVERS` is set.
 #[must_use]
+#[track_caller]
 pub fn impossible(name: &str, need: &str) -> Trial {
     let reason = format!("needs {need}");
     let message = reason.clone();
-    Trial::test(name, move || Err(Failed::from(message))).with_kind(reason).with_ignored_flag(!is_strict())
+    Trial::test(with_subject(name), move || Err(Failed::from(message)))
+        .with_kind(reason)
+        .with_ignored_flag(!is_strict())
 }
 
 /// Works like [`trial`], for a test that also needs the address `ip` on this machine. Containers often lack `::1`, and
 /// macOS has only 127.0.0.1 of its network.
 #[must_use]
+#[track_caller]
 pub fn trial_at(ip: &str, name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     match TcpListener::bind((ip, 0)) {
         Ok(_) => trial(name, programs, test),
         Err(_) => impossible(name, &format!("the loopback address {ip}")),
     }
+}
+
+/// Puts the test's folder in `tests/system` before its name, so that `cargo timed-tests prices/` runs one subject.
+#[track_caller]
+fn with_subject(name: &str) -> String {
+    let (_, path) = Location::caller().file().rsplit_once("system/").expect("a test in tests/system");
+    let (subject, _) = path.split_once(['/', '.']).expect("a file name with an extension");
+    format!("{subject}/{name}")
 }
 
 /// Returns whether this machine is meant to run every test, as in CI.

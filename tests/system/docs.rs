@@ -119,12 +119,12 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
 ];
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let check = |name: &str, check: fn()| trial(&format!("pages: {name}"), &[], check);
+    let check = |name: &str, check: fn()| trial(name, &[], check);
     let mut trials = vec![
         check("every command is run by something", every_command_is_run_by_something),
         check("every command of symphony exists", every_command_of_symphony_exists),
         check("the list of commands is that of the help", commands::the_list_is_that_of_the_help),
-        trial("pages: the tutorial and its tasks work in one folder", &["curl", "jq", "python3"], || {
+        trial("the tutorial and its tasks work in one folder", &["curl", "jq", "python3"], || {
             tutorial::follow(&tutorial_sections());
         }),
         check("generated settings are those of the program", settings::the_settings_are_those_of_the_program),
@@ -145,7 +145,7 @@ pub(crate) fn trials() -> Vec<Trial> {
             }
             Tutorial | Scripts(_) | Reads(_) => continue,
         };
-        let name = format!("pages: the commands of {page}, {title:?}");
+        let name = format!("the commands of {page}, {title:?}");
         let address = if *page == "docs/cluster.md" { "127.0.75.1" } else { "127.0.0.1" };
         trials.push(trial_at(address, &name, programs, move || run(&sections(page, title))));
     }

@@ -17,6 +17,7 @@ pub const PROGRAMS: &[&str] = &["unshare", "nsenter", "mount"];
 
 /// Works like [`super::trial`], for a test that also needs the right to mount a disk.
 #[must_use]
+#[track_caller]
 pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     let needed = [PROGRAMS, programs].concat();
     if super::missing(&needed).is_empty() && !Disk::can_be_had() {

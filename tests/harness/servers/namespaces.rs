@@ -9,6 +9,7 @@ pub const FIRST_PROCESS: [&str; 5] = ["--map-root-user", "--pid", "--fork", "--k
 
 /// Works like [`super::trial`], for a test that also needs the right to make such namespaces.
 #[must_use]
+#[track_caller]
 pub fn trial(name: &str, programs: &[&str], test: impl FnOnce() + Send + 'static) -> Trial {
     let needed = [&["unshare", "nsenter", "mount"], programs].concat();
     let attempt = || programs::command("unshare").args(FIRST_PROCESS).args(["--net", "true"]).output();

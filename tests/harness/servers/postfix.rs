@@ -27,6 +27,7 @@ pub struct Postfix {
 impl Postfix {
     /// Returns a test that needs Postfix, which runs only as root.
     #[must_use]
+    #[track_caller]
     pub fn trial(name: &str, test: fn()) -> Trial {
         if rustix::process::geteuid().is_root() {
             super::trial(name, &["postconf", "postfix"], test)

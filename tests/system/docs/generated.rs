@@ -33,7 +33,7 @@ pub(super) fn check(name: &str, mut blocks: BTreeMap<String, String>) {
     let (old, new) = difference.unwrap_or_default();
     assert!(
         page.text == text,
-        "{name} is out of date. Run `{UPDATE}=1 cargo timed-tests 'pages: generated'`.\n   page: {old}\nprogram: {new}"
+        "{name} is out of date. Run `{UPDATE}=1 cargo timed-tests docs/generated`.\n   page: {old}\nprogram: {new}"
     );
 }
 

@@ -25,7 +25,7 @@ use tempfile::NamedTempFile;
 use crate::PROGRAM;
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let name = "manual::every_page_is_stored_as_an_independent_parser_reads_it";
+    let name = "third_party_site::every_page_is_stored_as_an_independent_parser_reads_it";
     vec![match manual() {
         Some(folder) => trial(name, &programs(&["python3"]), move || take_the_manual_to_the_database(&folder)),
         None => impossible(name, "postgresql-doc"),

@@ -30,6 +30,7 @@ pub struct FtpDaemon {
 impl FtpDaemon {
     /// Returns a test that needs both servers.
     #[must_use]
+    #[track_caller]
     pub fn trial(name: &str, test: impl FnOnce() + Send + 'static) -> Trial {
         if !rustix::process::geteuid().is_root() {
             return impossible(name, "root, for ProFTPD and Pure-FTPd");
