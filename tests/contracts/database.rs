@@ -1,4 +1,5 @@
-//! Contract tests for the shared database. They run on SQLite and on PostgreSQL.
+//! The cases of the shared database. Each takes the URL of an empty database.
+
 mod alerts;
 mod changes;
 mod channels;
@@ -24,18 +25,22 @@ mod search;
 mod traces;
 mod watchlist;
 
-use std::{future::Future, pin::Pin};
+use std::pin::Pin;
 
 use symphony_adapters::database::DatabaseError;
-use symphony_tests::database::{assert_fenced, incoming, item, leader, message, open_as_leader, promote};
+use symphony_tests::database::{assert_fenced, incoming, item, leader, message, open_as_leader, promote, run};
 
-/// The name of a test, and the test, which takes the URL of an empty database.
-pub(crate) type Case = (&'static str, fn(String) -> Proof);
-
-/// A running test. It panics on failure.
+/// A running case. It panics on failure. `Send` is a promise of the libraries, so that programs can spawn their futures.
 pub(crate) type Proof = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Returns all tests.
+#[derive(Clone, Copy)]
+pub(crate) struct Case {
+    pub(crate) name: &'static str,
+    pub(crate) prove: fn(String) -> Proof,
+    pub(crate) is_timed: bool,
+}
+
+/// Returns all cases.
 #[must_use]
 pub(crate) fn cases() -> Vec<Case> {
     [
@@ -67,11 +72,31 @@ pub(crate) fn cases() -> Vec<Case> {
     .concat()
 }
 
-/// Defines `cases()`, which lists these functions as tests.
+/// Runs a case on a SQLite database whose file does not exist yet.
+pub(crate) fn run_on_sqlite<F: Future<Output = ()>>(prove: fn(String) -> F) {
+    let folder = tempfile::tempdir().unwrap();
+    run(prove(format!("sqlite:{}", folder.path().join("data/symphony.db").display())));
+}
+
+/// Defines `cases()`, which lists these functions, and a test on SQLite for each quick one.
+///
+/// A case is timed if it waits for a clock, stores much data, or lets writers compete until a deadline could pass.
 macro_rules! promises {
-    ($($name:ident),* $(,)?) => {
+    ($(quick: [$($quick:ident,)+],)? $(timed: [$($timed:ident,)+],)?) => {
         pub(super) fn cases() -> Vec<super::Case> {
-            vec![$((stringify!($name), |url| Box::pin($name(url)))),*]
+            vec![
+                $($(super::Case { name: stringify!($quick), prove: |url| Box::pin($quick(url)), is_timed: false },)+)?
+                $($(super::Case { name: stringify!($timed), prove: |url| Box::pin($timed(url)), is_timed: true },)+)?
+            ]
+        }
+
+        mod sqlite {
+            $($(
+                #[test]
+                fn $quick() {
+                    crate::contracts::database::run_on_sqlite(super::$quick);
+                }
+            )+)?
         }
     };
 }

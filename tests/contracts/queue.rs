@@ -1,4 +1,4 @@
-//! Contract tests for every implementation of [`Broker`].
+//! The cases of every [`Broker`]. Each takes the URL of a broker and the name of an unused queue.
 
 use std::{
     collections::BTreeSet,
@@ -22,30 +22,47 @@ use tokio::{sync::Barrier, task::JoinSet, time::timeout};
 /// How long to watch that something does not happen.
 const A_WHILE: Duration = Duration::from_millis(500);
 
-/// A test, which takes the URL of a broker and the name of an unused queue.
 pub(crate) type Promise = fn(url: String, queue: String) -> Pin<Box<dyn Future<Output = ()>>>;
 
-/// All tests, with their names.
-pub(crate) const PROMISES: &[(&str, Promise)] = &[
-    ("a message is delivered as it was published", |u, q| Box::pin(delivered_as_published(u, q))),
-    ("messages arrive in the order of publication", |u, q| Box::pin(in_order(u, q))),
-    ("an acknowledged message is gone", |u, q| Box::pin(acknowledged_is_gone(u, q))),
-    ("acknowledging many messages at once keeps all others", |u, q| Box::pin(others_are_kept(u, q))),
-    ("a requeued message comes again and is counted", |u, q| Box::pin(requeued_comes_again(u, q))),
-    ("a delivery dropped unsettled comes again and is counted", |u, q| Box::pin(dropped_comes_again(u, q))),
-    ("a rejected message goes to the dead letters", |u, q| Box::pin(rejected_is_dead(u, q))),
-    ("dead letters are shown with their reasons, and stay", |u, q| Box::pin(dead_letters_are_shown(u, q))),
-    ("a replayed dead letter is delivered as it was", |u, q| Box::pin(replayed_one(u, q))),
-    ("all dead letters are replayed in order", |u, q| Box::pin(replayed_all(u, q))),
-    ("discarded dead letters are gone, and no others", |u, q| Box::pin(discarded(u, q))),
-    ("dead letters expire by age and by number, the oldest first", |u, q| Box::pin(expired(u, q))),
-    ("prefetch bounds the unsettled deliveries", |u, q| Box::pin(prefetch_bounds(u, q))),
-    ("competing consumers share the messages", |u, q| Box::pin(consumers_share(u, q))),
-    ("a delivery can be settled after its consumer is gone", |u, q| Box::pin(delivery_outlives_consumer(u, q))),
-    ("a dropped consumer gives back what it did not hand out", |u, q| Box::pin(dropped_consumer_gives_back(u, q))),
-    ("a cancelled wait for a delivery loses nothing", |u, q| Box::pin(cancelled_next_loses_nothing(u, q))),
-    ("closing gives unsettled deliveries back", |u, q| Box::pin(closing_gives_back(u, q))),
-    ("an unfit message is refused permanently, and may be a dead letter", |u, q| Box::pin(impossible_is_refused(u, q))),
+/// Defines `PROMISES`, which lists these functions with their names, and a test on the embedded queue for each.
+macro_rules! promises {
+    ($($name:ident,)+) => {
+        pub(crate) const PROMISES: &[(&str, Promise)] =
+            &[$((stringify!($name), |url, queue| Box::pin($name(url, queue))),)+];
+
+        mod embedded {
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                async fn $name() {
+                    let folder = tempfile::tempdir().unwrap();
+                    let url = format!("sqlite:{}", folder.path().join("queue.db").display());
+                    super::$name(url, "items".into()).await;
+                }
+            )+
+        }
+    };
+}
+
+promises![
+    a_message_is_delivered_as_it_was_published,
+    messages_arrive_in_the_order_of_publication,
+    an_acknowledged_message_is_gone,
+    acknowledging_many_messages_at_once_keeps_all_others,
+    a_requeued_message_comes_again_and_is_counted,
+    a_delivery_dropped_unsettled_comes_again_and_is_counted,
+    a_rejected_message_goes_to_the_dead_letters,
+    dead_letters_are_shown_with_their_reasons_and_stay,
+    a_replayed_dead_letter_is_delivered_as_it_was,
+    all_dead_letters_are_replayed_in_order,
+    discarded_dead_letters_are_gone_and_no_others,
+    dead_letters_expire_by_age_and_by_number_the_oldest_first,
+    prefetch_bounds_the_unsettled_deliveries,
+    competing_consumers_share_the_messages,
+    a_delivery_can_be_settled_after_its_consumer_is_gone,
+    a_dropped_consumer_gives_back_what_it_did_not_hand_out,
+    a_cancelled_wait_for_a_delivery_loses_nothing,
+    closing_gives_unsettled_deliveries_back,
+    an_unfit_message_is_refused_permanently_and_may_be_a_dead_letter,
 ];
 
 async fn nothing_more(consumer: &mut Box<dyn Consumer>) {
@@ -54,7 +71,7 @@ async fn nothing_more(consumer: &mut Box<dyn Consumer>) {
     }
 }
 
-async fn delivered_as_published(url: String, queue: String) {
+async fn a_message_is_delivered_as_it_was_published(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let mut consumer = broker.consume(10).await.unwrap();
     let bodies = [Vec::new(), b"{}".to_vec(), (0..=255).collect(), vec![7; Message::BODY_LEN_MAX]];
@@ -72,7 +89,7 @@ async fn delivered_as_published(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn others_are_kept(url: String, queue: String) {
+async fn acknowledging_many_messages_at_once_keeps_all_others(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let mut consumer = broker.consume(10).await.unwrap();
     let mut deliveries = Vec::new();
@@ -98,7 +115,7 @@ async fn others_are_kept(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn in_order(url: String, queue: String) {
+async fn messages_arrive_in_the_order_of_publication(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     for number in 0..50 {
         broker.publish(&message(&number.to_string())).await.unwrap();
@@ -112,7 +129,7 @@ async fn in_order(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn acknowledged_is_gone(url: String, queue: String) {
+async fn an_acknowledged_message_is_gone(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     broker.publish(&message("1")).await.unwrap();
     settles_at(&broker, 1, 0).await;
@@ -128,7 +145,7 @@ async fn acknowledged_is_gone(url: String, queue: String) {
     again.close().await;
 }
 
-async fn requeued_comes_again(url: String, queue: String) {
+async fn a_requeued_message_comes_again_and_is_counted(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let mut consumer = broker.consume(1).await.unwrap();
     broker.publish(&message("1")).await.unwrap();
@@ -142,7 +159,7 @@ async fn requeued_comes_again(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn dropped_comes_again(url: String, queue: String) {
+async fn a_delivery_dropped_unsettled_comes_again_and_is_counted(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let mut consumer = broker.consume(1).await.unwrap();
     broker.publish(&message("1")).await.unwrap();
@@ -154,7 +171,7 @@ async fn dropped_comes_again(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn rejected_is_dead(url: String, queue: String) {
+async fn a_rejected_message_goes_to_the_dead_letters(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let mut consumer = broker.consume(2).await.unwrap();
     broker.publish(&message("1")).await.unwrap();
@@ -181,7 +198,7 @@ async fn bury(broker: &Arc<dyn Broker>, ids: &[&str]) {
 /// More reads than the default delivery limit of RabbitMQ 4 allows.
 const LOOKS: usize = 25;
 
-async fn dead_letters_are_shown(url: String, queue: String) {
+async fn dead_letters_are_shown_with_their_reasons_and_stay(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     assert_eq!(broker.dead_letters(None, 10).await.unwrap(), []);
     let before = now_ms();
@@ -211,7 +228,7 @@ async fn dead_letters_are_shown(url: String, queue: String) {
     assert!(matches!(broker.dead_letters(None, 1).await, Err(BrokerError::Disconnected(_))));
 }
 
-async fn replayed_one(url: String, queue: String) {
+async fn a_replayed_dead_letter_is_delivered_as_it_was(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     bury(&broker, &["1", "2", "3"]).await;
     assert_eq!(broker.replay(Some("4")).await.unwrap(), 0);
@@ -232,7 +249,7 @@ async fn replayed_one(url: String, queue: String) {
     assert!(matches!(broker.replay(None).await, Err(BrokerError::Disconnected(_))));
 }
 
-async fn replayed_all(url: String, queue: String) {
+async fn all_dead_letters_are_replayed_in_order(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     assert_eq!(broker.replay(None).await.unwrap(), 0);
     bury(&broker, &["1", "2", "3"]).await;
@@ -248,7 +265,7 @@ async fn replayed_all(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn discarded(url: String, queue: String) {
+async fn discarded_dead_letters_are_gone_and_no_others(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     bury(&broker, &["1", "2", "3"]).await;
     assert_eq!(broker.discard(Some("4")).await.unwrap(), 0);
@@ -262,7 +279,7 @@ async fn discarded(url: String, queue: String) {
     assert!(matches!(broker.discard(None).await, Err(BrokerError::Disconnected(_))));
 }
 
-async fn expired(url: String, queue: String) {
+async fn dead_letters_expire_by_age_and_by_number_the_oldest_first(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     assert_eq!(broker.expire(i64::MAX, 0).await.unwrap(), 0);
     bury(&broker, &["1", "2", "3"]).await;
@@ -291,7 +308,7 @@ async fn expired(url: String, queue: String) {
     assert!(matches!(broker.expire(0, 9).await, Err(BrokerError::Disconnected(_))));
 }
 
-async fn prefetch_bounds(url: String, queue: String) {
+async fn prefetch_bounds_the_unsettled_deliveries(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     for number in 0..5 {
         broker.publish(&message(&number.to_string())).await.unwrap();
@@ -312,7 +329,7 @@ async fn prefetch_bounds(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn consumers_share(url: String, queue: String) {
+async fn competing_consumers_share_the_messages(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let expected: Vec<String> = (0..60).map(|number| format!("{number:02}")).collect();
     for id in &expected {
@@ -350,7 +367,7 @@ async fn consumers_share(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn delivery_outlives_consumer(url: String, queue: String) {
+async fn a_delivery_can_be_settled_after_its_consumer_is_gone(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     broker.publish(&message("1")).await.unwrap();
     let mut consumer = broker.consume(1).await.unwrap();
@@ -364,7 +381,7 @@ async fn delivery_outlives_consumer(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn dropped_consumer_gives_back(url: String, queue: String) {
+async fn a_dropped_consumer_gives_back_what_it_did_not_hand_out(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     for number in 0..10 {
         broker.publish(&message(&number.to_string())).await.unwrap();
@@ -388,7 +405,7 @@ async fn dropped_consumer_gives_back(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn cancelled_next_loses_nothing(url: String, queue: String) {
+async fn a_cancelled_wait_for_a_delivery_loses_nothing(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     let mut consumer = broker.consume(3).await.unwrap();
     let publisher = broker.clone();
@@ -413,7 +430,7 @@ async fn cancelled_next_loses_nothing(url: String, queue: String) {
     broker.close().await;
 }
 
-async fn closing_gives_back(url: String, queue: String) {
+async fn closing_gives_unsettled_deliveries_back(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     broker.publish(&message("1")).await.unwrap();
     let mut consumer = broker.consume(1).await.unwrap();
@@ -431,7 +448,7 @@ async fn closing_gives_back(url: String, queue: String) {
     again.close().await;
 }
 
-async fn impossible_is_refused(url: String, queue: String) {
+async fn an_unfit_message_is_refused_permanently_and_may_be_a_dead_letter(url: String, queue: String) {
     let broker = ready(&url, &queue).await;
     assert!(matches!(broker.consume(0).await, Err(BrokerError::Configuration(_))));
     for id in [String::new(), "i".repeat(256)] {

@@ -1,5 +1,8 @@
-//! The quick tests of the whole program: a few runs, the data of releases, and the layout of the sources.
+//! The quick tests of the whole program: database, queue, a few runs, the data of releases, and the sources' layout.
 
+#[expect(dead_code, reason = "only `system` needs the lists of cases, and the timed cases")]
+#[path = "../contracts/mod.rs"]
+mod contracts;
 mod layers;
 mod lives;
 mod metrics;

@@ -45,7 +45,6 @@ mod security {
     pub(crate) mod tls;
 }
 mod servers {
-    pub(crate) mod embedded_queue;
     pub(crate) mod ftp;
     pub(crate) mod ftp_clients;
     pub(crate) mod ftp_transfers;
@@ -112,7 +111,6 @@ fn main() -> ExitCode {
         security::authority::trials(),
         security::secrets::trials(),
         security::tls::trials(),
-        servers::embedded_queue::trials(),
         servers::ftp::trials(),
         servers::ftp_clients::trials(),
         servers::ftp_transfers::trials(),

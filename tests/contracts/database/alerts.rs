@@ -18,22 +18,24 @@ use super::{
     incoming, item, leader, open_as_leader, promises,
 };
 
-promises![
-    an_alert_survives_its_leader_and_is_bundled_once,
-    many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing,
-    rules_that_are_bundled_together_get_their_own_alerts,
-    a_person_hears_once_of_an_event_that_several_rules_and_sites_report,
-    a_watch_reports_its_item_until_it_is_removed,
-    a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit,
-    new_lows_and_rises_are_reported_for_any_item,
-    an_offer_that_passes_that_of_another_site_is_reported_once,
-    a_digest_waits_for_its_time_and_keeps_its_changes,
-    a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them,
-    the_alerts_of_a_first_run_wait_for_its_end,
-    a_summary_of_a_run_waits_for_its_items_and_is_written_once,
-    a_site_that_breaks_or_recovers_causes_one_mail,
-    a_person_hears_of_a_price_again_only_after_it_was_clearly_higher,
-];
+promises! {
+    quick: [
+        an_alert_survives_its_leader_and_is_bundled_once,
+        many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing,
+        rules_that_are_bundled_together_get_their_own_alerts,
+        a_person_hears_once_of_an_event_that_several_rules_and_sites_report,
+        a_watch_reports_its_item_until_it_is_removed,
+        a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit,
+        new_lows_and_rises_are_reported_for_any_item,
+        an_offer_that_passes_that_of_another_site_is_reported_once,
+        a_digest_waits_for_its_time_and_keeps_its_changes,
+        a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them,
+        the_alerts_of_a_first_run_wait_for_its_end,
+        a_summary_of_a_run_waits_for_its_items_and_is_written_once,
+        a_site_that_breaks_or_recovers_causes_one_mail,
+        a_person_hears_of_a_price_again_only_after_it_was_clearly_higher,
+    ],
+}
 
 const CLAIM: Duration = Duration::from_secs(600);
 

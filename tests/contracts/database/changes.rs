@@ -22,18 +22,22 @@ use symphony_store::{MessageBatch, Store};
 
 use super::{assert_fenced, assert_invalid, incoming, item, leader, message, open_as_leader, promises};
 
-promises![
-    every_state_in_a_batch_is_a_change_with_its_old_and_new_values,
-    repeated_late_and_equal_states_are_no_changes,
-    a_dropped_message_is_called_outdated_until_a_repetition_is_stored,
-    a_correction_is_in_the_history_but_in_no_summary,
-    an_item_is_gone_once_and_comes_back,
-    a_scraper_that_has_lost_its_state_brings_an_item_back,
-    a_price_is_compared_with_the_last_one_that_was_shown,
-    a_reader_of_the_feed_misses_and_repeats_nothing_beside_several_writers,
-    feed_and_list_select_by_site_kind_and_item,
-    a_cursor_before_deleted_changes_or_after_the_last_is_refused,
-];
+promises! {
+    quick: [
+        every_state_in_a_batch_is_a_change_with_its_old_and_new_values,
+        repeated_late_and_equal_states_are_no_changes,
+        a_dropped_message_is_called_outdated_until_a_repetition_is_stored,
+        a_correction_is_in_the_history_but_in_no_summary,
+        an_item_is_gone_once_and_comes_back,
+        a_scraper_that_has_lost_its_state_brings_an_item_back,
+        a_price_is_compared_with_the_last_one_that_was_shown,
+        feed_and_list_select_by_site_kind_and_item,
+        a_cursor_before_deleted_changes_or_after_the_last_is_refused,
+    ],
+    timed: [
+        a_reader_of_the_feed_misses_and_repeats_nothing_beside_several_writers,
+    ],
+}
 
 /// Returns a message with a state of item 1.
 pub(super) fn state(at_ms: i64, fields: Value) -> Incoming {

@@ -12,7 +12,12 @@ use symphony_store::{Bundle, Store};
 
 use super::{alerts::rule, item, message, open_as_leader, promises};
 
-promises![the_rules_of_a_channel_share_one_message_with_the_best_of_a_sale, a_busy_or_paused_receiver_delays_no_other];
+promises! {
+    quick: [
+        the_rules_of_a_channel_share_one_message_with_the_best_of_a_sale,
+        a_busy_or_paused_receiver_delays_no_other,
+    ],
+}
 
 const CLAIM: Duration = Duration::from_secs(600);
 

@@ -12,7 +12,13 @@ use symphony_store::Store;
 
 use super::{open_as_leader, promises};
 
-promises![deadlines_follow_a_step_back, a_step_forward_makes_no_row_old, a_link_waits_no_longer_than_its_interval];
+promises! {
+    quick: [
+        deadlines_follow_a_step_back,
+        a_step_forward_makes_no_row_old,
+        a_link_waits_no_longer_than_its_interval,
+    ],
+}
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const DAY_MS: i64 = 24 * 3_600_000;

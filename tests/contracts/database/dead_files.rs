@@ -4,13 +4,15 @@ use symphony_adapters::database::{FileState, NewFile, Token};
 
 use super::{assert_fenced, assert_invalid, files::file, leader, open_as_leader, promises};
 
-promises![
-    a_file_that_was_given_up_is_shown_with_its_reason,
-    one_mail_for_each_state_of_a_file,
-    a_file_is_tried_again_when_somebody_says_so,
-    what_is_stored_at_a_path_is_not_dead_any_more,
-    a_stale_leader_gives_up_nothing,
-];
+promises! {
+    quick: [
+        a_file_that_was_given_up_is_shown_with_its_reason,
+        one_mail_for_each_state_of_a_file,
+        a_file_is_tried_again_when_somebody_says_so,
+        what_is_stored_at_a_path_is_not_dead_any_more,
+        a_stale_leader_gives_up_nothing,
+    ],
+}
 
 /// Returns the state of a file of seven bytes.
 pub(super) fn state(path: &str, modified_at_ms: i64) -> FileState {

@@ -10,11 +10,13 @@ use symphony_adapters::{
 
 use super::{assert_fenced, incoming, item, message, open_as_leader, promises};
 
-promises![
-    a_letter_is_kept_once_and_as_it_was,
-    letters_expire_by_age_and_by_number,
-    only_messages_without_an_effect_are_lacking,
-];
+promises! {
+    quick: [
+        a_letter_is_kept_once_and_as_it_was,
+        letters_expire_by_age_and_by_number,
+        only_messages_without_an_effect_are_lacking,
+    ],
+}
 
 pub(super) fn letter(message_id: &str, rejected_at_ms: Option<i64>) -> NewLetter<'_> {
     let (content_type, reason, body) = ("text/plain", "why\0".into(), b"\0\xff");

@@ -21,18 +21,20 @@ use super::{
     incoming, item, leader, message, open_as_leader, promises,
 };
 
-promises![
-    only_the_leader_declares_and_only_a_change_is_written,
-    a_source_that_was_overruled_while_it_was_silent_declares_again,
-    scrapers_that_never_return_do_not_pile_up,
-    a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary,
-    a_renamed_site_keeps_its_items_its_history_and_its_late_messages,
-    a_removed_site_has_no_item_on_sale_even_after_late_messages,
-    a_site_of_another_publisher_is_listed_until_it_is_removed_and_returns_with_its_items,
-    of_two_concurrent_edits_one_is_refused,
-    sites_are_listed_by_name_and_the_worst_first,
-    the_items_of_many_sites_are_listed_in_order,
-];
+promises! {
+    quick: [
+        only_the_leader_declares_and_only_a_change_is_written,
+        a_source_that_was_overruled_while_it_was_silent_declares_again,
+        scrapers_that_never_return_do_not_pile_up,
+        a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary,
+        a_renamed_site_keeps_its_items_its_history_and_its_late_messages,
+        a_removed_site_has_no_item_on_sale_even_after_late_messages,
+        a_site_of_another_publisher_is_listed_until_it_is_removed_and_returns_with_its_items,
+        of_two_concurrent_edits_one_is_refused,
+        sites_are_listed_by_name_and_the_worst_first,
+        the_items_of_many_sites_are_listed_in_order,
+    ],
+}
 
 pub(super) fn site(name: &str, host: &str) -> Entry {
     Entry {

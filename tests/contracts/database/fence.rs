@@ -9,18 +9,22 @@ use symphony_adapters::database::{Counts, Database, DatabaseError, ItemQuery, Ne
 
 use super::{assert_fenced, assert_invalid, files::file, incoming, leader, open_as_leader, promises, promote};
 
-promises![
-    a_new_database_has_no_leader_and_takes_no_writes,
-    a_promotion_is_announced_by_one_mail,
-    a_lower_term_or_another_holder_of_the_term_is_not_promoted,
-    a_database_is_of_one_cluster,
-    a_stale_token_writes_nothing,
-    of_two_promotions_in_one_term_one_wins,
-    once_a_promotion_returns_no_row_of_the_old_term_appears,
-    a_write_given_up_at_any_moment_is_whole_or_nothing,
-    three_nodes_that_open_at_once_make_one_schema,
-    a_term_beyond_the_databases_numbers_is_invalid,
-];
+promises! {
+    quick: [
+        a_new_database_has_no_leader_and_takes_no_writes,
+        a_promotion_is_announced_by_one_mail,
+        a_lower_term_or_another_holder_of_the_term_is_not_promoted,
+        a_database_is_of_one_cluster,
+        a_stale_token_writes_nothing,
+        of_two_promotions_in_one_term_one_wins,
+        a_term_beyond_the_databases_numbers_is_invalid,
+    ],
+    timed: [
+        once_a_promotion_returns_no_row_of_the_old_term_appears,
+        a_write_given_up_at_any_moment_is_whole_or_nothing,
+        three_nodes_that_open_at_once_make_one_schema,
+    ],
+}
 
 async fn a_new_database_has_no_leader_and_takes_no_writes(url: String) {
     let database = Database::open(&url).await.unwrap();

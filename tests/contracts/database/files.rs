@@ -4,15 +4,19 @@ use symphony_adapters::database::{Database, NewFile, Outcome};
 
 use super::{assert_invalid, open_as_leader, promises};
 
-promises![
-    a_file_is_stored_with_one_mail,
-    the_same_content_elsewhere_is_a_duplicate_that_the_ledger_knows,
-    content_that_does_not_match_its_hash_is_invalid,
-    two_sessions_with_one_file_store_it_once,
-    files_are_listed_latest_first,
-    a_content_is_listed_once_for_each_of_its_paths,
-    a_large_file_comes_back_whole_and_in_parts,
-];
+promises! {
+    quick: [
+        a_file_is_stored_with_one_mail,
+        the_same_content_elsewhere_is_a_duplicate_that_the_ledger_knows,
+        content_that_does_not_match_its_hash_is_invalid,
+        two_sessions_with_one_file_store_it_once,
+        files_are_listed_latest_first,
+        a_content_is_listed_once_for_each_of_its_paths,
+    ],
+    timed: [
+        a_large_file_comes_back_whole_and_in_parts,
+    ],
+}
 
 /// Returns a file with the right hash.
 pub(super) fn file(path: &str, content: &[u8]) -> NewFile {

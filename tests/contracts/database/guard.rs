@@ -17,14 +17,16 @@ use super::{
     incoming, leader, promises,
 };
 
-promises![
-    no_data_changes_without_a_token,
-    no_data_changes_with_a_stale_token,
-    the_current_token_lets_writes_pass_and_ends_with_its_transaction,
-    a_promotion_ends_the_token_before_it,
-    the_fence_only_rises,
-    every_table_of_data_has_the_guard_against_every_kind_of_change,
-];
+promises! {
+    quick: [
+        no_data_changes_without_a_token,
+        no_data_changes_with_a_stale_token,
+        the_current_token_lets_writes_pass_and_ends_with_its_transaction,
+        a_promotion_ends_the_token_before_it,
+        the_fence_only_rises,
+        every_table_of_data_has_the_guard_against_every_kind_of_change,
+    ],
+}
 
 /// One statement of each kind for each table of data; the updates and deletions find a row.
 const WRITES: [&str; 19] = [

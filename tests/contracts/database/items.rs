@@ -9,23 +9,27 @@ use symphony_adapters::{
 
 use super::{assert_invalid, incoming, item, leader, message, open_as_leader, promises};
 
-promises![
-    a_message_has_its_effect_once,
-    the_same_id_with_other_content_is_a_conflict,
-    duplicates_and_conflicts_inside_one_batch_are_told_apart,
-    two_sessions_with_one_batch_store_it_once,
-    a_new_state_of_an_item_is_its_next_revision,
-    an_old_state_never_replaces_a_younger_one,
-    a_state_that_has_come_back_under_its_first_message_is_the_items_state,
-    a_state_that_was_seen_again_outlasts_a_delayed_message,
-    a_time_in_the_future_does_not_freeze_an_item,
-    a_clock_that_is_ahead_keeps_its_own_order,
-    several_states_of_one_item_in_a_batch_leave_the_latest,
-    an_item_comes_back_as_it_went_in,
-    text_that_postgres_cannot_hold_is_stored_all_the_same,
-    a_large_batch_is_stored_in_order,
-    keys_without_bounds_are_invalid,
-];
+promises! {
+    quick: [
+        a_message_has_its_effect_once,
+        the_same_id_with_other_content_is_a_conflict,
+        duplicates_and_conflicts_inside_one_batch_are_told_apart,
+        two_sessions_with_one_batch_store_it_once,
+        a_new_state_of_an_item_is_its_next_revision,
+        an_old_state_never_replaces_a_younger_one,
+        a_state_that_has_come_back_under_its_first_message_is_the_items_state,
+        a_state_that_was_seen_again_outlasts_a_delayed_message,
+        a_time_in_the_future_does_not_freeze_an_item,
+        a_clock_that_is_ahead_keeps_its_own_order,
+        several_states_of_one_item_in_a_batch_leave_the_latest,
+        an_item_comes_back_as_it_went_in,
+        text_that_postgres_cannot_hold_is_stored_all_the_same,
+        keys_without_bounds_are_invalid,
+    ],
+    timed: [
+        a_large_batch_is_stored_in_order,
+    ],
+}
 
 async fn a_message_has_its_effect_once(url: String) {
     let (database, token) = open_as_leader(&url).await;

@@ -18,12 +18,14 @@ use super::{
     item, message, open_as_leader, promises,
 };
 
-promises![
-    large_states_of_one_item_are_applied_in_the_order_of_their_times,
-    small_messages_replace_large_items,
-    short_pages_and_a_scan_have_each_large_item_once,
-    the_alerts_about_large_items_are_all_sent,
-];
+promises! {
+    timed: [
+        large_states_of_one_item_are_applied_in_the_order_of_their_times,
+        small_messages_replace_large_items,
+        short_pages_and_a_scan_have_each_large_item_once,
+        the_alerts_about_large_items_are_all_sent,
+    ],
+}
 
 /// Items in a test. Three of them fit on a page, and one into a step.
 const COUNT: usize = 5;

@@ -14,16 +14,18 @@ use symphony_model::{
 
 use super::{assert_invalid, item, message, open_as_leader, promises};
 
-promises![
-    every_order_covers_all_sites_and_never_compares_currencies,
-    gone_items_are_left_out_on_request,
-    a_search_ignores_accents,
-    a_sorted_search_continues_after_each_window,
-    the_largest_falls_may_share_an_hour_or_have_one_each,
-    the_largest_falls_are_those_of_present_items_in_the_period,
-    a_scan_returns_each_item_once_while_items_change,
-    reports_are_listed_apart_from_other_files,
-];
+promises! {
+    quick: [
+        every_order_covers_all_sites_and_never_compares_currencies,
+        gone_items_are_left_out_on_request,
+        a_search_ignores_accents,
+        a_sorted_search_continues_after_each_window,
+        the_largest_falls_may_share_an_hour_or_have_one_each,
+        the_largest_falls_are_those_of_present_items_in_the_period,
+        a_scan_returns_each_item_once_while_items_change,
+        reports_are_listed_apart_from_other_files,
+    ],
+}
 
 const HOUR_MS: i64 = 3_600_000;
 

@@ -7,23 +7,27 @@ use symphony_test_support::until;
 
 use super::{leader, open_as_leader, promises};
 
-promises![
-    one_mail_per_occasion,
-    a_claimed_mail_is_nobody_elses,
-    two_claimers_at_once_share_nothing,
-    a_claim_that_ran_out_is_claimed_again,
-    a_claim_outlasts_its_leader,
-    a_failed_mail_waits_and_counts_its_attempts,
-    a_dead_mail_is_kept_and_not_tried_again,
-    a_dead_mail_is_shown_with_its_reason_and_may_be_tried_again,
-    a_sent_mail_stays_sent,
-    a_burst_is_one_digest_and_a_few_mails_are_none,
-    a_digest_stays_what_it_was_until_it_has_left,
-    a_digest_that_failed_waits_as_one,
-    one_of_a_digest_may_be_settled_for_itself,
-    a_claim_that_was_taken_over_settles_nothing_but_a_delivery,
-    two_claimers_of_a_burst_share_nothing,
-];
+promises! {
+    quick: [
+        one_mail_per_occasion,
+        a_claimed_mail_is_nobody_elses,
+        two_claimers_at_once_share_nothing,
+        a_claim_outlasts_its_leader,
+        a_failed_mail_waits_and_counts_its_attempts,
+        a_dead_mail_is_kept_and_not_tried_again,
+        a_dead_mail_is_shown_with_its_reason_and_may_be_tried_again,
+        a_sent_mail_stays_sent,
+        a_burst_is_one_digest_and_a_few_mails_are_none,
+        a_digest_stays_what_it_was_until_it_has_left,
+        a_digest_that_failed_waits_as_one,
+        one_of_a_digest_may_be_settled_for_itself,
+        two_claimers_of_a_burst_share_nothing,
+    ],
+    timed: [
+        a_claim_that_ran_out_is_claimed_again,
+        a_claim_that_was_taken_over_settles_nothing_but_a_delivery,
+    ],
+}
 
 const LONG: Duration = Duration::from_secs(600);
 

@@ -18,15 +18,17 @@ use super::{
     retention::EVERYTHING,
 };
 
-promises![
-    a_database_from_before_there_were_limits_is_brought_up_to_date,
-    retention_starts_when_its_migration_came_to_an_existing_database,
-    the_prices_in_the_inbox_become_changes_and_outlive_it,
-    a_database_of_a_build_with_crlf_opens_and_one_with_other_statements_does_not,
-    release_0_1_finds_no_migration_that_it_does_not_know,
-    a_failed_migration_leaves_the_database_of_the_earlier_release,
-    what_a_later_release_has_added_is_ignored_and_what_it_has_changed_is_refused,
-];
+promises! {
+    quick: [
+        a_database_from_before_there_were_limits_is_brought_up_to_date,
+        retention_starts_when_its_migration_came_to_an_existing_database,
+        the_prices_in_the_inbox_become_changes_and_outlive_it,
+        a_database_of_a_build_with_crlf_opens_and_one_with_other_statements_does_not,
+        release_0_1_finds_no_migration_that_it_does_not_know,
+        a_failed_migration_leaves_the_database_of_the_earlier_release,
+        what_a_later_release_has_added_is_ignored_and_what_it_has_changed_is_refused,
+    ],
+}
 
 /// The last migrations of releases 0.0 and 0.1.
 const RELEASE_0_0: i64 = 10;

@@ -18,12 +18,14 @@ use super::{
     incoming, item, open_as_leader, promises,
 };
 
-promises![
-    a_packed_change_is_read_as_it_was_made,
-    amounts_and_words_are_found_as_they_are_now,
-    an_earlier_release_reads_and_writes_the_same_rows,
-    a_discount_that_an_earlier_release_took_for_the_price_is_forgotten_in_silence,
-];
+promises! {
+    quick: [
+        a_packed_change_is_read_as_it_was_made,
+        amounts_and_words_are_found_as_they_are_now,
+        an_earlier_release_reads_and_writes_the_same_rows,
+        a_discount_that_an_earlier_release_took_for_the_price_is_forgotten_in_silence,
+    ],
+}
 
 fn money(text: &str) -> Value {
     json!(text.parse::<Money>().unwrap())

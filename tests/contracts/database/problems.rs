@@ -7,11 +7,13 @@ use symphony_store::{Store, StuckNotices};
 
 use super::{incoming, open_as_leader, promises};
 
-promises![
-    a_failed_mail_is_stuck_until_it_is_given_up,
-    only_an_alert_is_stuck_without_an_attempt,
-    a_site_with_items_exists
-];
+promises! {
+    quick: [
+        a_failed_mail_is_stuck_until_it_is_given_up,
+        only_an_alert_is_stuck_without_an_attempt,
+        a_site_with_items_exists,
+    ],
+}
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 

@@ -21,17 +21,19 @@ use super::{
     item, message, open_as_leader, promises,
 };
 
-promises![
-    the_cheapest_offer_in_stock_is_marked_in_its_own_currency,
-    a_comparison_follows_every_change,
-    offers_that_together_exceed_a_page_are_compared_without_their_other_fields,
-    a_users_choice_overrules_the_numbers_and_is_remembered,
-    the_sites_of_a_host_are_one_shop_however_many_there_are,
-    a_site_that_starts_at_two_hosts_is_two_shops,
-    only_competitors_undercut_in_a_comparison_by_shop,
-    only_a_current_offer_is_the_cheapest,
-    only_a_current_offer_of_a_competitor_undercuts_in_a_change,
-];
+promises! {
+    quick: [
+        the_cheapest_offer_in_stock_is_marked_in_its_own_currency,
+        a_comparison_follows_every_change,
+        offers_that_together_exceed_a_page_are_compared_without_their_other_fields,
+        a_users_choice_overrules_the_numbers_and_is_remembered,
+        the_sites_of_a_host_are_one_shop_however_many_there_are,
+        a_site_that_starts_at_two_hosts_is_two_shops,
+        only_competitors_undercut_in_a_comparison_by_shop,
+        only_a_current_offer_is_the_cheapest,
+        only_a_current_offer_of_a_competitor_undercuts_in_a_change,
+    ],
+}
 
 const BY_SHOP: (&str, &str) = ("by", "shop");
 

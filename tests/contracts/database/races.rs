@@ -9,7 +9,12 @@ use symphony_test_support::until;
 
 use super::{leader, promises, promote};
 
-promises![without_the_guard_racy_checks_let_a_stale_write_through, the_guard_stops_what_racy_checks_let_through];
+promises! {
+    timed: [
+        without_the_guard_racy_checks_let_a_stale_write_through,
+        the_guard_stops_what_racy_checks_let_through,
+    ],
+}
 
 /// The outcome of the old leader's write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

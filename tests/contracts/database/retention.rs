@@ -13,23 +13,27 @@ use symphony_test_support::until;
 
 use super::{assert_fenced, dead_files::state, files::file, incoming, item, leader, message, open_as_leader, promises};
 
-promises![
-    what_is_past_its_limit_goes_and_what_is_newer_stays,
-    a_waiting_mail_expires_only_if_it_was_never_attempted,
-    alerts_wait_for_a_mail_server_and_a_surplus_is_shown,
-    a_file_stays_while_a_feed_awaits_it,
-    the_lists_of_a_file_that_keeps_coming_do_not_pile_up,
-    a_stale_leader_deletes_nothing,
-    together_files_keep_to_their_size_and_the_newest_stays,
-    a_message_that_comes_again_after_it_was_forgotten_changes_nothing,
-    an_item_whose_messages_are_forgotten_still_has_a_trace,
-    a_file_is_known_for_as_long_as_it_is_on_the_server,
-    a_file_that_comes_again_is_as_good_as_new,
-    a_second_name_stays_as_long_as_a_file_would,
-    a_step_is_small,
-    nobody_is_told_twice_who_leads,
-    what_was_written_before_a_time_can_be_exempt,
-];
+promises! {
+    quick: [
+        what_is_past_its_limit_goes_and_what_is_newer_stays,
+        a_waiting_mail_expires_only_if_it_was_never_attempted,
+        a_file_stays_while_a_feed_awaits_it,
+        the_lists_of_a_file_that_keeps_coming_do_not_pile_up,
+        a_stale_leader_deletes_nothing,
+        together_files_keep_to_their_size_and_the_newest_stays,
+        a_message_that_comes_again_after_it_was_forgotten_changes_nothing,
+        an_item_whose_messages_are_forgotten_still_has_a_trace,
+        a_file_is_known_for_as_long_as_it_is_on_the_server,
+        a_file_that_comes_again_is_as_good_as_new,
+        a_second_name_stays_as_long_as_a_file_would,
+        a_step_is_small,
+        nobody_is_told_twice_who_leads,
+        what_was_written_before_a_time_can_be_exempt,
+    ],
+    timed: [
+        alerts_wait_for_a_mail_server_and_a_surplus_is_shown,
+    ],
+}
 
 /// Limits under which nothing has expired.
 const NOTHING: Expired =

@@ -12,11 +12,13 @@ use super::{
     item, open_as_leader, promises,
 };
 
-promises![
-    a_batch_has_the_effect_of_its_messages_in_order,
-    a_routine_follows_only_a_good_run_whose_result_is_stored,
-    only_a_run_after_a_change_has_a_summary
-];
+promises! {
+    quick: [
+        a_batch_has_the_effect_of_its_messages_in_order,
+        a_routine_follows_only_a_good_run_whose_result_is_stored,
+        only_a_run_after_a_change_has_a_summary,
+    ],
+}
 
 fn result(started_at_ms: i64, complete: bool) -> RunMessage {
     run(started_at_ms, &[], Some(RunResult { complete, ..RunResult::default() }))

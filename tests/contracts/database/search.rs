@@ -10,18 +10,22 @@ use symphony_adapters::{
 
 use super::{assert_invalid, incoming, item, message, open_as_leader, promises};
 
-promises![
-    pages_neither_skip_nor_repeat_while_items_arrive,
-    the_latest_comes_first,
-    a_forged_cursor_or_limit_is_invalid,
-    all_words_must_occur_whatever_their_case,
-    wildcards_in_a_search_are_plain_text,
-    a_filter_takes_one_site,
-    a_filter_takes_one_value_of_a_field,
-    sites_are_listed_in_order,
-    a_changed_item_is_found_by_what_it_says_now,
-    what_is_rare_is_found_at_once_and_all_else_in_bounded_steps,
-];
+promises! {
+    quick: [
+        pages_neither_skip_nor_repeat_while_items_arrive,
+        the_latest_comes_first,
+        a_forged_cursor_or_limit_is_invalid,
+        all_words_must_occur_whatever_their_case,
+        wildcards_in_a_search_are_plain_text,
+        a_filter_takes_one_site,
+        a_filter_takes_one_value_of_a_field,
+        sites_are_listed_in_order,
+        a_changed_item_is_found_by_what_it_says_now,
+    ],
+    timed: [
+        what_is_rare_is_found_at_once_and_all_else_in_bounded_steps,
+    ],
+}
 
 async fn pages_neither_skip_nor_repeat_while_items_arrive(url: String) {
     let (database, token) = open_as_leader(&url).await;

@@ -9,13 +9,15 @@ use symphony_adapters::{
 
 use super::{files::file, item, open_as_leader, promises};
 
-promises![
-    an_item_is_traced_through_its_messages_files_and_mails,
-    a_message_of_which_nothing_is_known_is_traced_all_the_same,
-    only_the_latest_messages_are_shown,
-    every_message_keeps_its_price_and_counts_towards_the_rate,
-    an_item_that_was_never_stored_has_no_trace,
-];
+promises! {
+    quick: [
+        an_item_is_traced_through_its_messages_files_and_mails,
+        a_message_of_which_nothing_is_known_is_traced_all_the_same,
+        only_the_latest_messages_are_shown,
+        every_message_keeps_its_price_and_counts_towards_the_rate,
+        an_item_that_was_never_stored_has_no_trace,
+    ],
+}
 
 async fn an_item_is_traced_through_its_messages_files_and_mails(url: String) {
     let (database, token) = open_as_leader(&url).await;

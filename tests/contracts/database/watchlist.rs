@@ -22,24 +22,26 @@ use super::{
     item, open_as_leader, promises,
 };
 
-promises![
-    a_price_without_a_result_is_in_the_history_also_after_retention,
-    a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
-    a_product_begins_with_the_history_of_its_item,
-    a_repeated_result_is_one_check,
-    the_unsent_notice_of_a_removed_product_is_withdrawn,
-    a_notice_about_the_connection_waits_only_after_a_failed_check,
-    reaching_a_changed_target_is_no_repeat,
-    a_reached_target_is_told_although_a_general_rule_has_told_a_lower_price,
-    an_unsent_question_is_withdrawn_when_the_page_is_as_before,
-    the_unsent_notice_about_the_currency_of_a_removed_product_is_withdrawn,
-    the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run,
-    the_list_has_the_latest_steps_of_a_history,
-    the_text_of_a_row_changes_with_each_check,
-    a_question_about_a_sale_waits_and_is_one_mail,
-    a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
-    a_watch_and_the_alert_of_its_product_are_one_alert,
-];
+promises! {
+    quick: [
+        a_price_without_a_result_is_in_the_history_also_after_retention,
+        a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
+        a_product_begins_with_the_history_of_its_item,
+        a_repeated_result_is_one_check,
+        the_unsent_notice_of_a_removed_product_is_withdrawn,
+        a_notice_about_the_connection_waits_only_after_a_failed_check,
+        reaching_a_changed_target_is_no_repeat,
+        a_reached_target_is_told_although_a_general_rule_has_told_a_lower_price,
+        an_unsent_question_is_withdrawn_when_the_page_is_as_before,
+        the_unsent_notice_about_the_currency_of_a_removed_product_is_withdrawn,
+        the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run,
+        the_list_has_the_latest_steps_of_a_history,
+        the_text_of_a_row_changes_with_each_check,
+        a_question_about_a_sale_waits_and_is_one_mail,
+        a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer,
+        a_watch_and_the_alert_of_its_product_are_one_alert,
+    ],
+}
 
 fn word(_: HealthNotice, product: &ProductView, _: &[ProductView]) -> Notice {
     text(format!("{:?}", product.health)).into()

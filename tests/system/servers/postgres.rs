@@ -37,7 +37,7 @@ pub(crate) fn trials() -> Vec<Trial> {
             run(case(server.get_or_init(Postgres::start).create_database()));
         })
     };
-    let mut trials: Vec<_> = cases().into_iter().map(|(name, case)| on_shared_server(name, case)).collect();
+    let mut trials: Vec<_> = cases().into_iter().map(|case| on_shared_server(case.name, case.prove)).collect();
     macro_rules! also {
         ($($case:ident),* $(,)?) => {
             trials.extend([$(on_shared_server(stringify!($case), |url| Box::pin($case(url)))),*])

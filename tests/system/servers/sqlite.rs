@@ -1,4 +1,4 @@
-//! Runs the database contract against SQLite.
+//! Runs the timed cases of the database contract against SQLite, and tests specific to SQLite.
 
 use std::time::Duration;
 
@@ -13,10 +13,11 @@ use symphony_tests::{
     servers::trial,
 };
 
-use crate::contracts::database::cases;
+use crate::contracts::database::{cases, run_on_sqlite};
 
 pub(crate) fn trials() -> Vec<Trial> {
-    let mut trials: Vec<_> = cases().into_iter().map(|(name, case)| in_new_file(name, case)).collect();
+    let timed = cases().into_iter().filter(|case| case.is_timed);
+    let mut trials: Vec<_> = timed.map(|case| in_new_file(case.name, case.prove)).collect();
     trials.extend([
         in_new_file("a_promotion_waits_for_an_open_write", a_promotion_waits_for_an_open_write),
         trial("sqlite::many_nodes_that_make_the_file_at_once_all_open_it", &[], || run(many_nodes_make_the_file())),
@@ -29,14 +30,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 
 /// Returns a test that gets the URL of a database that does not exist yet.
 fn in_new_file<F: Future<Output = ()> + 'static>(name: &str, case: fn(String) -> F) -> Trial {
-    trial(&format!("sqlite::{name}"), &[], move || {
-        let folder = tempfile::tempdir().unwrap();
-        run(case(url(&folder)));
-    })
-}
-
-fn url(folder: &tempfile::TempDir) -> String {
-    format!("sqlite:{}", folder.path().join("data/symphony.db").display())
+    trial(&format!("sqlite::{name}"), &[], move || run_on_sqlite(case))
 }
 
 async fn a_promotion_waits_for_an_open_write(url: String) {
@@ -61,7 +55,7 @@ async fn many_nodes_make_the_file() {
         let folder = tempfile::tempdir().unwrap();
         let nodes: Vec<_> = (0..6)
             .map(|_| {
-                let url = url(&folder);
+                let url = format!("sqlite:{}", folder.path().join("data/symphony.db").display());
                 tokio::spawn(async move { Database::open(&url).await })
             })
             .collect();
