@@ -3,8 +3,10 @@
 #[expect(dead_code, reason = "only `system` needs the lists of cases, and the timed cases")]
 #[path = "../contracts/mod.rs"]
 mod contracts;
+mod ftp_uploads;
 mod layers;
 mod lives;
+mod login;
 mod metrics;
 mod prerequisites;
 mod readers;

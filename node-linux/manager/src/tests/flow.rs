@@ -172,6 +172,26 @@ async fn files_keep_their_order_through_an_outage_of_the_leader() {
 }
 
 #[tokio::test]
+async fn an_unfinished_upload_is_fetched_only_under_its_final_name() {
+    let stop = CancellationToken::new();
+    let (ftp_root, ftp) = ftp_server(&stop).await;
+    // By age and by name, the unfinished file would be the first.
+    for name in ["a.csv.filepart", "b.csv"] {
+        std::fs::write(ftp_root.path().join(name), name).unwrap();
+    }
+    let web = StandIn::start(1, []).await;
+    let running = RunningManager::start(With { ftp: Some(ftp), fence: Some(web.leader(1)), ..With::default() }).await;
+    let received = || web.set(|script| script.files.clone());
+    eventually(async || !received().is_empty()).await;
+
+    std::fs::rename(ftp_root.path().join("a.csv.filepart"), ftp_root.path().join("a.csv")).unwrap();
+    eventually(async || received().len() >= 2).await;
+    assert_eq!(received(), ["/b.csv", "/a.csv"]);
+    running.stop().await;
+    stop.cancel();
+}
+
+#[tokio::test]
 async fn a_file_in_the_ledger_is_not_sent_again() {
     let stop = CancellationToken::new();
     let (ftp_root, ftp) = ftp_server(&stop).await;
