@@ -1,13 +1,27 @@
 //! The versions of the readers follow their code. With a forgotten version, an upgrade would look like changed prices.
+//!
+//! A version rises by one at the first edit after a release, and then stays until the next release.
 
-use std::{fs, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
+use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 use symphony_model::change::reading::{LIST_READER, PAGE_READER};
 
 /// The modules that both readers use. Each is a file, a folder or both.
 const SHARED: [&str; 5] =
     ["node-linux/extract/src", "model/src/gtin", "model/src/price", "model/src/stock", "model/src/text"];
+
+const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const RECORDS: &str = "tests/releases/readers.toml";
+
+/// A reader as the latest release has it.
+#[derive(Deserialize)]
+struct Released {
+    commit: String,
+    version: u32,
+    checksum: u32,
+}
 
 #[test]
 fn the_version_of_the_page_reader_follows_its_code() {
@@ -21,17 +35,44 @@ fn the_version_of_the_list_reader_follows_its_code() {
 }
 
 fn assert_version(name: &str, version: u32, own: &[&str]) {
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let read = |file: &str| fs::read_to_string(Path::new(REPOSITORY).join(file)).unwrap();
+    let list = read("tests/releases/list");
+    let latest = list.lines().rev().find_map(|line| line.split_whitespace().next()).unwrap();
+    let records: BTreeMap<String, Released> = toml::from_str(&read(RECORDS)).unwrap();
+    let released = &records[name];
+    let checksum = checksum(own);
+    assert!(
+        released.commit == latest,
+        "if the readers are as in release {latest}, put this line into {RECORDS}:\n\
+         {name} = {{ commit = \"{latest}\", version = {}, checksum = {} }}",
+        literal(version),
+        literal(checksum)
+    );
+
+    let (expected, reason) = match checksum == released.checksum {
+        true => (released.version, "is the same as in"),
+        false => (released.version.wrapping_add(1), "has changed since"),
+    };
+    assert!(
+        version == expected,
+        "the reader {reason} release {latest}: set {name} to {} in model/src/change/reading.rs",
+        literal(expected)
+    );
+}
+
+/// Returns the checksum of the shared modules and a reader's own.
+fn checksum(own: &[&str]) -> u32 {
     let mut hash = Sha256::new();
-    for module in SHARED.iter().chain(own).map(|module| repository.join(module)) {
+    for module in SHARED.iter().chain(own).map(|module| Path::new(REPOSITORY).join(module)) {
         let code = code(&module) + &code(&module.with_extension("rs"));
         assert!(!code.is_empty(), "{} has moved", module.display());
         hash.update(code);
     }
+    u32::from_be_bytes(*hash.finalize().first_chunk().unwrap())
+}
 
-    let checksum = u32::from_be_bytes(*hash.finalize().first_chunk().unwrap());
-    let literal = format!("0x{:04x}_{:04x}", checksum >> 16, checksum & 0xffff);
-    assert_eq!(version, checksum, "the reader has changed: set {name} to {literal} in model/src/change/reading.rs");
+fn literal(number: u32) -> String {
+    format!("0x{:04x}_{:04x}", number >> 16, number & 0xffff)
 }
 
 /// Returns the code and the words in a file or below a folder, without tests, lines of comments and indentation.

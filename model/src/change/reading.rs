@@ -1,7 +1,7 @@
 //! Tells a change of a source from a change in how it is read.
 //!
-//! A reader is the code that turns pages or price lists into items. Its version is a checksum of that code: a test in
-//! `tests/tests/program/readers.rs` fails after each edit, and names the new value.
+//! A reader is the code that turns pages or price lists into items. Its version changes once between two releases, at
+//! the first edit of that code. A test in `tests/quick/readers.rs` then fails, and names the new value.
 //!
 //! The first reading of a source by a new version tells these differences apart:
 //!
