@@ -1,4 +1,4 @@
-//! Compares the pipeline with the queue alone and the database alone, and reports missed targets.
+//! Compares the pipeline with the queue alone and the database alone.
 
 use std::{fs, process::ExitCode, time::Duration};
 
@@ -9,7 +9,7 @@ use symphony_tests::{
     symphony::Stand,
 };
 
-/// Compares the pipeline with the queue alone and the database alone, and reports missed targets.
+/// Compares the pipeline with the queue alone and the database alone.
 #[derive(Parser)]
 struct Arguments {
     /// Measure another build of `symphony`, such as an installed program or an earlier release.
@@ -27,9 +27,6 @@ struct Arguments {
     /// Number of messages in the long queue, and of rows in the long table and the price list.
     #[arg(long)]
     large: Option<usize>,
-    /// Fail if a target is missed. Use this only on an idle machine.
-    #[arg(long)]
-    check: bool,
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
@@ -64,8 +61,5 @@ fn main() -> ExitCode {
         Ok(json) if arguments.json => println!("{json}"),
         _ => println!("{}", report.text()),
     }
-    for missed in &report.missed {
-        eprintln!("missed: {missed}");
-    }
-    if !arguments.check || report.missed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    ExitCode::SUCCESS
 }

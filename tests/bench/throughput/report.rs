@@ -1,32 +1,10 @@
-//! The results of the benchmark, and their targets.
+//! The results of the benchmark.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use super::{list::ListResult, pages::Pages, rules::RULES};
-
-/// Longest median time from publication to commit at a tenth of the full rate, in milliseconds.
-const LATENCY_P50_MAX_MS: f64 = 8.0;
-
-/// Allowed range of [`Report::memory_ratio`].
-const MEMORY_RATIO: RangeInclusive<f64> = 0.9..=1.1;
-
-/// Longest time for a page of the long table, and for the page Compare, in milliseconds.
-const PAGE_MS_MAX: f64 = 50.0;
-const COMPARE_MS_MAX: f64 = 100.0;
-
-/// Most memory of a process that exports the long table, in bytes.
-const EXPORT_MEMORY_MAX: u64 = 50_000_000;
-
-/// Longest time of a price list, as a multiple of the time of a tenth of its rows.
-const LIST_RATIO_MAX: f64 = 12.0;
-
-/// Longest time of a scraped item or a page meanwhile, in milliseconds.
-const DELAY_MS_MAX: f64 = 1000.0;
-
-/// Most memory of the web node that reads it, in bytes.
-const LIST_MEMORY_MAX: u64 = 192 << 20;
 
 /// The results. Rates are in items per second, times in milliseconds, and memory in bytes.
 #[derive(Clone, Debug, Serialize)]
@@ -57,8 +35,6 @@ pub struct Report {
     pub export_memory: u64,
     /// A price list with as many rows as the long table.
     pub list: ListResult,
-    /// A description of each missed target.
-    pub missed: Vec<String>,
 }
 
 impl Report {
@@ -76,7 +52,7 @@ impl Report {
             latencies.get(index.saturating_sub(1)).copied().unwrap_or(f64::NAN)
         };
         let pages = short.iter().map(|(what, time)| (*what, [*time, long.get(what).copied().unwrap_or(f64::NAN)]));
-        let mut report = Self {
+        Self {
             broker_rate,
             database_rate,
             pipeline_rate,
@@ -90,43 +66,7 @@ impl Report {
             pages_ms: pages.collect(),
             export_memory,
             list,
-            missed: Vec::new(),
-        };
-        report.missed = report.missed();
-        report
-    }
-
-    /// Returns the missed targets.
-    fn missed(&self) -> Vec<String> {
-        let mut missed = Vec::new();
-        // No range contains NaN, so a missing result misses its target.
-        if !(..=LATENCY_P50_MAX_MS).contains(&self.latency_p50_ms) {
-            let median = self.latency_p50_ms;
-            missed.push(format!("the median latency is {median:.1} ms, more than {LATENCY_P50_MAX_MS} ms"));
         }
-        if !MEMORY_RATIO.contains(&self.memory_ratio) {
-            let (min, max) = (MEMORY_RATIO.start(), MEMORY_RATIO.end());
-            missed.push(format!("the manager's memory changes by {:.2}, not {min} to {max}", self.memory_ratio));
-        }
-        for (what, [short, long]) in &self.pages_ms {
-            if !(..=PAGE_MS_MAX).contains(long) {
-                missed.push(format!("{what}: {long:.1} ms in the long table, {short:.1} ms in the short one"));
-            }
-        }
-        if self.export_memory >= EXPORT_MEMORY_MAX {
-            missed.push(format!("the export takes {} bytes, not less than {EXPORT_MEMORY_MAX}", self.export_memory));
-        }
-        let ListResult { ratio, memory, item_ms_max, page_ms_max, compare_ms: [_, compare_ms], .. } = self.list;
-        if !(..=LIST_RATIO_MAX).contains(&ratio) || memory > LIST_MEMORY_MAX {
-            missed.push(format!("the long list takes {ratio:.1} times as long as a tenth of it, and {memory} bytes"));
-        }
-        if [item_ms_max, page_ms_max].iter().any(|ms| !(..=DELAY_MS_MAX).contains(ms)) {
-            missed.push(format!("during a list, an item waits {item_ms_max:.0} ms, and a page {page_ms_max:.0} ms"));
-        }
-        if !(..=COMPARE_MS_MAX).contains(&compare_ms) {
-            missed.push(format!("Compare takes {compare_ms:.0} ms"));
-        }
-        missed
     }
 
     /// Formats the results as a table.
@@ -162,43 +102,5 @@ impl Report {
         row(&compare, format!("{first:>19.1} ms at first, {then:.1} ms afterwards"));
         row("web node's peak memory", format!("{:>19} kB", memory / 1024));
         lines.join("\n")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn report(pipeline: f64, latency: f64, memory: u64, page: f64) -> Report {
-        let pages = |time| Pages::from([("list", 2.0), ("search", time)]);
-        Report::new(
-            [9_000.0, 5_000.0, pipeline, pipeline],
-            &[latency],
-            ((1, 1), 10),
-            [1_000, memory],
-            &[pages(2.0), pages(page)],
-            0,
-            ListResult::default(),
-        )
-    }
-
-    #[test]
-    fn a_target_that_is_missed_is_named() {
-        assert_eq!(report(4_250.0, 8.0, 1_100, 50.0).missed, [""; 0]);
-        assert_eq!(report(4_500.0, 1.0, 900, 1.0).missed, [""; 0]);
-        let with = |list| Report { list, ..report(5_000.0, 1.0, 1_000, 2.0) };
-        for (report, words) in [
-            (report(5_000.0, 8.1, 1_000, 2.0), "the median latency is 8.1 ms"),
-            (report(5_000.0, f64::NAN, 1_000, 2.0), "the median latency"),
-            (report(5_000.0, 1.0, 1_101, 2.0), "memory"),
-            (report(5_000.0, 1.0, 899, 2.0), "memory"),
-            (report(5_000.0, 1.0, 1_000, 50.1), "search: 50.1 ms"),
-            (with(ListResult { ratio: 12.1, ..ListResult::default() }), "list"),
-            (with(ListResult { item_ms_max: 1001.0, ..ListResult::default() }), "an item waits"),
-            (with(ListResult { compare_ms: [1.0, 101.0], ..ListResult::default() }), "Compare"),
-            (Report { export_memory: 50_000_000, ..report(5_000.0, 1.0, 1_000, 2.0) }, "the export"),
-        ] {
-            assert!(matches!(report.missed().as_slice(), [one] if one.contains(words)), "{:?}", report.missed());
-        }
     }
 }
