@@ -91,11 +91,7 @@ pub(crate) struct Machine {
 impl Machine {
     /// Starts the program, chooses a password, and names the mail server.
     pub(crate) async fn start(incidents: &[Incident]) -> Outcome<Self> {
-        Self::start_program(program(), incidents).await
-    }
-
-    /// Works like [`Machine::start`] with the program at this path.
-    pub(crate) async fn start_program(program: String, incidents: &[Incident]) -> Outcome<Self> {
+        let program = program();
         let folder = tempfile::tempdir()?;
         let clock = incidents.iter().any(|incident| incident.steps_clock()).then(FakeClock::start);
         let address = format!("127.0.0.1:{}", free_port());
@@ -201,7 +197,7 @@ impl Machine {
 }
 
 /// Returns the path of the program under test.
-pub(crate) fn program() -> String {
+fn program() -> String {
     env::var("STORIES_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_symphony-under-test").to_owned())
 }
 

@@ -1,9 +1,9 @@
 //! Five weeks of a watchlist: 30 products that are added one by one and checked daily, at five shops.
 //!
 //! One shop is restless, and one blocks on and off. The user must hear of each reached target and each real sale, in a third of
-//! the mails that release 0.2.2 sends. `MONTH_RELEASE` is the path of its program.
+//! the mails that release 0.2.2 sends.
 
-use std::{env, ops::Range};
+use std::ops::Range;
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use symphony_tests::{
@@ -13,13 +13,16 @@ use symphony_tests::{
 
 use crate::{
     Outcome,
-    machine::{self, Incident, Machine},
+    machine::{Incident, Machine},
     page::{Currency, Fault, Page, Price, Style, Variant},
     shop::Shop,
     user::Form,
 };
 
 const DAYS: usize = 35;
+
+/// The mails that release 0.2.2 sends in this story.
+const RELEASED_MAILS: usize = 74;
 
 /// The user adds products in the morning, in the afternoon and at night.
 const TIMES_OF_DAY: usize = 3;
@@ -81,15 +84,14 @@ const SALES: [(Range<usize>, Range<usize>, u32); 8] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes ten minutes, and needs faketime and the program of release 0.2.2"]
+#[ignore = "takes ten minutes, and needs faketime"]
 async fn a_month_tells_every_target_and_sale_in_a_third_of_the_mails() {
     assert!(missing(&[FakeClock::PROGRAM]).is_empty(), "install faketime");
-    let release = env::var("MONTH_RELEASE").expect("MONTH_RELEASE is the path of the release's program");
-    let (mails, released_mails) = tokio::try_join!(live(machine::program()), live(release)).unwrap();
+    let mails = live().await.unwrap();
     for mail in &mails {
         println!("Subject: {}\n\n{}\n", mail.subject, mail.text);
     }
-    println!("{} mails. The release sends {}.", mails.len(), released_mails.len());
+    println!("{} mails", mails.len());
 
     for (products, _, percent) in SALES {
         for product in products {
@@ -101,12 +103,12 @@ async fn a_month_tells_every_target_and_sale_in_a_third_of_the_mails() {
         }
     }
     assert!(verdicts(&mails, FALSE_SALE, 127).all(|line| line.contains("above the usual")));
-    assert!(mails.len() * 3 <= released_mails.len());
+    assert!(mails.len() * 3 <= RELEASED_MAILS);
 }
 
-/// Returns the mails that a program sends.
-async fn live(program: String) -> Outcome<Vec<Mail>> {
-    let mut machine = Machine::start_program(program, &[Incident::NextWeek]).await?;
+/// Returns the mails that the program sends.
+async fn live() -> Outcome<Vec<Mail>> {
+    let mut machine = Machine::start(&[Incident::NextWeek]).await?;
     let mut shops = Vec::new();
     for shop in 0..SHOPS {
         shops.push(Shop::start(format!("127.0.99.{}", 100 + shop)).await);
