@@ -31,12 +31,11 @@ class Target:
     name: str
     source: Path
     edition: str
-    dependencies: list[str]
 
 
 @dataclass
 class Build:
-    """What cargo passes to the compiler for a workspace of today."""
+    """What cargo passes to the compiler for a workspace."""
 
     externs: dict[str, str]
     search_paths: set[str]
@@ -52,6 +51,11 @@ class Build:
         )
 
 
+def released_commits() -> list[str]:
+    """Returns the commits of all releases, the latest last."""
+    return [line.split()[0] for line in (HERE / "list").read_text().splitlines()]
+
+
 def targets(folder: Path) -> list[Target]:
     """Returns the targets of the workspace in `folder`."""
     command = ["cargo", "metadata", "--no-deps", "--format-version=1", f"--manifest-path={folder}/Cargo.toml"]
@@ -64,7 +68,6 @@ def targets(folder: Path) -> list[Target]:
             name=target["name"],
             source=Path(target["src_path"]),
             edition=target["edition"],
-            dependencies=[each["name"] for each in package["dependencies"] if "path" in each and not each["kind"]],
         )
         for package in json.loads(subprocess.check_output(command))["packages"]
         for target in package["targets"]

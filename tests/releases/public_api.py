@@ -1,4 +1,4 @@
-"""Compares the libraries and the C header with each release that has a file COMMIT.api.
+"""Compares the libraries and the C header with every release.
 
 It needs `cargo test --workspace --no-run`.
 
@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import signatures
-from crates import HERE, INTERFACES, ROOT, Describer, describer, lines_of, targets, workspace
+from crates import HERE, INTERFACES, ROOT, Describer, describer, lines_of, released_commits, targets, workspace
 from signatures import Facts
 
 HEADER = "node-mcu/ffi/symphony.h"
@@ -25,20 +25,18 @@ INDENT = "    "
 
 
 def main() -> None:
-    commits = [line.split()[0] for line in (HERE / "list").read_text().splitlines()]
-    described = [commit for commit in commits if (HERE / f"{commit}.api").exists()]
-    if commits[-1] not in described:
-        sys.exit(f"{commits[-1]}.api is missing: run tests/releases/libraries {commits[-1]} describe")
-
     describe = describer(targets(ROOT), workspace(), ROOT / "target/releases/today")
-    problems = [problem for commit in described for problem in compare(commit, describe)]
+    problems = [problem for commit in released_commits() for problem in compare(commit, describe)]
     if problems:
         sys.exit("\n".join(problems))
 
 
 def compare(commit: str, describe: Describer) -> list[str]:
     """Compares today's crates with one release, and returns the errors."""
-    released = read(HERE / f"{commit}.api")
+    path = HERE / f"{commit}.api"
+    if not path.exists():
+        return [f"error: {path.name} is missing: run tests/releases/libraries {commit} describe"]
+    released = read(path)
     # Today's facts differ by release, because they use the release's name for an item with several paths.
     today = facts(ROOT, describe, released)
 
@@ -53,14 +51,17 @@ def compare(commit: str, describe: Describer) -> list[str]:
 
 def facts(source: Path, describe: Describer, released: Facts) -> Facts:
     """Returns the facts about the libraries, their features and the C header in the folder `source`."""
-    found = signatures.facts(sorted(name.replace("-", "_") for name in INTERFACES), describe, released)
     command = ["cargo", "metadata", "--no-deps", "--format-version=1", f"--manifest-path={source}/Cargo.toml"]
-    for package in json.loads(subprocess.check_output(command))["packages"]:
-        if package["name"] in INTERFACES:
-            own = found[package["name"].replace("-", "_")]
-            own.update(f"feature {name}" for name in package["features"])
-            own.update(f"default feature {name}" for name in package["features"].get("default", []))
-    found[Path(HEADER).name] = set(declarations((source / HEADER).read_text()))
+    packages = json.loads(subprocess.check_output(command))["packages"]
+    features = {each["name"].replace("-", "_"): each["features"] for each in packages if each["name"] in INTERFACES}
+
+    found = signatures.facts(sorted(features), describe, released)
+    for library, own in features.items():
+        found[library].update(f"feature {name}" for name in own)
+        found[library].update(f"default feature {name}" for name in own.get("default", []))
+    # The first release has no C library.
+    if (source / HEADER).exists():
+        found[Path(HEADER).name] = set(declarations((source / HEADER).read_text()))
     return found
 
 

@@ -88,7 +88,7 @@ def facts(folder: Path, modules: dict[str, str], released: Facts) -> Facts:
         "inner": "".join(f"pub mod {name} {{ {code} }}\n" for name, code in modules.items()),
         "facade": "".join(f"pub mod {name} {{ pub use inner::{name}::*; }}\n" for name in modules),
     }
-    crates = [Target(name, "1.0.0", folder, "lib", name, folder / f"{name}.rs", "2024", []) for name in sources]
+    crates = [Target(name, "1.0.0", folder, "lib", name, folder / f"{name}.rs", "2024") for name in sources]
     for crate in crates:
         crate.source.write_text(sources[crate.name])
 
