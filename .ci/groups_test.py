@@ -4,11 +4,15 @@ import os
 import shutil
 import subprocess
 import tempfile
+import tomllib
 import unittest
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 CI = Path(__file__).resolve().parent
 STEPS = {step.name for step in (CI / "steps").iterdir()}
+TABLE = tomllib.loads((CI / "groups.toml").read_text())
+FILES = subprocess.check_output(["git", "ls-files", "-z"], cwd=CI.parent, text=True).split("\0")[:-1]
 
 
 class Groups(unittest.TestCase):
@@ -21,8 +25,29 @@ class Groups(unittest.TestCase):
 
     def test_a_path_needs_the_groups_that_name_it(self) -> None:
         self.assertEqual(self.words(".ci/groups --paths contrib/haproxy.cfg"), ["packaging"])
-        self.assertEqual(self.words(".ci/groups --paths deny.toml tests/vectors/check.py"), ["lints", "election"])
+        self.assertEqual(self.words(".ci/groups --paths deny.toml tests/vectors/check.py"), ["election", "lints"])
         self.assertEqual(self.words(".ci/groups --paths CHANGELOG.md"), [])
+
+    def test_no_area_needs_more_than_two_groups(self) -> None:
+        for pattern, names in TABLE["areas"].items():
+            self.assertLessEqual(len(names), 2, pattern)
+
+    def test_a_stylesheet_needs_a_browser_and_the_queue_needs_compose(self) -> None:
+        self.assertEqual(self.words(".ci/groups --paths node-linux/web/assets/console.css"), ["web"])
+        self.words(".ci/run $(.ci/groups --paths adapters/protocols/src/broker/amqp.rs)")
+        self.assertLessEqual({"chaos", "compose"}, set(self.words("cat ran")))
+
+    def test_migrations_formats_and_facades_also_need_the_latest_release(self) -> None:
+        for path in ["adapters/store/migrations/sqlite/new.sql", "core/src/stored.rs", "adapters/src/lib.rs"]:
+            *of_area, last = self.words(f".ci/groups --paths {path}")
+            self.assertEqual(last, "latest-release", path)
+            self.assertTrue(of_area, path)
+
+    def test_every_pattern_decides_about_some_file(self) -> None:
+        first = {next((pattern for pattern in TABLE["areas"] if fnmatchcase(file, pattern)), None) for file in FILES}
+        self.assertEqual(TABLE["areas"].keys() - first, set())
+        for pattern in TABLE["released"]:
+            self.assertTrue(any(fnmatchcase(file, pattern) for file in FILES), pattern)
 
     def test_a_changed_step_needs_its_group(self) -> None:
         self.assertEqual(self.words(".ci/groups --paths .ci/steps/fuzz"), ["election"])
@@ -33,8 +58,7 @@ class Groups(unittest.TestCase):
         self.assertIn("new/file", ended.stderr)
 
     def test_every_file_of_the_repository_is_known(self) -> None:
-        files = subprocess.check_output(["git", "ls-files", "-z"], cwd=CI.parent, text=True)
-        (self.root / "files").write_text(files)
+        self.write("files", "\0".join(FILES))
         self.assertEqual(self.shell("xargs -0 .ci/groups --paths < files").stderr, "")
 
     def test_a_change_includes_moved_edited_and_new_files(self) -> None:
@@ -44,7 +68,7 @@ class Groups(unittest.TestCase):
         self.words(f"git init -q && {commit} && git branch base && git mv contrib/moved moved.md && {commit}")
         self.write("deny.toml", "edited")
         self.write("tests/vectors/new", "")
-        self.assertEqual(self.words(".ci/groups base"), ["lints", "election", "packaging"])
+        self.assertEqual(self.words(".ci/groups base"), ["election", "packaging", "lints"])
         self.assertNotEqual(self.shell(".ci/groups no-such-commit").returncode, 0)
 
     def test_every_step_belongs_to_the_quick_run_or_a_group(self) -> None:
@@ -60,9 +84,10 @@ class Groups(unittest.TestCase):
             self.assertIn(f"[{name}]=", table)
 
     def test_groups_install_their_own_packages_and_share_their_steps(self) -> None:
-        self.words(".ci/run containers packaging")
-        self.assertEqual(self.words("cat ran"), ["packages", "program", "ready-image", "compose", "debian", "install"])
-        self.assertEqual(set(self.words("cat sets")), {"common", "debian", "docker", "rust-src"})
+        self.words(".ci/run outages packaging")
+        steps = ["packages", "program", "ready-image", "compose-faults", "debian", "install"]
+        self.assertEqual(self.words("cat ran"), steps)
+        self.assertEqual(set(self.words("cat sets")), {"common", "debian", "docker"})
 
     def test_a_failed_step_fails_its_group_but_stops_no_other_step(self) -> None:
         self.write(".ci/steps/simulate", "false")

@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  # Before a release is published.
+  workflow_call:
 
 permissions:
   contents: read
@@ -24,7 +26,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: .ci/run format lint same-build
+      - run: .ci/run format lint doc same-build
       - run: cargo test --locked -p symphony-raft
 
   macos:
@@ -51,7 +53,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with: { name: logs-quick, path: target/ci }
 
-  # A pull request gets the groups of its changed paths, and main gets all.
+  # A pull request gets the groups of its changed paths. Main and a release get all.
   choose:
     runs-on: ubuntu-latest
     timeout-minutes: 5

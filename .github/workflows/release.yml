@@ -22,8 +22,12 @@ jobs:
           grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml || fail 'The tag must be the version of Cargo.toml, after a v.'
           [[ $IMAGE == */*/* ]] || fail 'Set the repository variable IMAGE to REGISTRY/OWNER/NAME.'
 
-  build:
+  tests:
     needs: check
+    uses: ./.github/workflows/ci.yml
+
+  build:
+    needs: tests
     strategy:
       matrix:
         include:
