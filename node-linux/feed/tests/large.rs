@@ -6,8 +6,10 @@ mod acme;
 mod buyer;
 mod diff;
 mod histories;
+mod long_texts;
 mod mutations;
 mod next_list;
 #[allow(dead_code, reason = "the other tests use more of it")]
 mod reading;
 mod samples;
+mod stock;
