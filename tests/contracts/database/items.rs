@@ -1,6 +1,7 @@
 //! Items: every message is applied exactly once.
 
 use serde_json::json;
+use sqlx::{AnyConnection, Connection as _};
 use symphony_adapters::{
     database::{Database, Outcome, Token},
     item::Item,
@@ -12,6 +13,7 @@ use super::{assert_invalid, incoming, item, leader, message, open_as_leader, pro
 promises! {
     quick: [
         a_message_has_its_effect_once,
+        a_message_whose_commit_fails_is_not_confirmed_and_can_come_again,
         the_same_id_with_other_content_is_a_conflict,
         duplicates_and_conflicts_inside_one_batch_are_told_apart,
         two_sessions_with_one_batch_store_it_once,
@@ -46,6 +48,21 @@ async fn a_message_has_its_effect_once(url: String) {
     assert_eq!((stored.item, stored.revision, stored.term), (item(1), 1, 1));
     assert_eq!(stored.first_stored_at_ms, stored.stored_at_ms);
     assert_eq!(database.item("no such item").await.unwrap(), None);
+}
+
+async fn a_message_whose_commit_fails_is_not_confirmed_and_can_come_again(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let mut session = AnyConnection::connect(&url).await.unwrap();
+    // A deferred constraint lets every statement pass, and fails only the commit.
+    let constraint = "
+        CREATE TABLE permits (id INTEGER PRIMARY KEY);
+        ALTER TABLE inbox ADD COLUMN permit INTEGER DEFAULT 1 REFERENCES permits (id) DEFERRABLE INITIALLY DEFERRED";
+    sqlx::raw_sql(constraint).execute(&mut session).await.unwrap();
+    database.store_items(&token, &[incoming(1)]).await.unwrap_err();
+    assert_eq!(database.counts().await.unwrap().items, 0);
+
+    sqlx::raw_sql("INSERT INTO permits VALUES (1)").execute(&mut session).await.unwrap();
+    assert_eq!(database.store_items(&token, &[incoming(1)]).await.unwrap(), [Outcome::Stored]);
 }
 
 async fn the_same_id_with_other_content_is_a_conflict(url: String) {
