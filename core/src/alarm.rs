@@ -74,6 +74,36 @@ pub enum Alarm {
         /// The member that is being replaced.
         old: NodeId,
     },
+    /// Two members with a vote answer the leader, but not each other, so they may be unable to elect the next one. A
+    /// supervised node raises this alarm, on both of them and on the leader, when their probes have failed for as long as
+    /// a member may be [silent](Self::MemberSilent).
+    Unreachable {
+        /// The member with the lower id.
+        node: NodeId,
+        /// The other member.
+        peer: NodeId,
+    },
+    /// The saves of a member fail or hang, so it can neither vote nor take over. A supervised node raises this alarm, on
+    /// that member and on the leader. It ends with a save that succeeds.
+    CannotSave {
+        /// The member, which may be this node.
+        node: NodeId,
+    },
+    /// A member has restarted five times, each within ten minutes of the last. Each restart wears the storage of all
+    /// members. The other supervised nodes raise this alarm. It ends after three times the longest of those gaps.
+    KeepsRestarting {
+        /// The member, which may be this node if it leads.
+        node: NodeId,
+    },
+    /// A voter could not take the work over, because it has an [`Self::WorkFailed`] that no retry ends: a failed
+    /// self-test, an expired watchdog, or a missing call. A supervised leader raises this alarm.
+    CannotWork {
+        /// The voter.
+        node: NodeId,
+    },
+    /// This node campaigns again and again, but no leadership lasts. Usually saves or datagrams take longer than the
+    /// election timeout. Only a supervised node raises this alarm.
+    ElectionsFail,
 }
 
 impl Alarm {
@@ -105,6 +135,8 @@ pub enum WorkFailure {
     /// The driver was told to expect work, but the program has not begun the call that runs it. The node has waited for
     /// as long as for a [silent member](Alarm::MemberSilent).
     NotBegun,
+    /// The program has reported that its self-test fails. Until it passes, the node leads only if no other can.
+    SelfTest,
 }
 
 /// Why a node has retired.
@@ -186,6 +218,23 @@ impl core::fmt::Display for Alarm {
                  leader, or give up with `remove_member` for the new member",
                 old.0
             ),
+            Self::Unreachable { node, peer } => write!(
+                f,
+                "nodes {} and {} cannot reach each other; check their addresses, their keys and the network between them",
+                node.0, peer.0
+            ),
+            Self::CannotSave { node } => {
+                write!(f, "node {} cannot save its state, so it cannot vote; repair its storage, or replace it", node.0)
+            }
+            Self::KeepsRestarting { node } => {
+                write!(f, "node {} keeps restarting; check its power, its watchdog and its log", node.0)
+            }
+            Self::CannotWork { node } => {
+                write!(f, "node {} could not take the work over; its own alarm says why", node.0)
+            }
+            Self::ElectionsFail => f.write_str(
+                "elections keep failing; make the election timeouts longer than a save and a round trip take",
+            ),
         }
     }
 }
@@ -198,6 +247,7 @@ impl core::fmt::Display for WorkFailure {
             Self::Dropped => "the program dropped the call that runs it",
             Self::Hung => "the watchdog expired",
             Self::NotBegun => "the program has not begun the call that runs it",
+            Self::SelfTest => "its self-test fails",
         })
     }
 }

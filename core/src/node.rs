@@ -2,6 +2,7 @@
 
 mod receive;
 
+pub(crate) use self::receive::Proof;
 pub use self::receive::Receipt;
 #[cfg(not(feature = "record"))]
 use crate::election::Election;

@@ -110,6 +110,8 @@ pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     has_exclusive_leases: bool,
     /// This node has skipped boots since its start and the latest change of the members.
     pub(crate) has_skipped_boots: bool,
+    /// What the supervisor says in every request to a peer; zero without one.
+    pub(crate) report: u16,
     retirement: Option<Retirement>,
     retirement_alarm: AlarmState,
     clock_alarm: AlarmState,
@@ -136,6 +138,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             sent_to_visitors: 0,
             has_exclusive_leases: config.has_exclusive_leases,
             has_skipped_boots: false,
+            report: 0,
             retirement: None,
             retirement_alarm: AlarmState::Clear,
             clock_alarm: AlarmState::Clear,

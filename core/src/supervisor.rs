@@ -4,6 +4,7 @@ mod address;
 mod former_leader;
 mod handover;
 pub(crate) mod members;
+mod redundancy;
 mod replacement;
 mod silence;
 mod told;
@@ -13,8 +14,8 @@ mod work;
 use core::ops::ControlFlow;
 
 use self::{
-    address::Addresses, former_leader::FormerLeader, handover::Handover, replacement::Replacements, silence::Silence,
-    work::Work,
+    address::Addresses, former_leader::FormerLeader, handover::Handover, redundancy::Redundancy,
+    replacement::Replacements, silence::Silence, work::Work,
 };
 pub use self::{
     members::MemberTask,
@@ -47,6 +48,7 @@ pub struct Supervisor<const P: usize, const V: usize> {
     handover: Handover,
     addresses: Addresses,
     silence: Silence<P>,
+    redundancy: Redundancy<P>,
     former_leader: FormerLeader,
     replacements: Replacements<P>,
     watchdog: Watchdog,
@@ -74,11 +76,13 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     #[must_use]
     pub fn new(node: &Node<P, V>) -> Self {
         let timeout = node.election.settings().timing.election_timeout_max;
+        let silence = Silence::new(timeout);
         Self {
             work: Work::new(timeout),
             handover: Handover::new(),
             addresses: Addresses::new(timeout),
-            silence: Silence::new(timeout),
+            redundancy: Redundancy::new(node.id(), silence.limit()),
+            silence,
             former_leader: FormerLeader::new(),
             replacements: Replacements::new(),
             watchdog: Watchdog::Off,
@@ -108,6 +112,10 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         self.silence.update(node, now, moved);
         self.silence.probe(node, now);
         self.former_leader.probe(node, now);
+
+        let needs_repair = self.is_watchdog_expired() || self.work.rests_until() == Instant::MAX;
+        let is_unfit = needs_repair && failure.is_some() && is_voter(node);
+        self.redundancy.update(node, now, &self.silence, is_unfit);
     }
 
     /// Returns when [`Self::update`] is due at the latest.
@@ -195,6 +203,16 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         self.work.failed(now, failure)
     }
 
+    /// Records the result of the program's latest test of what its work needs, such as a sensor.
+    pub const fn set_self_test(&mut self, has_passed: bool) {
+        self.work.fails_self_test = !has_passed;
+    }
+
+    /// Records the result of a write of the state.
+    pub fn save_ended(&mut self, has_succeeded: bool) {
+        self.redundancy.save_ended(has_succeeded);
+    }
+
     /// Returns whether the node leaves the leadership to others because of its work.
     #[must_use]
     pub const fn is_resting(&self) -> bool {
@@ -232,6 +250,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     pub fn heard(&mut self, now: Instant, receipt: Receipt, is_elsewhere: bool) {
         // A member that has moved gets no replies, so none of its datagrams is fresh.
         self.addresses.heard(now, receipt.sender, is_elsewhere);
+        self.redundancy.heard(receipt);
         if receipt.is_fresh {
             self.silence.heard(receipt.sender);
         }
@@ -244,7 +263,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
 
     /// Returns the alarms that go on, including those of the node.
     pub fn alarms(&self, node: &Node<P, V>) -> impl Iterator<Item = Alarm> {
-        let about_members = self.silence.alarms().chain(self.replacements.alarms());
+        let about_members = self.silence.alarms().chain(self.replacements.alarms()).chain(self.redundancy.alarms());
         node.alarms().chain(self.alarms.into_iter().flatten()).chain(about_members)
     }
 
@@ -254,7 +273,10 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             let is_new = core::mem::replace(reported, alarm) != alarm;
             alarm.filter(|_| is_new)
         });
-        alarm.or_else(|| self.silence.poll_alarm()).or_else(|| self.replacements.poll_alarm())
+        alarm
+            .or_else(|| self.silence.poll_alarm())
+            .or_else(|| self.replacements.poll_alarm())
+            .or_else(|| self.redundancy.poll_alarm())
     }
 
     fn check_watchdog(&mut self, node: &mut Node<P, V>, now: Instant) {
@@ -302,13 +324,16 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         if self.is_watchdog_expired() {
             return Some(WorkFailure::Hung);
         }
+        // A witness may run the same program as the voters, without their hardware.
+        if self.work.fails_self_test && is_voter(node) {
+            return Some(WorkFailure::SelfTest);
+        }
 
         let should_work = !self.wants_pause && !node.state().is_retired();
         if let Some(since) = self.work.awaits_call_since() {
             // A witness may run the same program as the voters, and skip the call.
-            let is_voter = node.document().own.kind == MemberKind::Voter;
             let is_overdue = now - since >= self.silence.limit();
-            return (should_work && is_voter && is_overdue).then_some(WorkFailure::NotBegun);
+            return (should_work && is_voter(node) && is_overdue).then_some(WorkFailure::NotBegun);
         }
 
         // A node that defers refuses hand-overs, so the alarm lasts for as long.
@@ -339,6 +364,10 @@ pub fn settled_retirement<const P: usize, const V: usize>(node: &Node<P, V>, can
 /// Returns the time after which a call that changes the members or the value gives up.
 fn patience<const P: usize, const V: usize>(node: &Node<P, V>) -> Duration {
     node.election.settings().timing.election_timeout_max * PATIENCE_TIMEOUTS
+}
+
+fn is_voter<const P: usize, const V: usize>(node: &Node<P, V>) -> bool {
+    node.document().own.kind == MemberKind::Voter
 }
 
 /// Gives a command that only a retired node refuses.

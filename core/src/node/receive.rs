@@ -21,6 +21,18 @@ pub struct Receipt {
     /// Whether the present run of the sender made the datagram for the present run of this node, and it has not arrived
     /// before. Otherwise it may be a replay. A handshake request is never fresh.
     pub is_fresh: bool,
+    pub(crate) proof: Proof,
+}
+
+/// What a datagram tells a supervisor about the health of its sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub(crate) enum Proof {
+    Nothing,
+    /// It answers a handshake request of this node, so the link works in both directions.
+    RoundTrip,
+    /// It is a request of the sender's known incarnation, with this report.
+    Report(u16),
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
@@ -54,6 +66,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     fn receive_from_peer(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
         let Received { from, payload, source } = self.channels.decrypt(now, local(&self.election), datagram)?;
         let peer = *self.state().peers.get(from).ok_or(DatagramError::Sender)?;
+        let mut proof = Proof::Nothing;
         let is_fresh = match payload {
             Payload::Message(_) if self.must_skip_boots_for(peer.id) => {
                 // The message is dropped, so the joiner gets its vote only when it knows the new incarnation.
@@ -77,16 +90,23 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                     self.retire(reason);
                 }
                 self.note_lease_kind(from, source);
+                if source.sender.session == peer.incarnation.session {
+                    proof = Proof::Report(request.report);
+                }
                 // Even the request of the known run may have arrived before, when that run had no replay window yet.
                 false
             }
             Payload::Reply(reply) => {
                 let result = self.receive_reply(from, source, &reply);
                 self.note_lease_kind(from, source);
-                matches!(result, HandshakeResult::Accepted { .. })
+                let is_accepted = matches!(result, HandshakeResult::Accepted { .. });
+                if is_accepted {
+                    proof = Proof::RoundTrip;
+                }
+                is_accepted
             }
         };
-        Ok(Receipt { sender: peer.id, is_fresh })
+        Ok(Receipt { sender: peer.id, is_fresh, proof })
     }
 
     /// Returns whether this leader has the only vote, and is about to give a second one to this peer.
@@ -155,7 +175,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
         }
         // A stranger has no replay window.
-        Ok(Receipt { sender: id, is_fresh: false })
+        Ok(Receipt { sender: id, is_fresh: false, proof: Proof::Nothing })
     }
 
     fn receive_document(&mut self, now: Instant, from: NodeId, bytes: &[u8]) -> Result<(), DatagramError> {

@@ -10,6 +10,7 @@ use crate::{
 /// The bits of [`Handshake::voted_term`] in a request.
 const EXCLUSIVE_LEASES: u64 = 1;
 const LEADS: u64 = 2;
+const REPORT_SHIFT: u32 = 2;
 const COUNTER_SHIFT: u32 = 16;
 const CAPACITY_SHIFT: u32 = 48;
 
@@ -20,6 +21,8 @@ pub(crate) struct Request {
     pub(crate) origin: u32,
     pub(crate) has_exclusive_leases: bool,
     pub(crate) leads: bool,
+    /// The 14 bits in which the sender's supervisor reports faults.
+    pub(crate) report: u16,
     /// [`Capacity::UNKNOWN`] unless the sender has heard that the receiver leads and writes documents.
     pub(crate) capacity: Capacity,
     /// The latest incarnation of the receiver that the sender knows. Releases up to 0.2.4 send none.
@@ -58,7 +61,7 @@ pub struct Handshake {
     ///
     /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
     /// The highest 6 bits may have its `PEERS_MAX`, the next 10 its `VALUE_MAX`, up to 1,023, and the next 32 the
-    /// highest counter that it has received from `known`. Receivers ignore the other bits.
+    /// highest counter that it has received from `known`. The other 14 bits report faults.
     #[serde(with = "postcard::fixint::le")]
     pub voted_term: u64,
 }
@@ -67,6 +70,7 @@ impl Request {
     pub(super) fn encode(self) -> Handshake {
         let mut bits = u64::from(self.capacity.to_bits()) << CAPACITY_SHIFT;
         bits |= u64::from(self.highest_counter) << COUNTER_SHIFT;
+        bits |= u64::from(self.report << REPORT_SHIFT);
         if self.has_exclusive_leases {
             bits |= EXCLUSIVE_LEASES;
         }
@@ -82,6 +86,7 @@ impl Request {
             origin: handshake.members_digest,
             has_exclusive_leases: bits & EXCLUSIVE_LEASES != 0,
             leads: bits & LEADS != 0,
+            report: bits as u16 >> REPORT_SHIFT,
             capacity: Capacity::from_bits((bits >> CAPACITY_SHIFT) as u16),
             known: handshake.known,
             highest_counter: (bits >> COUNTER_SHIFT) as u32,

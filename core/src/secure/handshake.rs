@@ -204,6 +204,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                         origin,
                         has_exclusive_leases: self.has_exclusive_leases,
                         leads,
+                        report: self.report,
                         capacity,
                         known: peer.incarnation,
                         highest_counter: channel.received.highest(),

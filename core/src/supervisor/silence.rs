@@ -1,7 +1,7 @@
 //! Notices members that are dead, cut off, or have another key.
 //!
 //! A leader expects answers from all members. A node without a leader expects datagrams from those with a vote.
-//! A follower expects nothing, because followers do not talk to each other.
+//! A follower expects nothing here: the module `redundancy` checks its links.
 //!
 //! A node that does not campaign, such as a witness, gets no answers in the election. So a node without a leader probes
 //! a quiet member with a handshake. Otherwise a witness that is cut off from the leader would name all followers too.
@@ -100,11 +100,22 @@ impl<const P: usize> Silence<P> {
             return;
         }
 
-        let interval = Duration::from_micros(self.limit.as_micros() / PROBES);
-        for member in self.members.iter().filter(|member| member.silent_for >= interval) {
-            node.channels.probe(member.id);
-            self.next_probe_at = now + interval;
+        let mut next_probe_at = self.next_probe_at;
+        for id in self.quiet_members() {
+            node.channels.probe(id);
+            next_probe_at = now + self.probe_interval();
         }
+        self.next_probe_at = next_probe_at;
+    }
+
+    /// Returns the members that have been silent for a good part of the limit, or for longer.
+    pub(super) fn quiet_members(&self) -> impl Iterator<Item = NodeId> {
+        self.members.iter().filter(|member| member.silent_for >= self.probe_interval()).map(|member| member.id)
+    }
+
+    /// Returns whether an alarm names this member.
+    pub(super) fn names(&self, id: NodeId) -> bool {
+        self.members.iter().any(|member| member.id == id && member.alarm.exists())
     }
 
     pub(super) fn alarms(&self) -> impl Iterator<Item = Alarm> {
@@ -115,6 +126,10 @@ impl<const P: usize> Silence<P> {
         self.members
             .iter_mut()
             .find_map(|member| member.alarm.report().then_some(Alarm::MemberSilent { node: member.id }))
+    }
+
+    const fn probe_interval(&self) -> Duration {
+        Duration::from_micros(self.limit.as_micros() / PROBES)
     }
 
     fn entry(&mut self, id: NodeId) -> Option<&mut Watched> {

@@ -24,6 +24,7 @@ pub(super) struct Work {
     /// The longest election timeout, which is also the first backoff.
     timeout: Duration,
     calls: Calls,
+    pub(super) fails_self_test: bool,
     leading_since: Option<Instant>,
     failure: Option<WorkFailure>,
     backoff: Duration,
@@ -53,6 +54,7 @@ impl Work {
         Self {
             timeout,
             calls: Calls::Unknown,
+            fails_self_test: false,
             leading_since: None,
             failure: None,
             backoff: Duration::ZERO,
@@ -156,9 +158,11 @@ impl Work {
         self.timeout * BACKOFF_TIMEOUTS_MAX
     }
 
-    /// Returns until when this node cannot work. That has no end while a call is expected, or all were dropped.
+    /// Returns until when this node cannot work. That has no end while the self-test fails, a call is expected, or
+    /// all were dropped.
     pub(super) const fn rests_until(&self) -> Instant {
         match self.calls {
+            _ if self.fails_self_test => Instant::MAX,
             Calls::Expected { .. } | Calls::Running(0) => Instant::MAX,
             Calls::Unknown | Calls::Running(_) => self.retry_at,
         }

@@ -123,6 +123,11 @@ impl From<Alarm> for sy_alarm {
             Alarm::WorkFailed(_)
             | Alarm::AddressChanged { .. }
             | Alarm::MemberSilent { .. }
+            | Alarm::Unreachable { .. }
+            | Alarm::CannotSave { .. }
+            | Alarm::KeepsRestarting { .. }
+            | Alarm::CannotWork { .. }
+            | Alarm::ElectionsFail
             | Alarm::ReplacementUnfinished { .. } => return Self::default(),
             _ => return Self::default(),
         };

@@ -86,7 +86,9 @@ impl<'d> EventLoop<'d> {
                 board.feed_watchdog();
             }
             self.update_addresses();
-            self.shared.failed_saves.set(saver.failures());
+            if self.shared.failed_saves.replace(saver.failures()) < saver.failures() {
+                self.shared.supervisor.borrow_mut().save_ended(false);
+            }
             self.shared.update();
 
             let alarm = self.shared.supervisor.borrow_mut().poll_alarm();
@@ -132,7 +134,10 @@ impl<'d> EventLoop<'d> {
         let timer = Timer::after_micros(time.min(next_update).min(FEED_INTERVAL_MAX).as_micros());
         let next_poll = select(timer, self.shared.needs_poll.wait());
         match select4(saver.saved(), self.transport.receive(buffer), next_poll, board.command()).await {
-            Either4::First(state) => self.shared.node.borrow_mut().handle_saved(now(), &state),
+            Either4::First(state) => {
+                self.shared.supervisor.borrow_mut().save_ended(true);
+                self.shared.node.borrow_mut().handle_saved(now(), &state);
+            }
             Either4::Second((datagram, source)) => self.handle_datagram(datagram, source),
             Either4::Third(_) => {}
             Either4::Fourth(command) => {

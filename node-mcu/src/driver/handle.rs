@@ -77,6 +77,16 @@ impl<'d> Handle<'d> {
         self.shared.feed_watchdog(patience.into());
     }
 
+    /// Reports the latest test of what the work needs, such as a sensor. Test on the standby too.
+    ///
+    /// While the test fails, a voter raises [`symphony_raft::Alarm::WorkFailed`], and leads only if no other can.
+    ///
+    /// # Panics
+    /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.
+    pub fn set_self_test(&self, has_passed: bool) {
+        self.shared.change(|supervisor, _| supervisor.set_self_test(has_passed));
+    }
+
     /// Reads the status: `handle.with_status(|status| status.node.leader())`.
     pub fn with_status<T>(&self, read: impl FnOnce(&Status<'_>) -> T) -> T {
         read(&Status {

@@ -248,6 +248,7 @@ impl EventLoop {
     }
 
     fn finish_write(&mut self, result: Result<State, SaveError>) {
+        self.supervisor.save_ended(result.is_ok());
         match result {
             Ok(state) => {
                 self.node.handle_saved(self.clock.now(), &state);
