@@ -104,6 +104,9 @@ pub enum Alarm {
     /// This node campaigns again and again, but no leadership lasts. Usually saves or datagrams take longer than the
     /// election timeout. Only a supervised node raises this alarm.
     ElectionsFail,
+    /// The loop around a [`crate::SupervisedNode`] has stood still for so long that a leader's output would go off. The
+    /// alarm ends after ten minutes, but not while the latest save was that slow. The drivers never raise it.
+    LoopStalled(Stall),
 }
 
 impl Alarm {
@@ -137,6 +140,19 @@ pub enum WorkFailure {
     NotBegun,
     /// The program has reported that its self-test fails. Until it passes, the node leads only if no other can.
     SelfTest,
+}
+
+/// What a program was doing when its loop stood still.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Stall {
+    /// It saved a state.
+    Save,
+    /// It sent a datagram.
+    Send,
+    /// It worked, or waited for longer than it was told.
+    Other,
 }
 
 /// Why a node has retired.
@@ -232,6 +248,7 @@ impl core::fmt::Display for Alarm {
             Self::CannotWork { node } => {
                 write!(f, "node {} could not take the work over; its own alarm says why", node.0)
             }
+            Self::LoopStalled(stall) => write!(f, "this node's loop stands still for too long: {stall}"),
             Self::ElectionsFail => f.write_str(
                 "elections keep failing; make the election timeouts longer than a save and a round trip take",
             ),
@@ -248,6 +265,16 @@ impl core::fmt::Display for WorkFailure {
             Self::Hung => "the watchdog expired",
             Self::NotBegun => "the program has not begun the call that runs it",
             Self::SelfTest => "its self-test fails",
+        })
+    }
+}
+
+impl core::fmt::Display for Stall {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str(match self {
+            Self::Save => "a save is slow; lengthen the election timeouts, or keep polling during a save",
+            Self::Send => "a send waits, probably for ARP; send to the broadcast address",
+            Self::Other => "the work blocks, or the loop sleeps for longer than it was told",
         })
     }
 }

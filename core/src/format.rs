@@ -2,7 +2,7 @@
 
 use defmt::{Format, Formatter, write};
 
-use crate::{election::Election, keys::Key, node::Node, supervisor::Supervisor};
+use crate::{SupervisedNode, election::Election, keys::Key, node::Node, supervisor::Supervisor};
 
 impl Format for Key {
     fn format(&self, formatter: Formatter<'_>) {
@@ -26,5 +26,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for Node<PEERS_MAX, 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for Supervisor<PEERS_MAX, VALUE_MAX> {
     fn format(&self, formatter: Formatter<'_>) {
         write!(formatter, "resting: {}, watchdog expired: {}", self.is_resting(), self.is_watchdog_expired());
+    }
+}
+
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Format for SupervisedNode<PEERS_MAX, VALUE_MAX> {
+    fn format(&self, formatter: Formatter<'_>) {
+        write!(formatter, "{}, {}", self.node(), self.supervisor());
     }
 }

@@ -69,6 +69,14 @@ impl KeyRing {
         Self { secondary: (key.id != self.primary.id).then_some(key), ..self }
     }
 
+    /// Returns whether a key consists only of `byte`, as erased flash does. It is no part of the released interface.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_key_of(&self, byte: u8) -> bool {
+        let is_uniform = |key: &Key| key.secret.iter().all(|other| *other == byte);
+        is_uniform(&self.primary) || self.secondary.as_ref().is_some_and(is_uniform)
+    }
+
     /// Returns the key to encrypt with.
     pub(crate) const fn primary(&self) -> &Key {
         &self.primary

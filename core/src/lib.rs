@@ -161,9 +161,11 @@ mod quorum;
 pub mod record;
 mod rng;
 pub mod secure;
+pub mod slots;
 mod state;
 mod stats;
 mod stored;
+pub mod supervised;
 #[doc(hidden)]
 pub mod supervisor;
 mod time;
@@ -180,6 +182,8 @@ pub use limits::DATAGRAM_SIZE_MAX;
 pub use node::{Node, Output};
 pub use state::PersistentState;
 pub use stored::StoredState;
+#[doc(no_inline)]
+pub use supervised::SupervisedNode;
 pub use time::{Duration, Instant};
 pub use types::{ClusterId, NodeId, Role, Term};
 
@@ -206,10 +210,10 @@ pub mod members {
 /// What a node reports about itself, for logs and monitoring.
 ///
 /// [`Node::stats`] returns counters and the [`Reason`] for the node's role, and [`Node::peers`] its view of the other
-/// members. [`Retirement`] and [`WorkFailure`] are the details of an [`Alarm`].
+/// members. [`Retirement`], [`Stall`] and [`WorkFailure`] are the details of an [`Alarm`].
 pub mod diagnostics {
     pub use crate::{
-        alarm::{Retirement, WorkFailure},
+        alarm::{Retirement, Stall, WorkFailure},
         election::PeerView,
         promise::PROMISE_ASSUMED,
         stats::{Reason, Stats},

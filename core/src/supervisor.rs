@@ -1,4 +1,4 @@
-//! The decisions that the drivers for tokio and embassy share. This module is no part of the released interface.
+//! The decisions of a [`crate::SupervisedNode`]. This module is no part of the released interface.
 
 mod address;
 mod former_leader;
@@ -93,6 +93,23 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             alarms: [None; 2],
             reported: [None; 2],
         }
+    }
+
+    /// Forgets all times, as a restart does, because the clock went back. The program's wishes stay.
+    pub(crate) fn start_over(&mut self, node: &mut Node<P, V>, now: Instant) {
+        let Self { wants_pause, wants_reluctance, watchdog, .. } = *self;
+        let fails_self_test = self.work.fails_self_test;
+        *self = Self::new(node);
+        self.wants_pause = wants_pause;
+        self.wants_reluctance = wants_reluctance;
+        self.work.fails_self_test = fails_self_test;
+        if watchdog != Watchdog::Off {
+            // Its deadline is unknown, so the node waits until it is fed.
+            self.watchdog = Watchdog::Expired;
+        }
+
+        give(node, now, self.pause_command());
+        give(node, now, self.reluctance_command());
     }
 
     /// Gives the node the commands that are due, and updates the alarms.

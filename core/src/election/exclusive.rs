@@ -138,7 +138,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns the latest end that a held lease may get now. A restart forgets the lease, so it must not outlast the
     /// restart wait.
     fn backed_until(&self) -> Instant {
-        self.lease_end().min(self.now + self.discount_drift(self.settings.timing.election_timeout_min))
+        self.lease_end().min(self.now + self.settings.timing.discount_drift(self.settings.timing.election_timeout_min))
     }
 }
 

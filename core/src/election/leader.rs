@@ -101,7 +101,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
         let gap_max = self.settings.timing.election_timeout_min;
         self.inherit_promise(elected_at, promise);
-        let promise = self.discount_drift(promise);
+        let promise = self.settings.timing.discount_drift(promise);
         let Some(peer) = self.peers.get_mut(from.index) else { return };
         peer.record_timestamp(sent);
         if heartbeat_sent >= peer.answered_heartbeat_at {
@@ -127,11 +127,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
-    /// Returns how long a follower's promise holds on this node's clock in the worst case: this clock is as slow and
-    /// the follower's as fast as the configuration allows.
-    pub(super) fn discount_drift(&self, promise: Duration) -> Duration {
-        let drift = u64::from(self.settings.timing.clock_drift_max_percent);
-        Duration::from_micros(promise.as_micros().saturating_mul(100 - drift) / (100 + drift))
+    /// Returns when the latest heartbeat was sent that has renewed the lease, or an earlier time.
+    pub(crate) fn lease_renewed_at(&self) -> Instant {
+        let timing = &self.settings.timing;
+        // The answers alone do not show it, because an answer to a late heartbeat promises nothing.
+        let promised_at = self.lease_end() - timing.discount_drift(timing.election_timeout_min);
+        promised_at.min(self.quorum_time(|peer| peer.answered_heartbeat_at))
     }
 
     /// Returns the latest time `t` for which the voters with `time_of(peer) >= t` make a quorum, together with this

@@ -1,0 +1,217 @@
+//! Keeps a node's state in two slots of flash or EEPROM, so that a power failure leaves the old state or the new one.
+//!
+//! Implement [`SlotMemory`], call [`load`] at the start, and [`save`] for each [`crate::Output::Save`]. Both need a
+//! buffer of [`crate::SupervisedNode::BUFFER_SIZE`] bytes, and so does each slot. Erase the slots before the first
+//! start, and never again.
+//!
+//! Saves take turns between the slots, so two pages of 10,000 erasures last for 20,000 saves. A node saves at its start,
+//! at most twice in an election, when a peer has restarted, and when the members or the value change.
+//!
+//! If the latest state decays later, the one before is read. The peers notice that as they do
+//! [any old copy](crate::Retirement::RolledBack).
+//!
+//! To keep a state that you have stored in another way, [`save`] it once. The first save changes only slot 1.
+//!
+//! | bytes | field of a record; numbers are little-endian, and checksums are FNV-1a |
+//! |---|---|
+//! | 4 | checksum of the next 12 bytes |
+//! | 2 | format: 1. Every later format keeps this header |
+//! | 2 | length of the state |
+//! | 4 | sequence number, from 1. Its lowest bit is the slot |
+//! | 4 | checksum of the state |
+//! | any | the bytes of [`PersistentState::encode`] |
+
+use core::fmt;
+
+use crate::{PersistentState, encoding::fnv1a};
+
+const HEADER_SIZE: usize = 16;
+const FORMAT: u16 = 1;
+
+/// Two areas of memory, with the numbers 0 and 1. Writing one must not disturb the other, so on flash each needs a page
+/// of its own.
+pub trait SlotMemory {
+    /// The error of the memory's driver.
+    type Error;
+
+    /// Fills `bytes` from the beginning of a slot. A slot that was never written is all 0xff, or all zeros.
+    ///
+    /// A power failure can leave words that fail their ECC. Return any bytes for those, and no error.
+    fn read(&mut self, slot: u8, bytes: &mut [u8]) -> Result<(), Self::Error>;
+
+    /// Writes `bytes` to the beginning of a slot, and returns when they are stored. On flash, erase the slot first, and
+    /// pad the last word. The rest of the slot does not matter.
+    fn write(&mut self, slot: u8, bytes: &[u8]) -> Result<(), Self::Error>;
+}
+
+/// Why a state was not loaded or saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum SlotError<E> {
+    /// The memory's driver has returned an error.
+    Memory(E),
+    /// The slots are not erased, and hold no state. Erase them. A node that has run needs a new id then.
+    Damaged,
+    /// A later version has written the state, or firmware with more room. Keep the state, and run that firmware.
+    Incompatible,
+    /// The two slots are the same memory, or share a page.
+    Overlap,
+    /// The state was not read back. The memory is worn out, protected, or too small.
+    Unwritable,
+}
+
+/// Returns the latest state. If the slots are erased, returns that of a new node with this random `salt`.
+///
+/// # Errors
+/// [`SlotError`]: the node must not start. With a new state, it could vote twice in one term.
+pub fn load<M: SlotMemory, const PEERS_MAX: usize, const VALUE_MAX: usize, const SIZE: usize>(
+    memory: &mut M,
+    salt: [u8; 8],
+    buffer: &mut [u8; SIZE],
+) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, SlotError<M::Error>> {
+    const { assert!(SIZE >= record_size_max::<PEERS_MAX, VALUE_MAX>(), "the buffer needs `BUFFER_SIZE` bytes") };
+    let Some(latest) = find_latest(memory, buffer)? else {
+        // A power failure in the first save leaves anything in slot 1. The node has sent nothing by then.
+        let start = read_start(memory, 0)?;
+        let is_erased = start == [0xff; HEADER_SIZE] || start == [0; HEADER_SIZE];
+        return if is_erased { Ok(PersistentState::with_value(salt)) } else { Err(SlotError::Damaged) };
+    };
+
+    let bytes = read_state(memory, latest, buffer)?.ok_or(SlotError::Damaged)?;
+    PersistentState::decode(bytes).map_err(|_| SlotError::Incompatible)
+}
+
+/// Writes a state to the slot that does not hold the latest one, and reads it back.
+///
+/// # Errors
+/// [`SlotError`]: the slots hold the previous state, or this one.
+pub fn save<M: SlotMemory, const PEERS_MAX: usize, const VALUE_MAX: usize, const SIZE: usize>(
+    memory: &mut M,
+    state: &PersistentState<PEERS_MAX, VALUE_MAX>,
+    buffer: &mut [u8; SIZE],
+) -> Result<(), SlotError<M::Error>> {
+    const { assert!(SIZE >= record_size_max::<PEERS_MAX, VALUE_MAX>(), "the buffer needs `BUFFER_SIZE` bytes") };
+    let previous = find_latest(memory, buffer)?;
+    let sequence = previous.map_or(0, |header| header.sequence).checked_add(1).ok_or(SlotError::Unwritable)?;
+
+    let (header, record) = encode(state, sequence, buffer).ok_or(SlotError::Unwritable)?;
+    memory.write(header.slot(), record).map_err(SlotError::Memory)?;
+
+    if read_record(memory, header.slot(), buffer)? != Some(header) {
+        return Err(SlotError::Unwritable);
+    }
+    if read_record(memory, header.slot() ^ 1, buffer)? != previous {
+        return Err(SlotError::Overlap);
+    }
+    Ok(())
+}
+
+pub(crate) const fn record_size_max<const P: usize, const V: usize>() -> usize {
+    HEADER_SIZE + PersistentState::<P, V>::SIZE_MAX
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Header {
+    format: u16,
+    length: u16,
+    sequence: u32,
+    state_checksum: u32,
+}
+
+impl Header {
+    /// Returns none if the checksum is wrong.
+    fn parse(bytes: &[u8; HEADER_SIZE]) -> Option<Self> {
+        let [_, [f0, f1, l0, l1], sequence, state_checksum] = *bytes.as_chunks().0.first_chunk()?;
+        let header = Self {
+            format: u16::from_le_bytes([f0, f1]),
+            length: u16::from_le_bytes([l0, l1]),
+            sequence: u32::from_le_bytes(sequence),
+            state_checksum: u32::from_le_bytes(state_checksum),
+        };
+        (header.to_words().as_flattened() == bytes).then_some(header)
+    }
+
+    fn to_words(self) -> [[u8; 4]; 4] {
+        let format_and_length = (u32::from(self.format) | u32::from(self.length) << 16).to_le_bytes();
+        let sequence = self.sequence.to_le_bytes();
+        let state_checksum = self.state_checksum.to_le_bytes();
+        let checksum = fnv1a([format_and_length, sequence, state_checksum].as_flattened().iter());
+        [checksum.to_le_bytes(), format_and_length, sequence, state_checksum]
+    }
+
+    const fn slot(self) -> u8 {
+        (self.sequence % 2) as u8
+    }
+
+    fn record_size(self) -> usize {
+        HEADER_SIZE + usize::from(self.length)
+    }
+}
+
+fn encode<'a, const P: usize, const V: usize>(
+    state: &PersistentState<P, V>,
+    sequence: u32,
+    buffer: &'a mut [u8],
+) -> Option<(Header, &'a [u8])> {
+    let (start, rest) = buffer.split_first_chunk_mut::<HEADER_SIZE>()?;
+    let bytes = state.encode(rest).ok()?;
+    let length = bytes.len().try_into().ok()?;
+    let header = Header { format: FORMAT, length, sequence, state_checksum: fnv1a(bytes.iter()) };
+    *start = *header.to_words().as_flattened().first_chunk()?;
+    Some((header, buffer.get(..header.record_size())?))
+}
+
+fn find_latest<M: SlotMemory>(memory: &mut M, buffer: &mut [u8]) -> Result<Option<Header>, SlotError<M::Error>> {
+    let first = read_record(memory, 0, buffer)?;
+    let second = read_record(memory, 1, buffer)?;
+    Ok(core::cmp::max_by_key(first, second, |header| header.map_or(0, |header| header.sequence)))
+}
+
+/// Returns the header of a slot's record; none if the record is not intact.
+fn read_record<M: SlotMemory>(
+    memory: &mut M,
+    slot: u8,
+    buffer: &mut [u8],
+) -> Result<Option<Header>, SlotError<M::Error>> {
+    let Some(header) = Header::parse(&read_start(memory, slot)?) else { return Ok(None) };
+    if header.format != FORMAT {
+        return Err(SlotError::Incompatible);
+    }
+    if header.slot() != slot {
+        return Err(SlotError::Overlap);
+    }
+    Ok(read_state(memory, header, buffer)?.map(|_| header))
+}
+
+fn read_start<M: SlotMemory>(memory: &mut M, slot: u8) -> Result<[u8; HEADER_SIZE], SlotError<M::Error>> {
+    let mut bytes = [0; HEADER_SIZE];
+    memory.read(slot, &mut bytes).map_err(SlotError::Memory)?;
+    Ok(bytes)
+}
+
+/// Returns the bytes of a record's state; none if their checksum is wrong.
+fn read_state<'a, M: SlotMemory>(
+    memory: &mut M,
+    header: Header,
+    buffer: &'a mut [u8],
+) -> Result<Option<&'a [u8]>, SlotError<M::Error>> {
+    // A record that is too long is not torn. Going back to the one before would forget a vote.
+    let record = buffer.get_mut(..header.record_size()).ok_or(SlotError::Incompatible)?;
+    memory.read(header.slot(), record).map_err(SlotError::Memory)?;
+    Ok(record.get(HEADER_SIZE..).filter(|state| fnv1a(state.iter()) == header.state_checksum))
+}
+
+impl<E: fmt::Debug> fmt::Display for SlotError<E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Memory(error) => return write!(f, "the memory of the state has failed: {error:?}"),
+            Self::Damaged => "the slots hold no state; erase them, and give a node that has run a new id",
+            Self::Incompatible => "a later version or firmware with more room has written the state; run that again",
+            Self::Overlap => "the two slots overlap; give each a page of its own",
+            Self::Unwritable => "the state was not read back; the memory is worn out, protected, or too small",
+        })
+    }
+}
+
+impl<E: fmt::Debug> core::error::Error for SlotError<E> {}

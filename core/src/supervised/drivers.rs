@@ -1,0 +1,103 @@
+//! What the drivers for tokio and embassy need beyond the public calls, because several tasks can share their lease, and
+//! because they know addresses. It is no part of the released interface.
+
+use super::SupervisedNode;
+use crate::{
+    CommandError, Config, DatagramError, DocumentVersion, Duration, Instant, MemberError, Node, PersistentState,
+    Receipt, Retirement, Term,
+    supervisor::{MemberTask, Progress, Supervisor, ToldTime, settled_retirement},
+};
+
+/// The latest lease that the node has reported. It may have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct LatestLease {
+    /// Counts leases from 1. One term can have several.
+    pub number: u64,
+    /// The term in which it began.
+    pub term: Term,
+    /// Its release was requested, or it was lost. No more work starts under it.
+    pub is_ending: bool,
+}
+
+#[doc(hidden)]
+impl<const P: usize, const V: usize> SupervisedNode<P, V> {
+    /// Starts a node whose driver gets the events of the lease, and paces its own saves. As in earlier releases, its
+    /// leases may be plain.
+    #[must_use]
+    pub fn for_driver(config: Config<P>, state: PersistentState<P, V>, now: Instant) -> Self {
+        Self::start(config, state, None, now)
+    }
+
+    /// Does what [`Self::receive`] does. `is_elsewhere` returns whether the sender has left its configured address.
+    pub fn receive_from(
+        &mut self,
+        now: Instant,
+        datagram: &mut [u8],
+        is_elsewhere: impl FnOnce(Receipt, &Node<P, V>) -> bool,
+    ) -> Result<Receipt, DatagramError> {
+        let receipt = self.node.receive(now, datagram)?;
+        self.supervisor.heard(now, receipt, is_elsewhere(receipt, &self.node));
+        Ok(receipt)
+    }
+
+    #[must_use]
+    pub const fn latest_lease(&self) -> LatestLease {
+        self.lease
+    }
+
+    /// Returns the part of [`Node::lease`] that the program may see.
+    #[must_use]
+    pub fn visible_lease(&self, now: Instant) -> Option<Duration> {
+        self.supervisor.limit_lease(now, self.node.lease(now))
+    }
+
+    /// Returns the part of [`Node::held_lease`] that the program may see.
+    #[must_use]
+    pub fn visible_held_lease(&self, now: Instant) -> Option<Duration> {
+        self.supervisor.limit_lease(now, self.node.held_lease(now))
+    }
+
+    /// Releases the lease, as soon as the time that the work was told is over.
+    pub fn release_after(&mut self, now: Instant, told: ToldTime) -> Result<(), CommandError> {
+        self.supervisor.release_lease(&mut self.node, now, told)
+    }
+
+    /// Does that if the lease is ending.
+    pub fn release_if_ending(&mut self, now: Instant, told: ToldTime) {
+        if self.lease.is_ending && self.node.held_lease(now).is_some() {
+            // A lease that cannot be released runs out.
+            let _ = self.release_after(now, told);
+        }
+    }
+
+    /// Returns the latest document that this node, as a leader, knows to be committed.
+    #[must_use]
+    pub const fn committed(&self) -> Option<DocumentVersion> {
+        self.committed
+    }
+
+    /// Returns why the node has retired, once that is saved or cannot be saved.
+    #[must_use]
+    pub fn retirement(&self) -> Option<Retirement> {
+        settled_retirement(&self.node, !self.has_save_failed)
+    }
+
+    #[must_use]
+    pub const fn supervisor(&self) -> &Supervisor<P, V> {
+        &self.supervisor
+    }
+
+    pub const fn supervisor_mut(&mut self) -> &mut Supervisor<P, V> {
+        &mut self.supervisor
+    }
+
+    pub const fn node_mut(&mut self) -> &mut Node<P, V> {
+        &mut self.node
+    }
+
+    /// Takes the next step of a change of the members.
+    pub fn step_members(&mut self, now: Instant, task: &mut MemberTask) -> Progress<MemberError> {
+        self.supervisor.change_members(&mut self.node, now, task)
+    }
+}

@@ -1,0 +1,71 @@
+//! What a node does for a program with its own loop. A driver has tasks for that.
+
+use super::{SupervisedNode, pace::Pace, requests::Requests, work::Runs};
+use crate::{Duration, Event, Instant, Output, Timing};
+
+/// lwIP rounds a shorter timeout down to zero, and then waits for ever.
+const WAIT_MIN: Duration = Duration::from_millis(1);
+
+#[derive(Debug)]
+pub(super) struct OwnLoop<const V: usize> {
+    pub(super) pace: Pace,
+    pub(super) runs: Runs,
+    pub(super) requests: Requests<V>,
+    /// The lease has begun or ended since the latest wait.
+    has_news: bool,
+}
+
+impl<const V: usize> OwnLoop<V> {
+    pub(super) fn new(timing: &Timing, stop_time: Duration, now: Instant) -> Self {
+        Self {
+            pace: Pace::new(timing, stop_time, now),
+            runs: Runs::new(stop_time),
+            requests: Requests::new(),
+            has_news: false,
+        }
+    }
+
+    /// Returns whether the program gets this output of the plain node.
+    pub(super) fn admit<const P: usize>(&mut self, now: Instant, output: &Output<'_, P, V>) -> bool {
+        match output {
+            Output::Save(_) => self.pace.begin_save(now),
+            // An output that followed these events would overlap with the successor's.
+            Output::Event(Event::LeaseAcquired | Event::ReleaseRequested | Event::LeaseLost) => {
+                self.has_news = true;
+                false
+            }
+            Output::Event(_) | Output::Send { .. } | Output::Wait(_) => true,
+        }
+    }
+
+    /// Shortens a wait, so that the program asks for its work in time.
+    pub(super) fn limit_wait(&mut self, time: Duration) -> Duration {
+        let limit = if core::mem::take(&mut self.has_news) { WAIT_MIN } else { self.pace.heartbeat_interval };
+        let time = time.min(limit).max(WAIT_MIN);
+        self.pace.wait_began(time);
+        time
+    }
+}
+
+impl<const P: usize, const V: usize> SupervisedNode<P, V> {
+    /// Does what is due before a poll.
+    pub(super) fn update_own_loop(&mut self, now: Instant) {
+        if self.own_loop.pace.clock_went_back(now) {
+            self.start_over(now);
+        }
+
+        let elapsed = self.own_loop.pace.note_poll(now);
+        self.update_work(now, elapsed);
+        self.update_requests(now);
+    }
+
+    /// Forgets the times of a clock that has wrapped. Otherwise a backoff could last for 49 days.
+    #[cold]
+    #[inline(never)]
+    fn start_over(&mut self, now: Instant) {
+        // The plain node gives up its lease, and does not vote until the time that the work was told is over.
+        self.supervisor.start_over(&mut self.node, now);
+        self.own_loop.pace.start_over(now);
+        self.own_loop.runs.start_over();
+    }
+}
