@@ -4,7 +4,7 @@ use core::future::{Future, pending};
 
 use symphony_raft::{Alarm, Command, Duration, Event, Node};
 
-use crate::capacity::{PEERS_MAX, Supervisor, VALUE_MAX};
+use crate::capacity::{PEERS_MAX, Supervised, VALUE_MAX};
 
 /// The longest time between two calls of [`Board::feed_watchdog`], unless a state is being saved.
 pub const FEED_INTERVAL_MAX: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ pub struct Status<'a> {
     pub node: &'a Node<PEERS_MAX, VALUE_MAX>,
     /// The saves that have failed in a row. A node that cannot save cannot vote, so a person must replace the board.
     pub failed_saves: u32,
-    pub(crate) supervisor: &'a Supervisor,
+    pub(crate) supervised: &'a Supervised,
 }
 
 impl Status<'_> {
@@ -53,13 +53,12 @@ impl Status<'_> {
     /// A hand-over can end that time early. Work that loads a timer takes [`crate::driver::Lease::remaining`].
     #[must_use]
     pub fn lease(&self) -> Option<Duration> {
-        let now = now();
-        self.supervisor.limit_lease(now, self.node.lease(now))
+        self.supervised.visible_lease(now())
     }
 
     /// Returns the alarms that go on: those of the node, and those about its work and about other members.
     pub fn alarms(&self) -> impl Iterator<Item = Alarm> {
-        self.supervisor.alarms(self.node)
+        self.supervised.alarms()
     }
 }
 

@@ -1,6 +1,6 @@
 //! The capacity of a node on a board.
 
-use symphony_raft::{Node, PersistentState};
+use symphony_raft::{Node, PersistentState, SupervisedNode};
 
 /// The largest cluster that a board can be a member of.
 pub const MEMBERS_MAX: usize = 8;
@@ -15,8 +15,8 @@ pub const VALUE_MAX: usize = 384;
 /// The longest datagram.
 pub(crate) const DATAGRAM_SIZE: usize = Node::<PEERS_MAX, VALUE_MAX>::BUFFER_SIZE_MIN;
 
-/// The supervisor of a board's node.
-pub(crate) type Supervisor = symphony_raft::supervisor::Supervisor<PEERS_MAX, VALUE_MAX>;
+/// A board's node.
+pub(crate) type Supervised = SupervisedNode<PEERS_MAX, VALUE_MAX>;
 
 /// The persistent state of a board's node.
 pub(crate) type State = PersistentState<PEERS_MAX, VALUE_MAX>;

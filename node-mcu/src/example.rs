@@ -22,12 +22,7 @@ const MEMBERS: [(Member, SocketAddrV4); 3] = [
 ];
 
 /// The timing for Ethernet. The election timeout is longer than it takes to erase a sector of flash.
-pub const ETHERNET: Timing = Timing {
-    heartbeat_interval: Duration::from_millis(250),
-    election_timeout_min: Duration::from_millis(1000),
-    election_timeout_max: Duration::from_millis(2000),
-    clock_drift_max_percent: 1,
-};
+pub const ETHERNET: Timing = Timing::ETHERNET;
 
 /// The timing for Wi-Fi, which loses several datagrams in a row now and then.
 pub const WIFI: Timing = Timing {

@@ -84,6 +84,8 @@ pub enum StartError {
     /// There are more peers than room for them.
     #[deprecated(since = "0.2.0", note = "it is never returned: see `StartError::Config`")]
     TooManyPeers,
+    /// A key, or the salt of a new node, is all 0xff, like erased flash.
+    Erased,
 }
 
 /// Runs a node for ever, from the `state` that it saved last, or from [`PersistentState::with_value`] if it has never

@@ -26,7 +26,7 @@ use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, thread};
 
 use symphony_raft::{
     Alarm, ChangeError, Command, CommandError, Config, DocumentVersion, KeyRing, Member, MemberChange, MemberError,
-    Node, NodeId, PeerView, Retirement, Role, ValueError, supervisor::RETIREMENT_ADVICE,
+    NodeId, PeerView, Retirement, Role, ValueError, supervisor::RETIREMENT_ADVICE,
 };
 use thiserror::Error;
 use tokio::{
@@ -44,7 +44,7 @@ use crate::{
 };
 use clock::Clock;
 pub use end_code::EndCode;
-use event_loop::{EventLoop, Links};
+use event_loop::{EventLoop, Links, Supervised};
 pub use hold::{Holders, LeaseHold};
 pub use leadership::Leadership;
 pub use open::{OpenError, Settings, cluster_id};
@@ -299,7 +299,8 @@ impl Driver {
         let id = config.id();
         let has_exclusive_leases = config.has_exclusive_leases();
         let (pause_file, is_paused) = operator::load_pause(&store, &state)?;
-        let node = Node::new(config, state, clock.now());
+        let supervised = Supervised::for_driver(config, state, clock.now());
+        let node = supervised.node();
         let status = Status {
             id,
             term: node.term().0,
@@ -331,7 +332,7 @@ impl Driver {
             let _context = runtime.enter();
             (UdpSocket::from_std(socket).map_err(DriverError::Start)?, Timer::new().map_err(DriverError::Start)?)
         };
-        let event_loop = EventLoop::new(node, (clock, timer), store, socket, addresses, links);
+        let event_loop = EventLoop::new(supervised, (clock, timer), store, socket, addresses, links);
         let thread = thread::Builder::new()
             .name(format!("election-{}", id.0))
             .spawn(move || runtime.block_on(Box::pin(event_loop.run(is_paused))))

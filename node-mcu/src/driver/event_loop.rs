@@ -10,13 +10,13 @@ use embassy_futures::{
 use embassy_net::Stack;
 use embassy_time::Timer;
 use embedded_storage_async::nor_flash::NorFlash;
-use symphony_raft::{DatagramError, Duration, Event, Instant, Node, Output, secure::Envelope};
+use symphony_raft::{Boot, DatagramError, Duration, Event, Instant, Node, Output, secure::Envelope};
 
-use super::{Config, Handle, Link, shared::Shared};
+use super::{Config, ERASED, Handle, Link, shared::Shared};
 use crate::{
     StartError, Storage,
     board::{Board, FEED_INTERVAL_MAX, now},
-    capacity::{DATAGRAM_SIZE, PEERS_MAX, State, VALUE_MAX},
+    capacity::{DATAGRAM_SIZE, PEERS_MAX, State, Supervised, VALUE_MAX},
     log::{self, Format},
     network::transport::{Evidence, Transport},
     saver::Saver,
@@ -42,17 +42,21 @@ impl<'d> EventLoop<'d> {
         seed: u64,
     ) -> Result<Self, StartError> {
         log::info!("{} starts in {} after {}", config.id, state.term(), state.boot());
+        // Zeros pass, because the tests of released programs use them.
+        if config.keys.has_key_of(ERASED) || state.boot() == Boot(0) && state.salt() == [ERASED; 8] {
+            return Err(StartError::Erased);
+        }
         let election = config.for_election(seed).map_err(StartError::Config)?;
         let own = config.own_address().map_err(StartError::Config)?;
         let transport =
             Transport::open(stack, link.buffers, link.outbox, own, config.peers()).map_err(StartError::Port)?;
 
-        let shared = link.shared.insert(Shared::new(Node::new(election, state, now())));
+        let shared = link.shared.insert(Shared::new(Supervised::for_driver(election, state, now())));
         if config.expects_work {
-            shared.supervisor.borrow_mut().expect_call(now());
+            shared.node.borrow_mut().supervisor_mut().expect_call(now());
         }
         for (member, _) in config.members.iter().filter(|_| !config.join) {
-            if !shared.node.borrow().document().members().any(|saved| saved == *member) {
+            if !shared.node.borrow().node().document().members().any(|saved| saved == *member) {
                 log::warn!("the settings have {}, but the cluster's list, which counts, does not", member);
             }
         }
@@ -87,25 +91,21 @@ impl<'d> EventLoop<'d> {
             }
             self.update_addresses();
             if self.shared.failed_saves.replace(saver.failures()) < saver.failures() {
-                self.shared.supervisor.borrow_mut().save_ended(false);
+                self.shared.node.borrow_mut().handle_save_failed(now());
             }
             self.shared.update();
 
-            let alarm = self.shared.supervisor.borrow_mut().poll_alarm();
-            let output = match alarm {
-                Some(alarm) => Output::Event(Event::Alarm(alarm)),
-                None => self.shared.node.borrow_mut().poll(now(), &mut buffer),
-            };
+            let output = self.shared.node.borrow_mut().poll(now(), &mut buffer);
             self.handle().with_status(|status| board.on_status(status));
             match output {
                 Output::Save(state) => saver.request(state),
                 Output::Send { to, datagram } => {
-                    self.transport.send(to, datagram, self.shared.node.borrow().state().peers());
+                    self.transport.send(to, datagram, self.shared.node.borrow().node().state().peers());
                     // Lets the stack empty the outbox.
                     yield_now().await;
                 }
                 Output::Event(event) => {
-                    self.shared.handle_event(&event);
+                    self.shared.wake_tasks();
                     self.log(&event);
                     board.on_event(&event);
                 }
@@ -115,7 +115,8 @@ impl<'d> EventLoop<'d> {
     }
 
     fn update_addresses(&mut self) {
-        let node = self.shared.node.borrow();
+        let mut supervised = self.shared.node.borrow_mut();
+        let node = supervised.node();
         for (id, address) in &self.shared.new_addresses.take() {
             if *id == node.id() {
                 self.transport.set_own_host(*address.ip());
@@ -125,19 +126,15 @@ impl<'d> EventLoop<'d> {
         }
 
         let has_moved = self.transport.update_interface();
-        self.shared.supervisor.borrow_mut().set_moved(has_moved);
+        supervised.supervisor_mut().set_moved(has_moved);
     }
 
     /// Waits for an input, but no longer than `time`, and passes it to the node.
     async fn wait(&mut self, time: Duration, buffer: &mut [u8; DATAGRAM_SIZE], saver: &Saver, board: &mut impl Board) {
-        let next_update = self.shared.supervisor.borrow().next_update() - now();
-        let timer = Timer::after_micros(time.min(next_update).min(FEED_INTERVAL_MAX).as_micros());
+        let timer = Timer::after_micros(time.min(FEED_INTERVAL_MAX).as_micros());
         let next_poll = select(timer, self.shared.needs_poll.wait());
         match select4(saver.saved(), self.transport.receive(buffer), next_poll, board.command()).await {
-            Either4::First(state) => {
-                self.shared.supervisor.borrow_mut().save_ended(true);
-                self.shared.node.borrow_mut().handle_saved(now(), &state);
-            }
+            Either4::First(state) => self.shared.node.borrow_mut().handle_saved(now(), &state),
             Either4::Second((datagram, source)) => self.handle_datagram(datagram, source),
             Either4::Third(_) => {}
             Either4::Fourth(command) => {
@@ -150,27 +147,26 @@ impl<'d> EventLoop<'d> {
 
     fn handle_datagram(&mut self, datagram: &mut [u8], source: SocketAddrV4) {
         let mut node = self.shared.node.borrow_mut();
-        match node.receive(now(), datagram).inspect_err(|error| self.refusals.log(*error)) {
-            Ok(receipt) => {
-                let evidence = if receipt.is_fresh { Evidence::FreshDatagram } else { Evidence::AuthenticDatagram };
-                self.transport.learn(receipt.sender, source, evidence, node.state().peers());
+        let result = node.receive_from(now(), datagram, |receipt, node| {
+            let evidence = if receipt.is_fresh { Evidence::FreshDatagram } else { Evidence::AuthenticDatagram };
+            self.transport.learn(receipt.sender, source, evidence, node.state().peers());
+            self.has_handle && self.transport.is_elsewhere(receipt.sender, source)
+        });
+        let Err(error) = result else { return };
+        self.refusals.log(error);
 
-                let is_elsewhere = self.has_handle && self.transport.is_elsewhere(receipt.sender, source);
-                self.shared.supervisor.borrow_mut().heard(now(), receipt, is_elsewhere);
-            }
-            // Only a datagram in the name of a peer gets this error.
-            Err(DatagramError::Session) => {
-                let Ok(envelope) = Envelope::read(datagram) else { return };
-                self.transport.learn(envelope.header.from, source, Evidence::RefusedDatagram, node.state().peers());
-            }
-            Err(_) => {}
+        // Only a datagram in the name of a peer gets this error.
+        if error == DatagramError::Session
+            && let Ok(envelope) = Envelope::read(datagram)
+        {
+            self.transport.learn(envelope.header.from, source, Evidence::RefusedDatagram, node.node().state().peers());
         }
     }
 
     fn log(&self, event: &Event) {
         match event {
             Event::Alarm(alarm) => log::error!("{}", alarm),
-            Event::DocumentChanged { .. } => log_membership(&self.shared.node.borrow()),
+            Event::DocumentChanged { .. } => log_membership(self.shared.node.borrow().node()),
             event => log::info!("{}", event),
         }
     }

@@ -6,8 +6,8 @@ use embassy_futures::yield_now;
 use embassy_time::Duration;
 use symphony_raft::{Command, CommandError, KeyRing};
 
-use super::{Lease, shared::Shared};
-use crate::Status;
+use super::{ERASED, Lease, shared::Shared};
+use crate::{Status, log};
 
 /// The application's access to a node. Copy it into every task that needs it.
 #[derive(Clone, Copy)]
@@ -29,7 +29,7 @@ impl<'d> Handle<'d> {
     /// It cannot stop code that blocks, tasks that the work has spawned, or hardware such as a pin or a DMA transfer.
     /// Fence those with [`Lease::token`], or give [`Lease::remaining`] to a hardware timer.
     pub async fn while_leading(&self, mut work: impl AsyncFnMut(Lease<'d>)) -> ! {
-        self.shared.change(|supervisor, _| supervisor.plain_call_began());
+        self.shared.change(|node| node.supervisor_mut().plain_call_began());
         let mut never_fails = async |lease| {
             work(lease).await;
             Ok::<(), Infallible>(())
@@ -59,12 +59,17 @@ impl<'d> Handle<'d> {
 
     /// Replaces the cluster's keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
     ///
-    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start.
+    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start. A key of
+    /// erased flash is refused, with an error in the log.
     ///
     /// # Panics
     /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.
     pub fn set_keys(&self, keys: KeyRing) {
-        self.shared.change(|_, node| node.set_keys(keys));
+        if keys.has_key_of(ERASED) {
+            log::error!("a new key is all 0xff, like erased flash, so the keys stay as they are");
+            return;
+        }
+        self.shared.change(|node| node.node_mut().set_keys(keys));
     }
 
     /// Confirms that this node can serve as leader for the next `patience`.
@@ -84,15 +89,12 @@ impl<'d> Handle<'d> {
     /// # Panics
     /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.
     pub fn set_self_test(&self, has_passed: bool) {
-        self.shared.change(|supervisor, _| supervisor.set_self_test(has_passed));
+        self.shared.change(|node| node.set_self_test(has_passed));
     }
 
     /// Reads the status: `handle.with_status(|status| status.node.leader())`.
     pub fn with_status<T>(&self, read: impl FnOnce(&Status<'_>) -> T) -> T {
-        read(&Status {
-            node: &self.shared.node.borrow(),
-            failed_saves: self.shared.failed_saves.get(),
-            supervisor: &self.shared.supervisor.borrow(),
-        })
+        let supervised = &self.shared.node.borrow();
+        read(&Status { node: supervised.node(), failed_saves: self.shared.failed_saves.get(), supervised })
     }
 }

@@ -49,7 +49,7 @@ impl<'d> Lease<'d> {
             let latest = shared.wait_for(|latest| !latest.is_ending && Some(latest.number) != previous).await;
 
             let mut task = ConfirmTask::default();
-            if shared.finish(|_, node| task.step(node, now())).await.is_err() {
+            if shared.finish(|node| task.step(node.node_mut(), now())).await.is_err() {
                 log::warn!("the work starts with a value that no majority has confirmed");
             }
 

@@ -50,6 +50,6 @@ impl Handle<'_> {
     async fn finish(&self, mut task: MemberTask) -> Result<(), MemberError> {
         // A caller that retries in a loop must not block the runner.
         yield_now().await;
-        self.shared.finish(|supervisor, node| supervisor.change_members(node, now(), &mut task)).await
+        self.shared.finish(|node| node.step_members(now(), &mut task)).await
     }
 }

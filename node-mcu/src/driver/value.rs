@@ -20,6 +20,6 @@ impl Handle<'_> {
         yield_now().await;
 
         let mut task = WriteTask::default();
-        self.shared.finish(|_, node| task.step(node, now(), value)).await
+        self.shared.finish(|node| task.step(node.node_mut(), now(), value)).await
     }
 }

@@ -48,7 +48,7 @@ impl<'d> Handle<'d> {
             };
 
             log::error!("the leader's work has failed: {}", log::Debug2Format(&error));
-            let backoff = self.shared.change(|supervisor, _| supervisor.work_failed(now(), WorkFailure::Error));
+            let backoff = self.shared.change(|node| node.supervisor_mut().work_failed(now(), WorkFailure::Error));
             self.unless_retired(Timer::after_micros(backoff.as_micros())).await?;
         }
     }
@@ -81,13 +81,13 @@ struct Call<'d>(&'d Shared);
 
 impl<'d> Call<'d> {
     fn begin(shared: &'d Shared) -> Self {
-        shared.change(|supervisor, _| supervisor.call_began());
+        shared.change(|node| node.supervisor_mut().call_began());
         Self(shared)
     }
 }
 
 impl Drop for Call<'_> {
     fn drop(&mut self) {
-        self.0.change(|supervisor, _| supervisor.call_dropped(now()));
+        self.0.change(|node| node.supervisor_mut().call_dropped(now()));
     }
 }

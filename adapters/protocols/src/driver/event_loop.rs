@@ -6,9 +6,8 @@ use std::{
 };
 
 use symphony_raft::{
-    Alarm, Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, DocumentVersion, Event, Instant, Node,
-    Output, Reason, Retirement, Role, Stats, Term, WorkFailure,
-    supervisor::{Supervisor, settled_retirement},
+    Alarm, Change, ChangeError, Command, CommandError, DATAGRAM_SIZE_MAX, Event, Instant, Output, Reason, Retirement,
+    Role, Stats, SupervisedNode, Term, WorkFailure,
 };
 use tokio::{
     net::UdpSocket,
@@ -37,6 +36,8 @@ use crate::{
 /// How many datagrams are read before anything else gets its turn.
 const DATAGRAMS_PER_TURN: usize = 64;
 
+pub(super) type Supervised = SupervisedNode<PEERS_MAX, VALUE_MAX>;
+
 /// The thread's ends of the channels to the program.
 pub(super) struct Links {
     pub(super) requests: mpsc::Receiver<Request>,
@@ -47,9 +48,7 @@ pub(super) struct Links {
 }
 
 pub(super) struct EventLoop {
-    node: Node<PEERS_MAX, VALUE_MAX>,
-    /// The latest document that this node, as a leader, knows to be committed.
-    committed: Option<DocumentVersion>,
+    supervised: Supervised,
     clock: Clock,
     timer: Timer,
     socket: UdpSocket,
@@ -59,7 +58,6 @@ pub(super) struct EventLoop {
     /// See [`super::Commander::rest_disk`].
     is_disk_at_rest: bool,
     store_error: Option<String>,
-    supervisor: Supervisor<PEERS_MAX, VALUE_MAX>,
     /// The text of the latest error or panic of the work.
     work_error: String,
     /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog
@@ -82,22 +80,21 @@ pub(super) struct EventLoop {
 
 impl EventLoop {
     pub(super) fn new(
-        mut node: Node<PEERS_MAX, VALUE_MAX>,
+        mut supervised: Supervised,
         (clock, timer): (Clock, Timer),
         store: Store,
         socket: UdpSocket,
         addresses: Addresses,
         links: Links,
     ) -> Self {
+        let node = supervised.node_mut();
         let mut tally = Tally::new(node.id());
         let reported = node.stats().latest;
         let is_dual = socket.local_addr().is_ok_and(dual_stack::is_dual);
         tally.update(clock.now(), &links.status.borrow());
         Self {
-            parts: Parts::begin(&mut node),
-            supervisor: Supervisor::new(&node),
-            node,
-            committed: None,
+            parts: Parts::begin(node),
+            supervised,
             clock,
             timer,
             socket,
@@ -124,15 +121,14 @@ impl EventLoop {
             self.set_paused(true).ok();
         }
         loop {
-            self.supervise();
             let wait = self.poll();
             self.disk.write_if_due(self.clock.now(), self.tests_disk());
-            self.tenures.observe(self.clock.now(), &self.node);
+            self.tenures.observe(self.clock.now(), self.supervised.node());
             self.update_holders();
             self.publish_status();
             self.publish_retirement();
-            self.parts.rotate(&mut self.node);
-            let wait = Duration::from(wait.min(self.next_check()));
+            self.parts.rotate(self.supervised.node_mut());
+            let wait = Duration::from(wait.min(self.disk.next_write(self.tests_disk()) - self.clock.now()));
             tokio::select! {
                 biased;
                 result = self.disk.written(|| self.clock.now()) => self.finish_write(result),
@@ -160,14 +156,14 @@ impl EventLoop {
     fn poll(&mut self) -> symphony_raft::Duration {
         let mut buffer = [0; DATAGRAM_SIZE_MAX];
         loop {
-            match self.node.poll(self.clock.now(), &mut buffer) {
+            let was_expired = self.supervised.supervisor().is_watchdog_expired();
+            let output = self.supervised.poll(self.clock.now(), &mut buffer);
+            self.note_motives(was_expired);
+            match output {
                 Output::Save(state) => self.disk.save(state),
                 Output::Send { to, datagram } => self.routes.send(self.clock.now(), &self.socket, to, datagram),
                 Output::Event(Event::Alarm(alarm)) => self.tally.alarm(alarm),
-                Output::Event(Event::Committed { version }) => {
-                    self.committed = Some(version);
-                    self.has_news = true;
-                }
+                Output::Event(Event::Committed { .. }) => self.has_news = true,
                 Output::Event(event) => {
                     tracing::debug!(?event, "election");
                     self.tell_holders(event);
@@ -180,13 +176,13 @@ impl EventLoop {
     fn tell_holders(&mut self, event: Event) {
         match event {
             Event::LeaseAcquired => {
-                self.holders = self.held_lease().map(|lease| Holders::new(self.node.term().0, lease));
+                self.holders = self.held_lease().map(|lease| Holders::new(self.supervised.node().term().0, lease));
                 self.has_news = true;
                 self.tenures.lease_acquired();
             }
             Event::ReleaseRequested => {
                 self.holders.iter().for_each(Holders::request_release);
-                self.tenures.release_requested(&self.node);
+                self.tenures.release_requested(self.supervised.node());
             }
             Event::LeaseLost => self.holders = None,
             _ => {}
@@ -197,8 +193,9 @@ impl EventLoop {
         if let Some((holders, lease)) = self.holders.as_ref().zip(self.held_lease()) {
             holders.renew(lease);
         }
-        let term = Some(self.node.term());
-        if let Some(delay) = self.node.lease_delay(self.clock.now()).filter(|_| self.delayed_term != term) {
+        let term = Some(self.supervised.node().term());
+        if let Some(delay) = self.supervised.node().lease_delay(self.clock.now()).filter(|_| self.delayed_term != term)
+        {
             self.delayed_term = term;
             tracing::info!(
                 "the lease begins in {} ms, because a voter without exclusive leases may still use an earlier one",
@@ -209,23 +206,17 @@ impl EventLoop {
 
     fn held_lease(&self) -> Option<Lease> {
         let now = self.clock.now();
-        self.supervisor.limit_lease(now, self.node.held_lease(now)).map(|left| self.clock.lease(now, left))
+        self.supervised.visible_held_lease(now).map(|left| self.clock.lease(now, left))
     }
 
     fn release_lease(&mut self) -> Result<(), CommandError> {
         // The holds end first, so that `remaining` returns no later time than the one that is read below.
         self.holders = None;
-        self.supervisor.release_lease(&mut self.node, self.clock.now(), self.links.told.time())
+        self.supervised.release_after(self.clock.now(), self.links.told.time())
     }
 
     fn tests_disk(&self) -> bool {
-        self.node.role() == Role::Leader && !self.is_disk_at_rest
-    }
-
-    /// Returns the time until the disk or the supervisor must be checked.
-    fn next_check(&self) -> symphony_raft::Duration {
-        let write_at = self.disk.next_write(self.tests_disk());
-        write_at.min(self.supervisor.next_update()) - self.clock.now()
+        self.supervised.node().role() == Role::Leader && !self.is_disk_at_rest
     }
 
     fn receive(&mut self) {
@@ -236,22 +227,21 @@ impl EventLoop {
             let now = self.clock.now();
             let from = dual_stack::canonical(from);
             let Some(datagram) = buffer.get_mut(..length) else { return };
-            match self.node.receive(now, datagram) {
-                Ok(receipt) => {
-                    self.routes.heard(now, receipt.sender, from, receipt.is_fresh);
-                    self.supervisor.heard(now, receipt, self.routes.is_elsewhere(receipt.sender, from));
-                    self.tally.accepted();
-                }
+            let result = self.supervised.receive_from(now, datagram, |receipt, _| {
+                self.routes.heard(now, receipt.sender, from, receipt.is_fresh);
+                self.routes.is_elsewhere(receipt.sender, from)
+            });
+            match result {
+                Ok(_) => self.tally.accepted(),
                 Err(error) => self.tally.refused(now, error, from),
             }
         }
     }
 
     fn finish_write(&mut self, result: Result<State, SaveError>) {
-        self.supervisor.save_ended(result.is_ok());
         match result {
             Ok(state) => {
-                self.node.handle_saved(self.clock.now(), &state);
+                self.supervised.handle_saved(self.clock.now(), &state);
                 if self.store_error.take().is_some() {
                     tracing::info!("the state of the election can be saved again");
                     self.pause_or_resume().ok();
@@ -259,6 +249,7 @@ impl EventLoop {
             }
             Err(error) => {
                 tracing::error!(%error, "the state of the election cannot be saved: this node neither votes nor leads");
+                self.supervised.handle_save_failed(self.clock.now());
                 self.store_error = Some(error.to_string());
                 self.tenures.explain(EndCode::DiskFailed, "could not write to its disk");
                 self.pause_or_resume().ok();
@@ -266,44 +257,42 @@ impl EventLoop {
         }
     }
 
-    fn supervise(&mut self) {
-        let was_expired = self.supervisor.is_watchdog_expired();
-        self.supervisor.update(&mut self.node, self.clock.now());
-        if self.supervisor.is_watchdog_expired() && !was_expired {
+    /// Notes why the node may hand over, before the events of that hand-over are handled.
+    fn note_motives(&mut self, was_expired: bool) {
+        if self.supervised.supervisor().is_watchdog_expired() && !was_expired {
             tracing::error!("this node does not serve requests, so it hands the leadership over");
             self.tenures.explain(EndCode::Unresponsive, "no longer served requests");
         }
 
-        let cause = if self.supervisor.awaits_call() { NOT_BEGUN } else { WORK_FAILED };
-        self.tenures.rest = self.supervisor.is_resting().then_some(cause);
-        while let Some(alarm) = self.supervisor.poll_alarm() {
-            self.tally.alarm(alarm);
-        }
+        let cause = if self.supervised.supervisor().awaits_call() { NOT_BEGUN } else { WORK_FAILED };
+        self.tenures.rest = self.supervised.supervisor().is_resting().then_some(cause);
     }
 
     fn feed_watchdog(&mut self, patience: Duration) {
-        if self.supervisor.is_watchdog_expired() {
+        if self.supervised.supervisor().is_watchdog_expired() {
             tracing::info!("this node serves requests again");
         }
-        self.supervisor.feed_watchdog(&mut self.node, self.clock.now(), patience.into());
+        self.supervised.feed_watchdog(self.clock.now(), patience.into());
     }
 
     fn handle_report(&mut self, report: WorkReport) {
+        let supervisor = self.supervised.supervisor_mut();
         match report {
-            WorkReport::CallExpected => self.supervisor.expect_call(self.clock.now()),
-            WorkReport::PlainCallBegan => self.supervisor.plain_call_began(),
-            WorkReport::CallBegan => self.supervisor.call_began(),
-            WorkReport::CallDropped => self.supervisor.call_dropped(self.clock.now()),
+            WorkReport::SelfTest { has_passed } => supervisor.set_self_test(has_passed),
+            WorkReport::CallExpected => supervisor.expect_call(self.clock.now()),
+            WorkReport::PlainCallBegan => supervisor.plain_call_began(),
+            WorkReport::CallBegan => supervisor.call_began(),
+            WorkReport::CallDropped => supervisor.call_dropped(self.clock.now()),
             WorkReport::Failed { failure, backoff } => {
                 self.work_error = failure.text;
                 self.has_news = true;
-                let _ = backoff.send(self.supervisor.work_failed(self.clock.now(), failure.kind).into());
+                let _ = backoff.send(supervisor.work_failed(self.clock.now(), failure.kind).into());
             }
         }
     }
 
     fn command(&mut self, command: Command) -> Result<(), CommandError> {
-        self.supervisor.handle_command(&mut self.node, self.clock.now(), command)
+        self.supervised.handle_command(self.clock.now(), command)
     }
 
     /// Carries out a request. The program may no longer wait for the answer.
@@ -359,10 +348,10 @@ impl EventLoop {
             }
             Request::Recording { answer } => {
                 let started = SystemTime::now() - Duration::from_micros(self.clock.now().as_micros());
-                let _ = answer.send(Recording { started, parts: self.parts.with(self.node.recording()) });
+                let _ = answer.send(Recording { started, parts: self.parts.with(self.supervised.node().recording()) });
             }
             Request::Keys { keys, answer } => {
-                self.node.set_keys(keys);
+                self.supervised.node_mut().set_keys(keys);
                 let _ = answer.send(());
             }
             Request::Watchdog { patience } => self.feed_watchdog(patience),
@@ -370,7 +359,7 @@ impl EventLoop {
                 self.routes.add(id, addresses);
                 let _ = answer.send(());
             }
-            Request::Step(step) => step.take(&mut self.supervisor, &mut self.node, self.clock.now()),
+            Request::Step(step) => step.take(&mut self.supervised, self.clock.now()),
             Request::RestDisk => self.is_disk_at_rest = true,
             Request::Hold { answer } => {
                 let _ = answer.send(self.holders.as_ref().and_then(Holders::add));
@@ -378,12 +367,12 @@ impl EventLoop {
             Request::View { answer } => {
                 let _ = answer.send(self.view());
             }
-            Request::Change { proposal, answer } if proposal.base != self.node.document().version() => {
+            Request::Change { proposal, answer } if proposal.base != self.supervised.node().document().version() => {
                 let _ = answer.send(Err(ChangeError::InProgress { waiting_for: None }));
             }
             Request::Change { proposal: Proposal { member, value, .. }, answer } => {
                 let change = Change { member, value: value.as_deref() };
-                let _ = answer.send(self.node.change(self.clock.now(), &change));
+                let _ = answer.send(self.supervised.node_mut().change(self.clock.now(), &change));
             }
         }
     }
@@ -392,25 +381,26 @@ impl EventLoop {
         ClusterView {
             // The status is current, because `run` publishes it before it takes each request.
             status: self.links.status.borrow().clone(),
-            origin: self.node.document().origin(),
-            committed: self.committed,
-            has_lease: self.node.lease(self.clock.now()).is_some(),
+            origin: self.supervised.node().document().origin(),
+            committed: self.supervised.committed(),
+            has_lease: self.supervised.node().lease(self.clock.now()).is_some(),
             met: self
-                .node
+                .supervised
+                .node()
                 .state()
                 .peers()
                 .iter()
                 .filter(|peer| peer.incarnation.boot.0 > 0)
                 .map(|peer| peer.id)
                 .collect(),
-            peers: self.node.peers(self.clock.now()).collect(),
+            peers: self.supervised.node().peers(self.clock.now()).collect(),
         }
     }
 
     fn inspect(&self) -> Inspection {
         let now = self.clock.now();
-        let contacts = self.node.peers(now).filter_map(|peer| {
-            let contact = self.node.contact(peer.id)?;
+        let contacts = self.supervised.node().peers(now).filter_map(|peer| {
+            let contact = self.supervised.node().contact(peer.id)?;
             Some(PeerContact {
                 id: peer.id,
                 ago: (now - contact.at).into(),
@@ -439,15 +429,15 @@ impl EventLoop {
     }
 
     fn publish_retirement(&self) {
-        if let Some(reason) = settled_retirement(&self.node, self.store_error.is_none()) {
+        if let Some(reason) = self.supervised.retirement() {
             self.links.retirement.send_if_modified(|known| known.replace(reason).is_none());
         }
     }
 
     fn publish_status(&mut self) {
         let now = self.clock.now();
-        let node = &self.node;
-        let lease = self.supervisor.limit_lease(now, node.lease(now)).map(|left| self.clock.lease(now, left));
+        let node = self.supervised.node();
+        let lease = self.supervised.visible_lease(now).map(|left| self.clock.lease(now, left));
         let stats = node.stats();
         let has_new_reason = std::mem::replace(&mut self.reported, stats.latest) != stats.latest;
         // A lease may end and the next begin within one poll.
@@ -459,7 +449,7 @@ impl EventLoop {
                 || status.lease.is_some() != lease.is_some()
                 || status.document != node.document().version()
                 || status.store_error != self.store_error
-                || !status.alarms.iter().copied().eq(self.supervisor.alarms(node));
+                || !status.alarms.iter().copied().eq(self.supervised.alarms());
             // A longer lease alone wakes nobody up.
             status.lease = lease;
             if (status.term, status.role) != (node.term().0, node.role()) {
@@ -471,7 +461,7 @@ impl EventLoop {
                 status.leader = node.leader();
                 status.reason = reason(&stats);
                 status.store_error.clone_from(&self.store_error);
-                status.alarms = self.supervisor.alarms(node).collect();
+                status.alarms = self.supervised.alarms().collect();
                 if status
                     .alarms
                     .iter()

@@ -49,6 +49,6 @@ impl Commander {
     }
 
     async fn change_members(&self, mut task: MemberTask) -> Result<(), DriverError> {
-        self.finish(Box::new(move |supervisor, node, now| Ok(supervisor.change_members(node, now, &mut task)?))).await
+        self.finish(Box::new(move |node, now| Ok(node.step_members(now, &mut task)?))).await
     }
 }

@@ -2,20 +2,13 @@
 
 use std::{fmt, ops::ControlFlow};
 
-use symphony_raft::{
-    Instant, Node,
-    supervisor::{Progress, Supervisor},
-};
+use symphony_raft::{Instant, supervisor::Progress};
 use tokio::{sync::oneshot, time::timeout};
 
-use super::{Commander, DriverError, PEERS_MAX, Request, VALUE_MAX};
+use super::{Commander, DriverError, Request, Supervised};
 
 /// Takes the next step of a task.
-pub(super) type Step = Box<
-    dyn FnMut(&mut Supervisor<PEERS_MAX, VALUE_MAX>, &mut Node<PEERS_MAX, VALUE_MAX>, Instant) -> Progress<DriverError>
-        + Send
-        + Sync,
->;
+pub(super) type Step = Box<dyn FnMut(&mut Supervised, Instant) -> Progress<DriverError> + Send + Sync>;
 
 impl Commander {
     /// Takes the steps of a task until it is done.
@@ -45,14 +38,9 @@ struct TakenStep {
 }
 
 impl StepRequest {
-    pub(super) fn take(
-        self,
-        supervisor: &mut Supervisor<PEERS_MAX, VALUE_MAX>,
-        node: &mut Node<PEERS_MAX, VALUE_MAX>,
-        now: Instant,
-    ) {
+    pub(super) fn take(self, node: &mut Supervised, now: Instant) {
         let Self { mut step, answer } = self;
-        let progress = step(supervisor, node, now);
+        let progress = step(node, now);
         // The program may no longer wait for the answer.
         let _ = answer.send(TakenStep { step, progress });
     }

@@ -16,13 +16,13 @@ impl Commander {
     pub async fn write_value(&self, value: &[u8]) -> Result<(), DriverError> {
         let value = value.to_vec();
         let mut task = WriteTask::default();
-        self.finish(Box::new(move |_, node, now| Ok(task.step(node, now, &value)?))).await
+        self.finish(Box::new(move |node, now| Ok(task.step(node.node_mut(), now, &value)?))).await
     }
 
     /// Waits until the value that this leader has inherited is committed, but not for ever.
     pub(super) async fn confirm_value(&self) -> Result<(), DriverError> {
         let mut task = ConfirmTask::default();
-        match self.finish(Box::new(move |_, node, now| Ok(task.step(node, now)?))).await {
+        match self.finish(Box::new(move |node, now| Ok(task.step(node.node_mut(), now)?))).await {
             Err(DriverError::Value(_)) => {
                 tracing::warn!("the work starts with a value that no majority has confirmed");
                 Ok(())

@@ -58,6 +58,16 @@ impl Commander {
         }
     }
 
+    /// Reports the latest test of what the work needs, such as a device. Test on the standby too.
+    ///
+    /// While the test fails, a voter raises [`symphony_raft::Alarm::WorkFailed`], and leads only if no other can.
+    ///
+    /// # Errors
+    /// [`DriverError::Ended`].
+    pub fn set_self_test(&self, has_passed: bool) -> Result<(), DriverError> {
+        self.report(WorkReport::SelfTest { has_passed })
+    }
+
     pub(super) fn report(&self, report: WorkReport) -> Result<(), DriverError> {
         self.reports.send(report).map_err(|_| DriverError::Ended)
     }
@@ -71,6 +81,9 @@ pub(super) enum WorkReport {
     PlainCallBegan,
     CallBegan,
     CallDropped,
+    SelfTest {
+        has_passed: bool,
+    },
     Failed {
         failure: Failure,
         backoff: oneshot::Sender<Duration>,
