@@ -18,11 +18,12 @@
 //   find_package(Symphony REQUIRED)
 //   target_link_libraries(firmware PRIVATE Symphony::symphony)
 //
-// A NODE
+// A SUPERVISED NODE
 //
-// The library has no sockets, clock, threads, callbacks or malloc. You write the functions that begin with my_ here:
+// It runs your work on one device at a time, moves it when it fails, and raises alarms. The library has no sockets, clock,
+// threads or malloc. You write the functions that begin with my_ here. examples/pump is a complete controller.
 //
-//     static sy_node node;
+//     static sy_supervised node;
 //     static sy_output out;
 //     sy_config config = {
 //         .cluster = "pumps",
@@ -30,38 +31,61 @@
 //         .member_count = 3,
 //         .members = {{.id = 1, .kind = SY_VOTER}, {.id = 2, .kind = SY_VOTER}, {.id = 3, .kind = SY_VOTER}},
 //         .keys = {.send = {.id = 1}},
-//         .timing = SY_TIMING_LOCAL,
+//         .timing = SY_TIMING_ETHERNET,
 //         .seed = my_random(),
 //         .salt = my_random(),
 //     };
-//     my_read_secret(config.keys.send.secret);          // the same 32 random bytes on all nodes
-//     size_t size = my_load(out.data, sizeof out.data); // 0 if this node has never run
-//     int32_t error = sy_start(&node, sizeof node, my_now_us(), &config, out.data, size);
+//     my_read_secret(config.keys.send.secret); // the same 32 random bytes on all nodes
+//     const sy_slots slots = {.read = my_read_slot, .write = my_write_slot};
+//     const uint64_t relay_opens_us = 25000;
+//     size_t size;
+//     int32_t error = sy_load_state(&slots, out.data, sizeof out.data, &size);
+//     if (!error) error = sy_supervised_start(&node, sizeof node, my_now_us(), &config, NULL, relay_opens_us, out.data, size);
 //     if (error) my_log("cannot start: %s", sy_text(error));
 //
-//     while (sy_poll(&node, my_now_us(), &out) == SY_OK) {
+//     for (;;) {
+//         sy_lease lease;
+//         switch (sy_supervised_work(&node, my_now_us(), &lease)) {
+//         case SY_WORK_RUN:
+//             if (my_step()) my_enable_output_until(lease.until_us); // a hardware timer
+//             else sy_supervised_work_failed(&node, my_now_us());
+//             break;
+//         case SY_WORK_STOP:
+//             my_enable_output_until(0);
+//             sy_supervised_work_stopped(&node, my_now_us());
+//             break;
+//         }
+//
+//         if (sy_supervised_poll(&node, my_now_us(), &out) != SY_OK) break;
 //         switch (out.kind) {
 //         case SY_SAVE:
-//             if (my_save(out.data, out.size)) sy_handle_saved(&node, my_now_us(), out.data, out.size);
+//             if (sy_save_state(&slots, out.data, out.size)) sy_supervised_save_failed(&node, my_now_us());
+//             else sy_supervised_saved(&node, my_now_us(), out.data, out.size);
 //             break;
 //         case SY_SEND:
-//             my_send(out.to, out.data, out.size);      // you know the address of each id
+//             my_send(out.to, out.data, out.size); // it must never wait
 //             break;
 //         case SY_EVENT:
-//             if (out.event.kind == SY_EVENT_LEADER_CHANGED) my_log("leader: %d", (int)out.event.leader);
 //             if (out.event.kind == SY_EVENT_ALARM) my_log("alarm: %s", sy_text(out.event.alarm.kind));
 //             break;
 //         case SY_WAIT:
 //             size = my_receive(out.data, sizeof out.data, out.wait_us); // 0 if nothing arrives in that time
-//             if (size > 0) sy_handle_datagram(&node, my_now_us(), out.data, size);
+//             if (size > 0) sy_supervised_receive(&node, my_now_us(), out.data, size);
 //             break;
 //         }
 //     }
 //
+// Before you ship, go through the checklist in the repository's docs/own-firmware.md.
+//
+// A PLAIN NODE
+//
+// An sy_node only elects. It is smaller, and enough for work that a receiver fences with the term. Its loop calls sy_start(),
+// sy_poll(), sy_handle_saved() and sy_handle_datagram(), as examples/pc shows. Act as leader only while sy_lease_us() > 0.
+//
 // WORDS
 //
 //   term      The number of an election. It only rises, and has at most one leader, who needs a majority of the votes.
-//   lease     The time for which a leader is certain that there is no other. Act as leader only while sy_lease_us() > 0.
+//   lease     The time for which a leader is certain that there is no other.
 //   state     The bytes that a node keeps across restarts: its term, its vote, and more. They have a checksum.
 //   document  The list of members, and one small value that they share, such as a set-point.
 //
@@ -95,6 +119,9 @@
 // An sy_timing for a wired network and fast storage: heartbeats every 50 ms, elections after 150 to 300 ms.
 #define SY_TIMING_LOCAL {50000, 150000, 300000, 1}
 
+// An sy_timing for boards whose saves take up to half a second: heartbeats every 250 ms, elections after 1 to 2 s.
+#define SY_TIMING_ETHERNET {250000, 1000000, 2000000, 1}
+
 // Stands for "no node" where an id is an int32_t.
 #define SY_NOBODY -1
 
@@ -121,19 +148,25 @@
 // The private bytes of an sy_node.
 #define SY_NODE_SIZE (8 * ((56 + (30 * SY_MEMBERS_MAX)) + (SY_VALUE_MAX / 8)))
 
+// The private bytes of an sy_supervised. They include a reserve for later versions of the library.
+#define SY_SUPERVISED_SIZE (SY_NODE_SIZE + (8 * ((128 + (24 * SY_MEMBERS_MAX)) + (SY_VALUE_MAX / 4))))
+
+// The bytes of each of the two sy_slots.
+#define SY_SLOT_SIZE (16 + SY_STATE_MAX)
+
 // The first number of this header's version.
 #define SY_VERSION_MAJOR 0
 
 // The second number. It rises with every addition.
-#define SY_VERSION_MINOR 4
+#define SY_VERSION_MINOR 5
 
 // Both numbers in one. A program works with a library of this version, and with every later one.
 #define SY_VERSION ((SY_VERSION_MAJOR * 1000) + SY_VERSION_MINOR)
 
 // The kinds of sy_output.
 typedef enum {
-    // Save the state, then call sy_handle_saved(). A power failure must leave either the old state or the new one. If
-    // the write fails, do nothing: the node asks again after a heartbeat interval.
+    // Save the state, and tell the node. A power failure must leave either the old state or the new one: sy_save_state()
+    // does that. A plain node is not told of a failed write, and asks again after a heartbeat interval.
     SY_SAVE = 1,
     // Send the datagram. It may get lost, so ignore errors.
     SY_SEND = 2,
@@ -223,6 +256,36 @@ typedef enum {
     SY_ALARM_DOCUMENT_TOO_LARGE = 111,
     // This node was removed from the cluster. Switch it off, or add it again.
     SY_ALARM_REMOVED = 112,
+    // The work has failed on this node.
+    // Only a supervised node raises this alarm and the following ones.
+    SY_ALARM_WORK_FAILED = 113,
+    // The watchdog has expired, so this node does not lead until it is fed.
+    SY_ALARM_WORK_HUNG = 114,
+    // The program does not call sy_supervised_work() in every turn.
+    SY_ALARM_WORK_NOT_ASKED = 115,
+    // This node's self-test fails.
+    SY_ALARM_SELF_TEST_FAILS = 116,
+    // A save stops the loop for too long. Lengthen the election timeouts.
+    SY_ALARM_SAVE_STALLS = 117,
+    // A send stops the loop for too long. Send to the broadcast address.
+    SY_ALARM_SEND_STALLS = 118,
+    // The work blocks, or the loop sleeps for longer than it was told.
+    SY_ALARM_LOOP_STALLS = 119,
+    // A member is silent. Check that it runs, its network and its key.
+    SY_ALARM_MEMBER_SILENT = 120,
+    // A replacement is not finished. Start the new member, and repeat the call.
+    SY_ALARM_REPLACEMENT_UNFINISHED = 121,
+    // Two members cannot reach each other. Check their addresses and the network.
+    // An sy_status has an entry for each of the two, one after the other. An event names the first.
+    SY_ALARM_UNREACHABLE = 122,
+    // A member cannot save its state. Repair its storage, or replace it.
+    SY_ALARM_CANNOT_SAVE = 123,
+    // A member keeps restarting. Check its power and its watchdog.
+    SY_ALARM_KEEPS_RESTARTING = 124,
+    // A voter could not take the work over. Its own alarm says why.
+    SY_ALARM_CANNOT_WORK = 125,
+    // Elections keep failing. Lengthen the election timeouts.
+    SY_ALARM_ELECTIONS_FAIL = 126,
 } sy_alarm_kind;
 
 // Why a node has its role, or why it makes no progress.
@@ -292,6 +355,8 @@ typedef enum {
 typedef enum {
     // No error.
     SY_OK = 0,
+    // The request still runs.
+    SY_PENDING = 9,
     // The members must include this node's own id.
     SY_ERROR_CONFIG_OWN_ID_MISSING = -1,
     // Two members have the same id, or a node that joins lists itself.
@@ -394,7 +459,7 @@ typedef enum {
     SY_ERROR_NODE_SIZE = -102,
     // The secret to send with is all zeros, or both keys have the same id.
     SY_ERROR_KEYS = -103,
-    // The seed, or the salt of a new node, is zero. Fill both with random bytes.
+    // The seed, or the salt of a new node, is zero or erased flash. Fill both with random bytes.
     SY_ERROR_NOT_RANDOM = -104,
     // The program was compiled with the header of a later version. Link the library of that version.
     SY_ERROR_LIBRARY_VERSION = -105,
@@ -408,13 +473,43 @@ typedef enum {
     SY_ERROR_MEMBER_UNSET = -109,
     // The timing seems to be in milliseconds, but its unit is microseconds. If it is right, use SY_ANY_TIMING.
     SY_ERROR_TIMING_UNIT = -110,
+    // The stop time leaves too little of a lease. Lengthen the election timeouts.
+    SY_ERROR_STOP_TIME = -111,
+    // No majority has confirmed the value. The next leader may have it or not.
+    SY_ERROR_VALUE_UNCONFIRMED = -112,
+    // The new member does not answer. Check its address, its key, and that it joins.
+    SY_ERROR_NO_ANSWER = -113,
+    // The new member needs an id that was never used.
+    SY_ERROR_SAME_ID = -114,
+    // A function of the slots is NULL, or has returned false.
+    SY_ERROR_SLOTS_MEMORY = -115,
+    // The slots hold no state. Erase them, and give a node that has run a new id.
+    SY_ERROR_SLOTS_DAMAGED = -116,
+    // A later or larger library has written the state. Keep it, and run that library.
+    SY_ERROR_SLOTS_INCOMPATIBLE = -117,
+    // The two slots overlap. Give each a page of its own.
+    SY_ERROR_SLOTS_OVERLAP = -118,
+    // The state was not read back. The memory is worn out, protected, or too small.
+    SY_ERROR_SLOTS_UNWRITABLE = -119,
 } sy_error;
 
-// The memory of a node. Do not copy it: two copies could vote twice in one term.
+// What the leader's work does in this turn: see sy_supervised_work().
+typedef enum {
+    // Take one step of the work, and load the output's timer.
+    SY_WORK_RUN = 40,
+    // Take no step, and leave the timer as it is.
+    // The clock may have stood still during a save, so the node waits for the answers to its next heartbeat.
+    SY_WORK_SKIP = 41,
+    // Switch the output off.
+    // Then call sy_supervised_work_stopped(). A follower gets this in every turn.
+    SY_WORK_STOP = 42,
+} sy_work_kind;
+
+// The memory of a supervised node. Do not copy it: two copies could vote twice in one term.
 typedef struct {
     uint64_t mark;
-    uint8_t opaque[SY_NODE_SIZE];
-} sy_node;
+    uint8_t opaque[SY_SUPERVISED_SIZE];
+} sy_supervised;
 
 // A member of the cluster.
 typedef struct {
@@ -524,29 +619,14 @@ typedef struct {
     uint16_t to;
     // For SY_SAVE and SY_SEND: the number of bytes in `data`.
     uint16_t size;
-    // For SY_WAIT: how long to wait. It is an hour at most.
+    // For SY_WAIT: how long to wait. It is between a millisecond and an hour. If your timeouts count longer ticks, round
+    // it up: a timeout of zero often means none.
     uint64_t wait_us;
     // For SY_EVENT: the event.
     sy_event event;
     // For SY_SAVE: the state. For SY_SEND: the datagram. For SY_WAIT: free, and large enough to receive any datagram.
     uint8_t data[SY_STATE_MAX];
 } sy_output;
-
-// The members and the shared value.
-typedef struct {
-    // The version.
-    sy_version version;
-    // A hash of the members that the cluster began with. Nodes with different origins ignore each other.
-    uint32_t origin;
-    // The number of entries in `members`.
-    uint32_t member_count;
-    // The members, in any order.
-    sy_member members[SY_MEMBERS_MAX];
-    // The number of bytes in `value`.
-    uint32_t value_size;
-    // The shared value.
-    uint8_t value[SY_VALUE_MAX];
-} sy_document;
 
 // Why something happened.
 typedef struct {
@@ -616,11 +696,183 @@ typedef struct {
     sy_peer peers[SY_MEMBERS_MAX];
 } sy_status;
 
+// The members and the shared value.
+typedef struct {
+    // The version.
+    sy_version version;
+    // A hash of the members that the cluster began with. Nodes with different origins ignore each other.
+    uint32_t origin;
+    // The number of entries in `members`.
+    uint32_t member_count;
+    // The members, in any order.
+    sy_member members[SY_MEMBERS_MAX];
+    // The number of bytes in `value`.
+    uint32_t value_size;
+    // The shared value.
+    uint8_t value[SY_VALUE_MAX];
+} sy_document;
+
+// A time in which no other node works. Use it in the turn in which you got it.
+typedef struct {
+    // The time at which the hardware timer must switch the output off. The stop time is subtracted. It holds even if the
+    // work fails or hangs, and may have passed when your step is done.
+    uint64_t until_us;
+    // The fencing token. Send it with every command to a device, and let the device refuse lower ones.
+    uint64_t token;
+    // Whether the work starts with this step. Another node may have worked since the previous one.
+    bool is_first;
+} sy_lease;
+
+// Two slots of flash or EEPROM with SY_SLOT_SIZE bytes each, and the numbers 0 and 1. On flash, each needs a page of its own.
+// Erase them before the first start, and never again. Saves take turns between them.
+typedef struct {
+    // Reads from the beginning of a slot, and returns whether that has worked. A slot that was never written is all 0xff, or
+    // all zeros. A power failure can leave words that fail their ECC: return any bytes for those, and true.
+    bool (*read)(void *context, uint8_t slot, uint8_t *bytes, size_t size);
+    // Writes to the beginning of a slot, and returns true when the bytes are stored. On flash, erase the slot first, and pad
+    // the last word.
+    bool (*write)(void *context, uint8_t slot, const uint8_t *bytes, size_t size);
+    // The first argument of both functions.
+    void *context;
+} sy_slots;
+
+// The memory of a plain node. Do not copy it: two copies could vote twice in one term.
+typedef struct {
+    uint64_t mark;
+    uint8_t opaque[SY_NODE_SIZE];
+} sy_node;
+
 #ifdef __cplusplus
 extern "C" {
 #endif // __cplusplus
 
-// Starts a node. `node_size` is sizeof(sy_node). `config` and `state` are copied.
+// Starts a supervised node. `node_size` is sizeof(sy_supervised). `options` may be NULL: leases are always exclusive.
+//
+// `stop_time_us` is how long the output takes to go off, such as the time in which a relay opens. Add a tick of your
+// clock, and one of your timer. No successor begins before it has passed. `state` is the result of sy_load_state().
+//
+// Errors: those of sy_start(), and SY_ERROR_STOP_TIME.
+int32_t sy_supervised_start(sy_supervised *node,
+                            size_t node_size,
+                            uint64_t now_us,
+                            const sy_config *config,
+                            const sy_options *options,
+                            uint64_t stop_time_us,
+                            const uint8_t *state,
+                            size_t state_size);
+
+// Fills `output` with the next thing to do. In every turn of your loop, call it until that is SY_WAIT.
+//
+// Answer each SY_SAVE with sy_supervised_saved() or sy_supervised_save_failed(). You may poll meanwhile, and get no other
+// state. Events need no answer, and none concerns the lease. A wait is a heartbeat interval at most.
+int32_t sy_supervised_poll(sy_supervised *node, uint64_t now_us, sy_output *output);
+
+// Tells the node that the bytes of an SY_SAVE are on stable storage.
+//
+// Errors: SY_ERROR_STATE_*. The save then counts as failed.
+int32_t sy_supervised_saved(sy_supervised *node, uint64_t now_us, const uint8_t *state, size_t size);
+
+// Tells the node that a state could not be saved. It asks again after a backoff, and raises an alarm if that lasts.
+int32_t sy_supervised_save_failed(sy_supervised *node, uint64_t now_us);
+
+// Processes a datagram from anybody, and decrypts it in place. `size` is the number of bytes received.
+//
+// Errors: SY_ERROR_DATAGRAM_*. The datagram was ignored, which is normal now and then, and for a broadcast to another node.
+int32_t sy_supervised_receive(sy_supervised *node, uint64_t now_us, uint8_t *datagram, size_t size);
+
+// Fills `status` with the role, the leader, counters, peers and alarms. Show the alarms to a person.
+int32_t sy_supervised_get_status(const sy_supervised *node, uint64_t now_us, sy_status *status);
+
+// Fills `document` with the members and the latest shared value. The work uses sy_supervised_read_value() instead.
+int32_t sy_supervised_get_document(const sy_supervised *node, sy_document *document);
+
+// Stops a node, and erases the keys in its memory. To hand the work over first, see sy_supervised_set_paused().
+void sy_supervised_stop(sy_supervised *node);
+
+// Returns SY_WORK_RUN and fills `lease`, or returns SY_WORK_SKIP or SY_WORK_STOP. Errors give SY_WORK_STOP too.
+//
+// Ask in every turn of your loop, also while the node follows. A voter that has not asked yet, or not for two election
+// timeouts, leads only if no other can, and raises an alarm.
+int32_t sy_supervised_work(sy_supervised *node, uint64_t now_us, sy_lease *lease);
+
+// Tells the node that you have cleared the output's timer, after SY_WORK_STOP or a failure. A successor then waits only for
+// the stop time, and not for the rest of the lease.
+int32_t sy_supervised_work_stopped(sy_supervised *node, uint64_t now_us);
+
+// Ends the work, moves it to another member, and raises SY_ALARM_WORK_FAILED. This node tries again after a backoff, which
+// doubles from 1 to 64 of the longest election timeouts. Further calls during the backoff change nothing.
+int32_t sy_supervised_work_failed(sy_supervised *node, uint64_t now_us);
+
+// Tells the node whether it could do the work, for example whether a standby's sensor answers. While it could not, it leads
+// only if no other can, and both it and the leader raise an alarm.
+int32_t sy_supervised_set_self_test(sy_supervised *node, bool has_passed);
+
+// Confirms that the work is alive for the next `patience_us`. Use it if the work can hang while the loop goes on.
+//
+// When that time is over, the node hands over, raises SY_ALARM_WORK_HUNG, and campaigns again only after the next call. So
+// feed it on followers too. Without a first call, there is no such watchdog.
+int32_t sy_supervised_feed_watchdog(sy_supervised *node, uint64_t now_us, uint64_t patience_us);
+
+// Copies the shared value, and returns its size or an error. The size is 0 until the first write. While the work runs, a new
+// value shows only when a majority has saved it.
+//
+// Errors: SY_ERROR_ARGUMENT if the value is longer than `capacity`. Nothing was copied.
+int32_t sy_supervised_read_value(const sy_supervised *node, uint8_t *value, size_t capacity);
+
+// Begins to write the shared value, in place of a write that still runs. Only the leader can do that. Each new value wears
+// the flash of all members. Do not call it in a cluster with Symphony's Linux nodes, which keep addresses there.
+//
+// Errors: SY_ERROR_CHANGE_*, if the write has failed at once.
+int32_t sy_supervised_write_value(sy_supervised *node, uint64_t now_us, const uint8_t *value, size_t size);
+
+// Returns SY_PENDING while the latest write runs, for at most 20 election timeouts, and then its result. After SY_OK, the
+// work of every later leader starts with that value.
+//
+// Errors: SY_ERROR_CHANGE_*, SY_ERROR_VALUE_UNCONFIRMED.
+int32_t sy_supervised_write_status(const sy_supervised *node);
+
+// Begins to add or change the member `add` unless that is NULL, and to remove the id `remove` unless that is SY_NOBODY.
+//
+// With both, it is a replacement: the old member is removed when the new one has its vote. Make that call on every member.
+// Each remembers it even after an error, so that a later leader can finish it. To give up, remove the new member.
+//
+// Errors: SY_ERROR_CHANGE_*, SY_ERROR_SAME_ID, if the change has failed at once.
+int32_t sy_supervised_change_members(sy_supervised *node, uint64_t now_us, const sy_member *add, int32_t remove);
+
+// Returns SY_PENDING while the latest change of members runs, for at most 20 election timeouts, and then its result.
+//
+// Errors: SY_ERROR_CHANGE_*, SY_ERROR_SAME_ID, SY_ERROR_NO_ANSWER.
+int32_t sy_supervised_members_status(const sy_supervised *node);
+
+// Hands the work over to the node `to`, or to the best voter if `to` is SY_NOBODY. If three leases in a row end that way
+// within two election timeouts each, it counts as failed work.
+//
+// Errors: SY_ERROR_COMMAND_*.
+int32_t sy_supervised_transfer(sy_supervised *node, uint64_t now_us, int32_t to);
+
+// Keeps the node from leading, or ends that. It still votes. Before a shutdown, pause it, and go on until another node leads.
+int32_t sy_supervised_set_paused(sy_supervised *node, uint64_t now_us, bool is_paused);
+
+// Does what sy_raise_term() does.
+int32_t sy_supervised_raise_term(sy_supervised *node, uint64_t now_us, uint64_t term);
+
+// Does what sy_set_keys() does.
+int32_t sy_supervised_set_keys(sy_supervised *node, const sy_keys *keys);
+
+// Reads the latest state into a buffer with a `capacity` of SY_STATE_MAX. `*size` becomes its size, or 0 if the slots are
+// erased. After an error it is SIZE_MAX, with which no node starts.
+//
+// Errors: SY_ERROR_SLOTS_*, SY_ERROR_STATE_BUFFER_TOO_SMALL.
+int32_t sy_load_state(const sy_slots *slots, uint8_t *state, size_t capacity, size_t *size);
+
+// Saves the bytes of an SY_SAVE, and reads them back. A power failure leaves either the old state or the new one.
+//
+// To keep a state that you have stored in another way, save it once. The first save changes only slot 1.
+//
+// Errors: SY_ERROR_SLOTS_*, SY_ERROR_STATE_*.
+int32_t sy_save_state(const sy_slots *slots, const uint8_t *state, size_t size);
+
+// Starts a plain node. `node_size` is sizeof(sy_node). `config` and `state` are copied.
 //
 // `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 // lost or damaged needs a new id, because it has forgotten its vote.
@@ -690,6 +942,8 @@ int32_t sy_resume(sy_node *node, uint64_t now_us);
 int32_t sy_release_lease(sy_node *node, uint64_t now_us);
 
 // Lets the node lead only if no other can, or ends that. Use it while a device is unhealthy, but better than no leader.
+//
+// A leader that hears no successor leads on, and raises no alarm. Work that can fail needs sy_supervised_work_failed().
 int32_t sy_set_reluctant(sy_node *node, uint64_t now_us, bool is_reluctant);
 
 // Enters `term` if it is later than the node's own. Use it if a device remembers the term of its leader, and all nodes
@@ -749,7 +1003,7 @@ int32_t sy_get_document(const sy_node *node, sy_document *document);
 int32_t sy_get_status(const sy_node *node, uint64_t now_us, sy_status *status);
 
 // Returns a constant sentence for an error, a role, a refusal, or the kind of an event, an alarm or a reason. It is never
-// NULL. The sentences take 5 KiB of flash, unless this function is unused and you link with --gc-sections.
+// NULL. The sentences take 9 KiB of flash, unless this function is unused and you link with --gc-sections.
 const char *sy_text(int32_t code);
 
 // Returns the SY_VERSION of the library. sy_start() compares it with that of your header.
@@ -761,7 +1015,7 @@ uint32_t sy_library_version(void);
 
 #endif  /* SYMPHONY_H */
 
-// Makes sy_start() refuse a library that is older than this header.
+// Makes a start refuse a library that is older than this header.
 #ifndef sy_start
 static inline int32_t sy_start_checked(sy_node *node, size_t node_size, uint64_t now_us, const sy_config *config,
                                        const uint8_t *state, size_t state_size) {
@@ -769,6 +1023,8 @@ static inline int32_t sy_start_checked(sy_node *node, size_t node_size, uint64_t
     return sy_start(node, node_size, now_us, config, state, state_size);
 }
 #define sy_start sy_start_checked
+#define sy_supervised_start(...) \
+    (sy_library_version() < SY_VERSION ? (int32_t)SY_ERROR_LIBRARY_VERSION : sy_supervised_start(__VA_ARGS__))
 #endif
 
 // The library asserts the same sizes.

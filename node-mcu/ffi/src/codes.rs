@@ -27,6 +27,19 @@ pub enum sy_event_kind {
     SY_EVENT_RELEASE_REQUESTED = 16,
 }
 
+/// What the leader's work does in this turn: see sy_supervised_work().
+#[repr(C)]
+pub enum sy_work_kind {
+    /// Take one step of the work, and load the output's timer.
+    SY_WORK_RUN = 40,
+    /// Take no step, and leave the timer as it is.
+    /// The clock may have stood still during a save, so the node waits for the answers to its next heartbeat.
+    SY_WORK_SKIP = 41,
+    /// Switch the output off.
+    /// Then call sy_supervised_work_stopped(). A follower gets this in every turn.
+    SY_WORK_STOP = 42,
+}
+
 /// What a node does at present.
 #[repr(C)]
 pub enum sy_role {
@@ -69,6 +82,36 @@ pub enum sy_alarm_kind {
     SY_ALARM_DOCUMENT_TOO_LARGE = 111,
     /// This node was removed from the cluster. Switch it off, or add it again.
     SY_ALARM_REMOVED = 112,
+    /// The work has failed on this node.
+    /// Only a supervised node raises this alarm and the following ones.
+    SY_ALARM_WORK_FAILED = 113,
+    /// The watchdog has expired, so this node does not lead until it is fed.
+    SY_ALARM_WORK_HUNG = 114,
+    /// The program does not call sy_supervised_work() in every turn.
+    SY_ALARM_WORK_NOT_ASKED = 115,
+    /// This node's self-test fails.
+    SY_ALARM_SELF_TEST_FAILS = 116,
+    /// A save stops the loop for too long. Lengthen the election timeouts.
+    SY_ALARM_SAVE_STALLS = 117,
+    /// A send stops the loop for too long. Send to the broadcast address.
+    SY_ALARM_SEND_STALLS = 118,
+    /// The work blocks, or the loop sleeps for longer than it was told.
+    SY_ALARM_LOOP_STALLS = 119,
+    /// A member is silent. Check that it runs, its network and its key.
+    SY_ALARM_MEMBER_SILENT = 120,
+    /// A replacement is not finished. Start the new member, and repeat the call.
+    SY_ALARM_REPLACEMENT_UNFINISHED = 121,
+    /// Two members cannot reach each other. Check their addresses and the network.
+    /// An sy_status has an entry for each of the two, one after the other. An event names the first.
+    SY_ALARM_UNREACHABLE = 122,
+    /// A member cannot save its state. Repair its storage, or replace it.
+    SY_ALARM_CANNOT_SAVE = 123,
+    /// A member keeps restarting. Check its power and its watchdog.
+    SY_ALARM_KEEPS_RESTARTING = 124,
+    /// A voter could not take the work over. Its own alarm says why.
+    SY_ALARM_CANNOT_WORK = 125,
+    /// Elections keep failing. Lengthen the election timeouts.
+    SY_ALARM_ELECTIONS_FAIL = 126,
 }
 
 /// Why a node has its role, or why it makes no progress.
@@ -141,6 +184,8 @@ pub enum sy_refusal {
 pub enum sy_error {
     /// No error.
     SY_OK = 0,
+    /// The request still runs.
+    SY_PENDING = 9,
     /// The members must include this node's own id.
     SY_ERROR_CONFIG_OWN_ID_MISSING = -1,
     /// Two members have the same id, or a node that joins lists itself.
@@ -243,7 +288,7 @@ pub enum sy_error {
     SY_ERROR_NODE_SIZE = -102,
     /// The secret to send with is all zeros, or both keys have the same id.
     SY_ERROR_KEYS = -103,
-    /// The seed, or the salt of a new node, is zero. Fill both with random bytes.
+    /// The seed, or the salt of a new node, is zero or erased flash. Fill both with random bytes.
     SY_ERROR_NOT_RANDOM = -104,
     /// The program was compiled with the header of a later version. Link the library of that version.
     SY_ERROR_LIBRARY_VERSION = -105,
@@ -257,4 +302,22 @@ pub enum sy_error {
     SY_ERROR_MEMBER_UNSET = -109,
     /// The timing seems to be in milliseconds, but its unit is microseconds. If it is right, use SY_ANY_TIMING.
     SY_ERROR_TIMING_UNIT = -110,
+    /// The stop time leaves too little of a lease. Lengthen the election timeouts.
+    SY_ERROR_STOP_TIME = -111,
+    /// No majority has confirmed the value. The next leader may have it or not.
+    SY_ERROR_VALUE_UNCONFIRMED = -112,
+    /// The new member does not answer. Check its address, its key, and that it joins.
+    SY_ERROR_NO_ANSWER = -113,
+    /// The new member needs an id that was never used.
+    SY_ERROR_SAME_ID = -114,
+    /// A function of the slots is NULL, or has returned false.
+    SY_ERROR_SLOTS_MEMORY = -115,
+    /// The slots hold no state. Erase them, and give a node that has run a new id.
+    SY_ERROR_SLOTS_DAMAGED = -116,
+    /// A later or larger library has written the state. Keep it, and run that library.
+    SY_ERROR_SLOTS_INCOMPATIBLE = -117,
+    /// The two slots overlap. Give each a page of its own.
+    SY_ERROR_SLOTS_OVERLAP = -118,
+    /// The state was not read back. The memory is worn out, protected, or too small.
+    SY_ERROR_SLOTS_UNWRITABLE = -119,
 }

@@ -5,10 +5,11 @@ use core::mem::MaybeUninit;
 use symphony_raft::{Change, Command, Instant, MemberChange, NodeId, Term};
 
 use crate::{
-    Error, SY_NOBODY, bytes, bytes_mut, code,
-    codes::sy_error::{SY_ERROR_ARGUMENT, SY_ERROR_TERM_TOO_LARGE},
+    Error, bytes, bytes_mut, code,
+    codes::sy_error::SY_ERROR_TERM_TOO_LARGE,
     config::{sy_keys, sy_member, sy_member_kind::SY_NON_MEMBER},
     node::{running_mut, sy_node},
+    optional_id,
     output::sy_version,
     required,
     version::decode_state,
@@ -19,11 +20,7 @@ use crate::{
 /// Errors: SY_ERROR_COMMAND_*.
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_transfer(node: Option<&mut sy_node>, now_us: u64, to: i32) -> i32 {
-    match u16::try_from(to) {
-        Ok(id) => command(node, now_us, Command::Transfer(Some(NodeId(id)))),
-        Err(_) if to == SY_NOBODY => command(node, now_us, Command::Transfer(None)),
-        Err(_) => SY_ERROR_ARGUMENT as i32,
-    }
+    optional_id(to).map_or_else(|error| error.0, |to| command(node, now_us, Command::Transfer(to)))
 }
 
 /// Keeps the node from leading, and hands the leadership over if it has it. The node still votes. Before a shutdown, call
@@ -48,6 +45,8 @@ pub extern "C" fn sy_release_lease(node: Option<&mut sy_node>, now_us: u64) -> i
 }
 
 /// Lets the node lead only if no other can, or ends that. Use it while a device is unhealthy, but better than no leader.
+///
+/// A leader that hears no successor leads on, and raises no alarm. Work that can fail needs sy_supervised_work_failed().
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_set_reluctant(node: Option<&mut sy_node>, now_us: u64, is_reluctant: bool) -> i32 {
     command(node, now_us, Command::SetReluctant(is_reluctant))
@@ -166,7 +165,7 @@ pub unsafe extern "C" fn sy_recover_above(
 }
 
 /// Refuses the upper half of all terms. No command lowers a term, and after the last one there are no more elections.
-fn checked_term(term: u64) -> Result<Term, Error> {
+pub(crate) fn checked_term(term: u64) -> Result<Term, Error> {
     i64::try_from(term).map(|_| Term(term)).map_err(|_| SY_ERROR_TERM_TOO_LARGE.into())
 }
 

@@ -6,12 +6,15 @@ use crate::{
     output::sy_event,
     sizes::{Node, SY_DATAGRAM_MAX, SY_NODE_SIZE, SY_STATE_MAX, State},
     status::{sy_peer, sy_reason},
+    supervised::{RunningSupervised, sy_supervised},
 };
 
 /// cbindgen:ignore
 const _: () = {
     assert!(Node::BUFFER_SIZE_MIN <= SY_DATAGRAM_MAX && State::SIZE_MAX <= SY_STATE_MAX);
     assert!(size_of::<Running>() <= size_of::<sy_node>() && align_of::<Running>() <= align_of::<sy_node>());
+    assert!(size_of::<RunningSupervised>() <= size_of::<sy_supervised>());
+    assert!(align_of::<RunningSupervised>() <= align_of::<sy_supervised>());
     // The end of the header asserts the same.
     assert!(size_of::<sy_node>() == 8 + SY_NODE_SIZE && size_of::<sy_member>() == 4 && size_of::<sy_keys>() == 66);
     assert!(size_of::<sy_timing>() == 32 && size_of::<sy_event>() == 40);

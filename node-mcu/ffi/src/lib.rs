@@ -15,6 +15,10 @@ pub mod output;
 pub mod sizes;
 
 // The header lists functions in the order of their modules.
+pub mod supervised;
+
+pub mod slots;
+
 pub mod node;
 
 pub mod commands;
@@ -31,7 +35,14 @@ fn id_or_nobody(id: Option<NodeId>) -> i32 {
     id.map_or(SY_NOBODY, |id| id.0.into())
 }
 
-/// A negative error code.
+fn optional_id(id: i32) -> Result<Option<NodeId>, Error> {
+    if id == SY_NOBODY {
+        return Ok(None);
+    }
+    required(u16::try_from(id).ok()).map(|id| Some(NodeId(id)))
+}
+
+/// A code other than `SY_OK`.
 struct Error(i32);
 
 impl From<sy_error> for Error {

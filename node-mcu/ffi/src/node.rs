@@ -2,27 +2,27 @@
 
 use core::{mem::MaybeUninit, ptr::NonNull};
 
-use symphony_raft::{Duration, Instant, Output, secure::Envelope};
+use symphony_raft::{Duration, Instant, secure::Envelope};
 
 use crate::{
     Error, bytes, bytes_mut, code,
     codes::sy_error::*,
     config::{sy_config, sy_options},
     id_or_nobody,
-    output::{sy_output, sy_output_kind::*},
+    output::sy_output,
     required,
     sizes::{Node, SY_NODE_SIZE, State},
     version::decode_state,
 };
 
-/// The memory of a node. Do not copy it: two copies could vote twice in one term.
+/// The memory of a plain node. Do not copy it: two copies could vote twice in one term.
 #[repr(C)]
 pub struct sy_node {
     mark: u64,
     opaque: [MaybeUninit<u8>; SY_NODE_SIZE],
 }
 
-/// Starts a node. `node_size` is sizeof(sy_node). `config` and `state` are copied.
+/// Starts a plain node. `node_size` is sizeof(sy_node). `config` and `state` are copied.
 ///
 /// `state` holds the bytes of the latest SY_SAVE. Pass NULL and 0 only if the node has never run. A node whose state is
 /// lost or damaged needs a new id, because it has forgotten its vote.
@@ -60,14 +60,8 @@ pub unsafe extern "C" fn sy_start_with(
         // SAFETY: the caller passes a configuration, and its header has our sizes.
         let (running, config) =
             (required(NonNull::new(node))?.cast::<Running>().as_ptr(), required(unsafe { config.as_ref() })?);
-        if config.seed == 0 || (state_size == 0 && config.salt == 0) {
-            return Err(SY_ERROR_NOT_RANDOM.into());
-        }
-        let state = match state_size {
-            0 => State::with_value(config.salt.to_le_bytes()),
-            // SAFETY: the caller passes that many bytes.
-            _ => decode_state(unsafe { bytes(state, state_size) }?)?,
-        };
+        // SAFETY: the caller passes that many bytes.
+        let state = unsafe { first_or_stored_state(config, state, state_size) }?;
         let config = config.check(options.copied().unwrap_or_default(), &state)?;
         // SAFETY: an `sy_node` has the size and the alignment for a `Running`: see `layout`.
         unsafe {
@@ -82,30 +76,8 @@ pub unsafe extern "C" fn sy_start_with(
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_poll(node: Option<&mut sy_node>, now_us: u64, output: Option<&mut MaybeUninit<sy_output>>) -> i32 {
     code(|| {
-        let (node, output) = (running_mut(node)?, required(output)?);
-        *output = MaybeUninit::zeroed();
-        // SAFETY: it consists of integers.
-        let output = unsafe { output.assume_init_mut() };
-        let kind = match node.poll(Instant::from_micros(now_us), &mut output.data) {
-            Output::Save(ref state) => {
-                output.size = state.encode(&mut output.data)?.len() as u16;
-                SY_SAVE
-            }
-            Output::Send { to, datagram } => {
-                (output.to, output.size) = (to.0, datagram.len() as u16);
-                SY_SEND
-            }
-            Output::Event(event) => {
-                output.event = event.into();
-                SY_EVENT
-            }
-            Output::Wait(time) => {
-                output.wait_us = time.as_micros();
-                SY_WAIT
-            }
-        };
-        output.kind = kind as i32;
-        Ok(())
+        let node = running_mut(node)?;
+        sy_output::fill(required(output)?, |buffer| node.poll(Instant::from_micros(now_us), buffer))
     })
 }
 
@@ -178,6 +150,19 @@ pub extern "C" fn sy_held_lease_us(node: Option<&sy_node>, now_us: u64) -> u64 {
 pub extern "C" fn sy_stop(node: Option<&mut MaybeUninit<sy_node>>) {
     if let Some(node) = node {
         *node = MaybeUninit::zeroed();
+    }
+}
+
+/// Returns the state that a node starts with. `state` must be null or point to `size` bytes.
+#[inline(always)]
+pub(crate) unsafe fn first_or_stored_state(config: &sy_config, state: *const u8, size: usize) -> Result<State, Error> {
+    if config.seed == 0 || (size == 0 && config.salt == 0) {
+        return Err(SY_ERROR_NOT_RANDOM.into());
+    }
+    match size {
+        0 => Ok(State::with_value(config.salt.to_le_bytes())),
+        // SAFETY: both functions have the same rules.
+        _ => decode_state(unsafe { bytes(state, size) }?),
     }
 }
 

@@ -1,12 +1,15 @@
 //! The result of `sy_poll`.
 
-use symphony_raft::{Alarm, DocumentVersion, Event, Retirement};
+use core::mem::MaybeUninit;
 
+use symphony_raft::{Alarm, DocumentVersion, Event, Output, Retirement, Stall, WorkFailure};
+
+use self::sy_output_kind::*;
 use crate::{
-    SY_NOBODY,
+    Error, SY_NOBODY,
     codes::{sy_alarm_kind::*, sy_event_kind::*},
     id_or_nobody,
-    sizes::SY_STATE_MAX,
+    sizes::{SY_MEMBERS_MAX, SY_STATE_MAX, SY_VALUE_MAX},
 };
 
 /// What your program does next. sy_poll() fills it.
@@ -18,7 +21,8 @@ pub struct sy_output {
     pub to: u16,
     /// For SY_SAVE and SY_SEND: the number of bytes in `data`.
     pub size: u16,
-    /// For SY_WAIT: how long to wait. It is an hour at most.
+    /// For SY_WAIT: how long to wait. It is between a millisecond and an hour. If your timeouts count longer ticks, round
+    /// it up: a timeout of zero often means none.
     pub wait_us: u64,
     /// For SY_EVENT: the event.
     pub event: sy_event,
@@ -29,8 +33,8 @@ pub struct sy_output {
 /// The kinds of sy_output.
 #[repr(C)]
 pub enum sy_output_kind {
-    /// Save the state, then call sy_handle_saved(). A power failure must leave either the old state or the new one. If
-    /// the write fails, do nothing: the node asks again after a heartbeat interval.
+    /// Save the state, and tell the node. A power failure must leave either the old state or the new one: sy_save_state()
+    /// does that. A plain node is not told of a failed write, and asks again after a heartbeat interval.
     SY_SAVE = 1,
     /// Send the datagram. It may get lost, so ignore errors.
     SY_SEND = 2,
@@ -76,6 +80,42 @@ pub struct sy_alarm {
     pub peer: i32,
 }
 
+/// lwIP rounds a shorter timeout down to zero, and then waits for ever.
+/// cbindgen:ignore
+const WAIT_MIN_US: u64 = 1000;
+
+impl sy_output {
+    /// Polls a node with `data` as its buffer, and stores the result.
+    pub(crate) fn fill(
+        output: &mut MaybeUninit<Self>,
+        poll: impl FnOnce(&mut [u8; SY_STATE_MAX]) -> Output<'_, { SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>,
+    ) -> Result<(), Error> {
+        *output = MaybeUninit::zeroed();
+        // SAFETY: it consists of integers.
+        let output = unsafe { output.assume_init_mut() };
+        let kind = match poll(&mut output.data) {
+            Output::Save(ref state) => {
+                output.size = state.encode(&mut output.data)?.len() as u16;
+                SY_SAVE
+            }
+            Output::Send { to, datagram } => {
+                (output.to, output.size) = (to.0, datagram.len() as u16);
+                SY_SEND
+            }
+            Output::Event(event) => {
+                output.event = event.into();
+                SY_EVENT
+            }
+            Output::Wait(time) => {
+                output.wait_us = time.as_micros().max(WAIT_MIN_US);
+                SY_WAIT
+            }
+        };
+        output.kind = kind as i32;
+        Ok(())
+    }
+}
+
 impl From<Event> for sy_event {
     fn from(event: Event) -> Self {
         let plain = |kind| Self { kind: kind as i32, leader: SY_NOBODY, ..Self::default() };
@@ -119,16 +159,27 @@ impl From<Alarm> for sy_alarm {
             Alarm::OtherCluster { node } => (SY_ALARM_OTHER_CLUSTER, Some(node)),
             Alarm::DocumentTooLarge { peer } => (SY_ALARM_DOCUMENT_TOO_LARGE, Some(peer)),
             Alarm::Removed => (SY_ALARM_REMOVED, None),
-            // Only a `Supervisor` raises these, and the C library has none.
-            Alarm::WorkFailed(_)
-            | Alarm::AddressChanged { .. }
-            | Alarm::MemberSilent { .. }
-            | Alarm::Unreachable { .. }
-            | Alarm::CannotSave { .. }
-            | Alarm::KeepsRestarting { .. }
-            | Alarm::CannotWork { .. }
-            | Alarm::ElectionsFail
-            | Alarm::ReplacementUnfinished { .. } => return Self::default(),
+            Alarm::WorkFailed(failure) => match failure {
+                WorkFailure::Error | WorkFailure::Panic => (SY_ALARM_WORK_FAILED, None),
+                WorkFailure::Dropped | WorkFailure::NotBegun => (SY_ALARM_WORK_NOT_ASKED, None),
+                WorkFailure::Hung => (SY_ALARM_WORK_HUNG, None),
+                WorkFailure::SelfTest => (SY_ALARM_SELF_TEST_FAILS, None),
+                _ => return Self::default(),
+            },
+            Alarm::LoopStalled(stall) => match stall {
+                Stall::Save => (SY_ALARM_SAVE_STALLS, None),
+                Stall::Send => (SY_ALARM_SEND_STALLS, None),
+                Stall::Other => (SY_ALARM_LOOP_STALLS, None),
+                _ => return Self::default(),
+            },
+            // The library knows no addresses, so a member that has moved is silent to it.
+            Alarm::MemberSilent { node } | Alarm::AddressChanged { node } => (SY_ALARM_MEMBER_SILENT, Some(node)),
+            Alarm::ReplacementUnfinished { old } => (SY_ALARM_REPLACEMENT_UNFINISHED, Some(old)),
+            Alarm::Unreachable { node, .. } => (SY_ALARM_UNREACHABLE, Some(node)),
+            Alarm::CannotSave { node } => (SY_ALARM_CANNOT_SAVE, Some(node)),
+            Alarm::KeepsRestarting { node } => (SY_ALARM_KEEPS_RESTARTING, Some(node)),
+            Alarm::CannotWork { node } => (SY_ALARM_CANNOT_WORK, Some(node)),
+            Alarm::ElectionsFail => (SY_ALARM_ELECTIONS_FAIL, None),
             _ => return Self::default(),
         };
         Self { kind: kind as i32, peer: id_or_nobody(peer) }

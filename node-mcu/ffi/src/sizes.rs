@@ -12,6 +12,12 @@ pub const SY_ALARMS_MAX: usize = 3 * SY_MEMBERS_MAX;
 /// The private bytes of an sy_node.
 pub const SY_NODE_SIZE: usize = 8 * (56 + 30 * SY_MEMBERS_MAX + SY_VALUE_MAX / 8);
 
+/// The private bytes of an sy_supervised. They include a reserve for later versions of the library.
+pub const SY_SUPERVISED_SIZE: usize = SY_NODE_SIZE + 8 * (128 + 24 * SY_MEMBERS_MAX + SY_VALUE_MAX / 4);
+
+/// The bytes of each of the two sy_slots.
+pub const SY_SLOT_SIZE: usize = 16 + SY_STATE_MAX;
+
 // `cbindgen.toml` has the same defaults.
 /// cbindgen:ignore
 pub const SY_MEMBERS_MAX: usize = setting(option_env!("SY_MEMBERS_MAX"), 5);
@@ -20,6 +26,7 @@ pub const SY_VALUE_MAX: usize = setting(option_env!("SY_VALUE_MAX"), 384);
 
 pub(crate) type Config = symphony_raft::Config<{ SY_MEMBERS_MAX - 1 }>;
 pub(crate) type Node = symphony_raft::Node<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
+pub(crate) type Supervised = symphony_raft::SupervisedNode<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
 pub(crate) type State = symphony_raft::PersistentState<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
 
 #[allow(clippy::panic, reason = "it runs in the compiler")]

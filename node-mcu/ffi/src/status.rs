@@ -5,7 +5,7 @@ use core::{
     mem::MaybeUninit,
 };
 
-use symphony_raft::{Duration, Instant, PeerView, Reason, Role, Verdict};
+use symphony_raft::{Alarm, Duration, Instant, PeerView, Reason, Role, Verdict};
 
 use crate::{
     code,
@@ -15,7 +15,7 @@ use crate::{
     node::{running, sy_node},
     output::{sy_alarm, sy_version},
     required,
-    sizes::{SY_ALARMS_MAX, SY_MEMBERS_MAX, SY_VALUE_MAX},
+    sizes::{Node, SY_ALARMS_MAX, SY_MEMBERS_MAX, SY_VALUE_MAX},
 };
 
 /// Everything worth monitoring. Counters begin at sy_start(), and stop at their maximum.
@@ -115,17 +115,7 @@ pub struct sy_document {
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_get_document(node: Option<&sy_node>, document: Option<&mut MaybeUninit<sy_document>>) -> i32 {
     code(|| {
-        let known = running(node)?.document();
-        let document = required(document)?.write(sy_document {
-            version: known.version().into(),
-            origin: known.origin(),
-            member_count: 0,
-            members: [sy_member::default(); _],
-            value_size: 0,
-            value: [0; _],
-        });
-        document.member_count = fill(&mut document.members, known.members().map(Into::into));
-        document.value_size = fill(&mut document.value, known.value().iter().copied());
+        fill_document(running(node)?, required(document)?);
         Ok(())
     })
 }
@@ -139,47 +129,77 @@ pub extern "C" fn sy_get_status(
 ) -> i32 {
     code(|| {
         let node = running(node)?;
-        let (stats, incarnation) = (node.stats(), node.incarnation());
-        let role = match node.role() {
-            Role::Follower => SY_FOLLOWER,
-            Role::PreCandidate => SY_PRE_CANDIDATE,
-            Role::Candidate => SY_CANDIDATE,
-            Role::Leader => SY_LEADER,
-        };
-        let status = required(status)?.write(sy_status {
-            id: node.id().0,
-            waits_for_save: stats.waits_for_save,
-            role: role as i32,
-            term: node.term().0,
-            leader: id_or_nobody(node.leader()),
-            vote: id_or_nobody(node.state().vote()),
-            salt: u64::from_le_bytes(incarnation.salt),
-            boot: incarnation.boot.0,
-            session: incarnation.session.0,
-            change: stats.change.into(),
-            latest: stats.latest.into(),
-            pre_votes: stats.pre_votes,
-            elections: stats.elections,
-            datagrams_accepted: stats.datagrams_accepted,
-            datagrams_refused: stats.datagrams_refused,
-            impossible_messages: stats.impossible_messages,
-            alarm_count: 0,
-            alarms: [sy_alarm::default(); _],
-            peer_count: 0,
-            peers: [sy_peer::default(); _],
-        });
-        status.alarm_count = fill(&mut status.alarms, node.alarms().map(Into::into));
-        status.peer_count = fill(&mut status.peers, node.peers(Instant::from_micros(now_us)).map(Into::into));
+        fill_status(required(status)?, node, now_us, &mut node.alarms());
         Ok(())
     })
 }
 
 /// Returns a constant sentence for an error, a role, a refusal, or the kind of an event, an alarm or a reason. It is never
-/// NULL. The sentences take 5 KiB of flash, unless this function is unused and you link with --gc-sections.
+/// NULL. The sentences take 9 KiB of flash, unless this function is unused and you link with --gc-sections.
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_text(code: i32) -> *const c_char {
     const TEXTS: &[(i32, &CStr)] = include!(concat!(env!("OUT_DIR"), "/texts.rs"));
     TEXTS.iter().find(|(known, _)| *known == code).map_or(c"Unknown code.", |(_, text)| text).as_ptr()
+}
+
+pub(crate) fn fill_document(node: &Node, document: &mut MaybeUninit<sy_document>) {
+    let known = node.document();
+    let document = document.write(sy_document {
+        version: known.version().into(),
+        origin: known.origin(),
+        member_count: 0,
+        members: [sy_member::default(); _],
+        value_size: 0,
+        value: [0; _],
+    });
+    document.member_count = fill(&mut document.members, known.members().map(Into::into));
+    document.value_size = fill(&mut document.value, known.value().iter().copied());
+}
+
+pub(crate) fn fill_status(
+    status: &mut MaybeUninit<sy_status>,
+    node: &Node,
+    now_us: u64,
+    alarms: &mut dyn Iterator<Item = Alarm>,
+) {
+    let (stats, incarnation) = (node.stats(), node.incarnation());
+    let role = match node.role() {
+        Role::Follower => SY_FOLLOWER,
+        Role::PreCandidate => SY_PRE_CANDIDATE,
+        Role::Candidate => SY_CANDIDATE,
+        Role::Leader => SY_LEADER,
+    };
+    let status = status.write(sy_status {
+        id: node.id().0,
+        waits_for_save: stats.waits_for_save,
+        role: role as i32,
+        term: node.term().0,
+        leader: id_or_nobody(node.leader()),
+        vote: id_or_nobody(node.state().vote()),
+        salt: u64::from_le_bytes(incarnation.salt),
+        boot: incarnation.boot.0,
+        session: incarnation.session.0,
+        change: stats.change.into(),
+        latest: stats.latest.into(),
+        pre_votes: stats.pre_votes,
+        elections: stats.elections,
+        datagrams_accepted: stats.datagrams_accepted,
+        datagrams_refused: stats.datagrams_refused,
+        impossible_messages: stats.impossible_messages,
+        alarm_count: 0,
+        alarms: [sy_alarm::default(); _],
+        peer_count: 0,
+        peers: [sy_peer::default(); _],
+    });
+    status.alarm_count = fill(&mut status.alarms, alarms.flat_map(entries));
+    status.peer_count = fill(&mut status.peers, node.peers(Instant::from_micros(now_us)).map(Into::into));
+}
+
+/// Returns an entry for each member that an alarm names, because an `sy_alarm` has room for one.
+fn entries(alarm: Alarm) -> impl Iterator<Item = sy_alarm> {
+    let first = sy_alarm::from(alarm);
+    let other = if let Alarm::Unreachable { peer, .. } = alarm { Some(peer) } else { None };
+    core::iter::once(first).chain(other.map(|peer| sy_alarm { peer: peer.0.into(), ..first }))
 }
 
 impl From<PeerView> for sy_peer {

@@ -1,0 +1,206 @@
+//! A supervised node in the caller's memory, and the functions of its loop.
+//!
+//! It has functions of its own, so that a program with a plain node links none of its code.
+
+pub mod work;
+
+pub mod commands;
+
+use core::{mem::MaybeUninit, ptr::NonNull};
+
+use symphony_raft::{Duration, Instant, supervised::SetupError};
+
+use crate::{
+    Error, bytes, bytes_mut, code,
+    codes::sy_error::*,
+    config::{sy_config, sy_options},
+    node::first_or_stored_state,
+    output::sy_output,
+    required,
+    sizes::{SY_SUPERVISED_SIZE, State, Supervised},
+    status::{fill_document, fill_status, sy_document, sy_status},
+};
+
+/// The memory of a supervised node. Do not copy it: two copies could vote twice in one term.
+#[repr(C)]
+pub struct sy_supervised {
+    mark: u64,
+    opaque: [MaybeUninit<u8>; SY_SUPERVISED_SIZE],
+}
+
+/// Starts a supervised node. `node_size` is sizeof(sy_supervised). `options` may be NULL: leases are always exclusive.
+///
+/// `stop_time_us` is how long the output takes to go off, such as the time in which a relay opens. Add a tick of your
+/// clock, and one of your timer. No successor begins before it has passed. `state` is the result of sy_load_state().
+///
+/// Errors: those of sy_start(), and SY_ERROR_STOP_TIME.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn sy_supervised_start(
+    node: *mut sy_supervised,
+    node_size: usize,
+    now_us: u64,
+    config: *const sy_config,
+    options: Option<&sy_options>,
+    stop_time_us: u64,
+    state: *const u8,
+    state_size: usize,
+) -> i32 {
+    code(|| {
+        if node_size != size_of::<sy_supervised>() {
+            return Err(SY_ERROR_NODE_SIZE.into());
+        }
+        let running = required(NonNull::new(node))?.cast::<RunningSupervised>().as_ptr();
+        // SAFETY: the caller passes a configuration, and its header has our sizes.
+        let config = required(unsafe { config.as_ref() })?;
+        // SAFETY: the caller passes that many bytes.
+        let state = unsafe { first_or_stored_state(config, state, state_size) }?;
+        let config = config.check(options.copied().unwrap_or_default(), &state)?;
+
+        let stop_time = Duration::from_micros(stop_time_us);
+        // SAFETY: an `sy_supervised` has the size and the alignment for a `RunningSupervised`: see `layout`.
+        unsafe {
+            (&raw mut (*running).node).write(Supervised::new(config, state, stop_time, Instant::from_micros(now_us))?);
+            (*running).mark = SUPERVISED;
+        }
+        Ok(())
+    })
+}
+
+/// Fills `output` with the next thing to do. In every turn of your loop, call it until that is SY_WAIT.
+///
+/// Answer each SY_SAVE with sy_supervised_saved() or sy_supervised_save_failed(). You may poll meanwhile, and get no other
+/// state. Events need no answer, and none concerns the lease. A wait is a heartbeat interval at most.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_supervised_poll(
+    node: Option<&mut sy_supervised>,
+    now_us: u64,
+    output: Option<&mut MaybeUninit<sy_output>>,
+) -> i32 {
+    code(|| {
+        let node = running_mut(node)?;
+        sy_output::fill(required(output)?, |buffer| node.poll(Instant::from_micros(now_us), buffer))
+    })
+}
+
+/// Tells the node that the bytes of an SY_SAVE are on stable storage.
+///
+/// Errors: SY_ERROR_STATE_*. The save then counts as failed.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn sy_supervised_saved(
+    node: Option<&mut sy_supervised>,
+    now_us: u64,
+    state: *const u8,
+    size: usize,
+) -> i32 {
+    code(|| {
+        let node = running_mut(node)?;
+        let now = Instant::from_micros(now_us);
+        // SAFETY: the caller passes that many bytes.
+        let state = unsafe { bytes(state, size) }.and_then(|bytes| Ok(State::decode(bytes)?));
+        match &state {
+            Ok(state) => node.handle_saved(now, state),
+            Err(_) => node.handle_save_failed(now),
+        }
+        state.map(drop)
+    })
+}
+
+/// Tells the node that a state could not be saved. It asks again after a backoff, and raises an alarm if that lasts.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_supervised_save_failed(node: Option<&mut sy_supervised>, now_us: u64) -> i32 {
+    change(node, |node| node.handle_save_failed(Instant::from_micros(now_us)))
+}
+
+/// Processes a datagram from anybody, and decrypts it in place. `size` is the number of bytes received.
+///
+/// Errors: SY_ERROR_DATAGRAM_*. The datagram was ignored, which is normal now and then, and for a broadcast to another node.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn sy_supervised_receive(
+    node: Option<&mut sy_supervised>,
+    now_us: u64,
+    datagram: *mut u8,
+    size: usize,
+) -> i32 {
+    code(|| {
+        // SAFETY: the caller passes that many bytes.
+        let datagram = unsafe { bytes_mut(datagram, size) }?;
+        running_mut(node)?.receive(Instant::from_micros(now_us), datagram)?;
+        Ok(())
+    })
+}
+
+/// Fills `status` with the role, the leader, counters, peers and alarms. Show the alarms to a person.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_supervised_get_status(
+    node: Option<&sy_supervised>,
+    now_us: u64,
+    status: Option<&mut MaybeUninit<sy_status>>,
+) -> i32 {
+    code(|| {
+        let node = running(node)?;
+        fill_status(required(status)?, node.node(), now_us, &mut node.alarms());
+        Ok(())
+    })
+}
+
+/// Fills `document` with the members and the latest shared value. The work uses sy_supervised_read_value() instead.
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_supervised_get_document(
+    node: Option<&sy_supervised>,
+    document: Option<&mut MaybeUninit<sy_document>>,
+) -> i32 {
+    code(|| {
+        fill_document(running(node)?.node(), required(document)?);
+        Ok(())
+    })
+}
+
+/// Stops a node, and erases the keys in its memory. To hand the work over first, see sy_supervised_set_paused().
+#[unsafe(no_mangle)]
+pub extern "C" fn sy_supervised_stop(node: Option<&mut MaybeUninit<sy_supervised>>) {
+    if let Some(node) = node {
+        *node = MaybeUninit::zeroed();
+    }
+}
+
+/// The contents of an `sy_supervised` after its start.
+#[repr(C)]
+pub(crate) struct RunningSupervised {
+    mark: u64,
+    node: Supervised,
+}
+
+/// It differs from the mark of a plain node, so that each kind of function refuses the other kind of node.
+/// cbindgen:ignore
+const SUPERVISED: u64 = u64::from_le_bytes(*b"sy-super");
+
+fn running(node: Option<&sy_supervised>) -> Result<&Supervised, Error> {
+    let node = required(node)?;
+    if node.mark != SUPERVISED {
+        return Err(SY_ERROR_NOT_STARTED.into());
+    }
+    // SAFETY: only `sy_supervised_start` writes the mark, together with a node.
+    Ok(unsafe { &NonNull::from(node).cast::<RunningSupervised>().as_ref().node })
+}
+
+fn running_mut(node: Option<&mut sy_supervised>) -> Result<&mut Supervised, Error> {
+    running(node.as_deref())?;
+    // SAFETY: `running` has found the mark.
+    Ok(unsafe { &mut NonNull::from(required(node)?).cast::<RunningSupervised>().as_mut().node })
+}
+
+/// Makes a call that a running node never refuses.
+fn change(node: Option<&mut sy_supervised>, call: impl FnOnce(&mut Supervised)) -> i32 {
+    code(|| running_mut(node).map(call))
+}
+
+impl From<SetupError> for Error {
+    fn from(error: SetupError) -> Self {
+        Self::from(match error {
+            SetupError::BlankKey => SY_ERROR_KEY_ERASED,
+            SetupError::NotRandom => SY_ERROR_NOT_RANDOM,
+            SetupError::StopTimeTooLong => SY_ERROR_STOP_TIME,
+            _ => SY_ERROR_ARGUMENT,
+        })
+    }
+}
