@@ -59,23 +59,30 @@ impl Pace {
         self.polled_before_save = now;
     }
 
-    /// Updates the alarm. Returns the time since the previous poll, without a stall.
+    /// Returns the time since the previous poll, without a stall.
     pub(super) fn note_poll(&mut self, now: Instant) -> Duration {
-        let has_stalled = now - self.due_at > self.stall_max;
-        if self.activity == Stall::Save {
-            self.is_storage_slow = has_stalled;
-        }
-        if has_stalled {
-            self.stall = self.activity;
-            self.alarm_until = now + ALARM_TIME;
-        }
-        self.alarm.set(now < self.alarm_until || self.is_storage_slow);
+        self.end_activity(now);
 
         let elapsed = now - self.polled_at;
         self.polled_at += elapsed;
         self.due_at = self.polled_at;
-        self.activity = Stall::Other;
         elapsed.min(self.heartbeat_interval)
+    }
+
+    /// Updates the alarm, because the program has come back from a save, a send or a wait.
+    pub(super) fn end_activity(&mut self, now: Instant) {
+        let activity = core::mem::replace(&mut self.activity, Stall::Other);
+        let has_stalled = now - self.due_at > self.stall_max;
+        if activity == Stall::Save {
+            self.is_storage_slow = has_stalled;
+        }
+        if has_stalled {
+            self.stall = activity;
+            self.alarm_until = now + ALARM_TIME;
+            // The next activity is not to blame.
+            self.due_at = now;
+        }
+        self.alarm.set(now < self.alarm_until || self.is_storage_slow);
     }
 
     pub(super) const fn send_began(&mut self) {

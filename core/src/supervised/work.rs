@@ -133,6 +133,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
     /// A voter that has not asked yet, or not for two election timeouts, leads only if no other can. It raises
     /// [`crate::Alarm::WorkFailed`].
     pub fn work(&mut self, now: Instant) -> Work {
+        self.own_loop.pace.end_activity(now);
         let asking = &mut self.own_loop.runs.asking;
         if !matches!(asking, Asking::Yes { .. }) {
             self.supervisor.call_began();
