@@ -10,6 +10,8 @@ use crate::common::{Host, VALUE_MAX};
 pub(super) struct Driver {
     pub(super) host: Host,
     pub(super) supervisor: Supervisor<6, VALUE_MAX>,
+    /// Without its supervisor, a node sends what one of release 0.2.4 does.
+    pub(super) is_supervised: bool,
     pub(super) work: Work,
     /// The alarms that the supervisor has reported.
     pub(super) reported: Vec<Alarm>,
@@ -42,6 +44,7 @@ impl Driver {
             supervisor: Supervisor::new(&host.node),
             wake_at: host.now,
             host,
+            is_supervised: true,
             work: Work::default(),
             reported: Vec::new(),
             timer_until: Instant::MIN,
@@ -108,13 +111,19 @@ impl Driver {
             self.poll_work();
             self.release_unused_lease();
 
-            self.supervisor.update(&mut self.host.node, self.host.now);
+            if self.is_supervised {
+                self.supervisor.update(&mut self.host.node, self.host.now);
+            }
             while let Some(alarm) = self.supervisor.poll_alarm() {
                 assert!(self.reported.len() < 100, "the supervisor reports alarms for ever");
                 self.reported.push(alarm);
             }
 
+            let saves = self.host.saves;
             self.host.poll();
+            if self.host.saves > saves {
+                self.supervisor.save_ended(true);
+            }
             if !self.handle_events() {
                 break;
             }

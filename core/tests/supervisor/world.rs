@@ -42,6 +42,8 @@ pub(super) struct World {
     pub(super) elsewhere: Vec<u16>,
     /// The founding members, in the configuration of the next node that starts.
     pub(super) founders: Vec<Member>,
+    /// How many datagrams one node has sent to another.
+    pub(super) traffic: BTreeMap<(u16, u16), u32>,
     drivers: BTreeMap<u16, Driver>,
     timing: Timing,
     seed: u64,
@@ -70,6 +72,7 @@ impl World {
             states: BTreeMap::new(),
             elsewhere: Vec::new(),
             founders: members.to_vec(),
+            traffic: BTreeMap::new(),
             drivers: BTreeMap::new(),
             timing,
             seed: seed << 16,
@@ -288,6 +291,7 @@ impl World {
         for (&from, driver) in self.drivers.iter_mut().filter(|(_, driver)| driver.wake_at <= self.now) {
             driver.poll();
             for (NodeId(to), bytes) in driver.host.take_sent() {
+                *self.traffic.entry((from, to)).or_default() += 1;
                 if !self.cuts.contains(&(from, to)) {
                     self.in_transit.push(Datagram { from, to, arrives_at: self.now + DELAY, bytes });
                 }
