@@ -6,7 +6,7 @@ mod station;
 use std::{collections::BTreeMap, fmt::Write};
 
 use embassy_time::Duration;
-use symphony_raft::{Alarm, Member, MemberKind, NodeId};
+use symphony_raft::{Alarm, Member, MemberKind, NodeId, WorkFailure};
 
 use self::station::Station;
 use crate::{for_seeds, world::TIMEOUT};
@@ -45,13 +45,37 @@ fn the_page_quotes_the_firmware() {
     }
 }
 
+#[test]
+fn the_alarm_lasts_while_the_sensor_is_broken() {
+    let mut station = Station::new(1, &MEMBERS);
+    station.run_for_seconds(10);
+    let failing = station.driving().unwrap();
+
+    station.boards[&failing].is_sensor_broken.set(true);
+    station.run_for_seconds(1800);
+    assert!(alarms(&station).contains(&(failing, Alarm::WorkFailed(WorkFailure::SelfTest))));
+}
+
+#[test]
+fn a_new_leader_ignores_what_was_entered_while_it_stood_by() {
+    let mut station = Station::new(1, &MEMBERS);
+    enter_set_point(&mut station);
+    let leader = station.driving().unwrap();
+
+    station.boards[&other(leader)].keypad.set(Some(2 * SET_POINT));
+    station.switch_off(leader);
+    station.run_for_seconds(10);
+    expect_driving(&station, other(leader));
+}
+
 /// Plays the tutorial, and returns the output of each part.
-fn tell(seed: u64) -> [String; 7] {
+fn tell(seed: u64) -> [String; 8] {
     let alone = two_boards_alone(seed);
     let mut station = Station::new(seed, &MEMBERS);
-    let parts = [enter_set_point, break_sensor, cut_power, replace_witness, update_boards, break_all_sensors];
-    let [started, failed, cut, replaced, updated, worn] = parts.map(|part| part(&mut station));
-    [alone, started, failed, cut, replaced, updated, worn]
+    let parts =
+        [enter_set_point, break_sensor, weaken_standby, cut_power, replace_witness, update_boards, break_all_sensors];
+    let [started, failed, weakened, cut, replaced, updated, worn] = parts.map(|part| part(&mut station));
+    [alone, started, failed, weakened, cut, replaced, updated, worn]
 }
 
 fn two_boards_alone(seed: u64) -> String {
@@ -83,6 +107,29 @@ fn break_sensor(station: &mut Station) -> String {
 
     station.boards[&failing].is_sensor_broken.set(false);
     station.run_for_seconds(600);
+    output
+}
+
+fn weaken_standby(station: &mut Station) -> String {
+    let leader = station.driving().unwrap();
+    let standby = other(leader);
+    let from = *station.address(standby).ip();
+    let to = *station.address(WITNESS).ip();
+    let set_faults = |station: &Station, is_broken| {
+        station.boards[&standby].is_sensor_broken.set(is_broken);
+        station.world.network.borrow_mut().set_cut(from, to, is_broken);
+    };
+
+    set_faults(station, true);
+    station.run_for_seconds(80);
+    let unreachable = Alarm::Unreachable { node: NodeId(standby), peer: NodeId(WITNESS) };
+    assert!(alarms(station).contains(&(leader, unreachable)));
+    assert!(alarms(station).contains(&(leader, Alarm::CannotWork { node: NodeId(standby) })));
+    let output = format!("the standby loses its sensor, and its route to the witness\n{}", report(station));
+
+    set_faults(station, false);
+    station.run_for_seconds(40);
+    assert_eq!(alarms(station), []);
     output
 }
 
@@ -150,7 +197,7 @@ fn break_all_sensors(station: &mut Station) -> String {
 
     let elections = term(station) - term_before;
     let erasures = erasures(station) - erasures_before;
-    assert!(elections <= 60, "{elections}");
+    assert_eq!(elections, 0);
     format!(
         "both sensors are broken for an hour: {elections} elections, {erasures} erasures of a page\n{}",
         report(station)

@@ -2,12 +2,16 @@
 
 use core::net::SocketAddrV4;
 
+use embassy_futures::select::{Either, select};
 use embassy_time::{Duration, Timer, with_timeout};
 use symphony_node_mcu::driver::{Config, Handle, Lease, Retired};
 use symphony_raft::{Command, KeyRing, Member, NodeId};
 
 /// The time between two steps of the control loop.
 const STEP: Duration = Duration::from_millis(50);
+
+/// The time between two tests of the standby's sensor.
+const SELF_TEST_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The time that the relay takes to open, and a margin for loading the timer.
 const RELAY_OPENS: Duration = Duration::from_millis(25);
@@ -20,7 +24,7 @@ pub(crate) trait Pump {
     /// Loads the hardware timer that keeps the relay closed. Zero opens the relay.
     fn run_for(&self, time: Duration);
 
-    /// Reads the pressure, and adjusts the pump's speed to a set-point in kPa.
+    /// Reads the pressure, and adjusts the pump's speed to a set-point in kPa. With an open relay, it only reads.
     fn regulate(&self, set_point: u16) -> Result<(), &'static str>;
 
     /// Returns a set-point that somebody has entered since the last call.
@@ -35,16 +39,21 @@ pub(crate) fn config(id: NodeId, members: &[(Member, SocketAddrV4)], keys: KeyRi
 }
 
 pub(crate) async fn run(handle: Handle<'_>, pump: &impl Pump) -> Retired {
-    let Err(retired) = handle.try_while_leading(async |lease| control(handle, lease, pump).await).await;
+    let work = handle.try_while_leading(async |lease| control(handle, lease, pump).await);
+    let Either::First(Err(retired)) = select(work, stand_by(handle, pump)).await;
     retired
 }
 
 async fn control(handle: Handle<'_>, lease: Lease<'_>, pump: &impl Pump) -> Result<(), &'static str> {
-    let stored = handle.with_status(|status| status.node.document().value().try_into().ok());
-    let mut set_point = stored.map_or(FIRST_SET_POINT, u16::from_le_bytes);
+    let mut set_point = stored_set_point(handle);
+    // An entry from the time as a standby may be older than the stored set-point.
+    let _stale = pump.read_keypad();
 
     loop {
-        pump.regulate(set_point)?;
+        let result = pump.regulate(set_point);
+        handle.set_self_test(result.is_ok());
+        result?;
+
         let left = lease.remaining().and_then(|left| left.checked_sub(RELAY_OPENS));
         pump.run_for(left.unwrap_or_default());
 
@@ -61,6 +70,20 @@ async fn control(handle: Handle<'_>, lease: Lease<'_>, pump: &impl Pump) -> Resu
     pump.run_for(Duration::MIN);
     Timer::after(RELAY_OPENS).await;
     Ok(())
+}
+
+fn stored_set_point(handle: Handle<'_>) -> u16 {
+    let stored = handle.with_status(|status| status.node.document().value().try_into().ok());
+    stored.map_or(FIRST_SET_POINT, u16::from_le_bytes)
+}
+
+async fn stand_by(handle: Handle<'_>, pump: &impl Pump) -> ! {
+    loop {
+        if handle.with_status(|status| status.lease().is_none()) {
+            handle.set_self_test(pump.regulate(stored_set_point(handle)).is_ok());
+        }
+        Timer::after(SELF_TEST_INTERVAL).await;
+    }
 }
 
 pub(crate) async fn replace_witness(handle: Handle<'_>, old: u16, new: u16, address: SocketAddrV4) {
