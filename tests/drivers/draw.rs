@@ -2,6 +2,8 @@
 //!
 //! A story has a start and three chapters. A chapter brings troubles that overlap, waits for the cluster, and repairs
 //! them in any order. One chapter lasts until the alarms are due, and one may replace a member.
+//!
+//! The ending is a test of silence: its faults stay, and either an alarm shows or the cluster survives a death.
 
 use symphony_raft::{Member, MemberKind};
 
@@ -32,6 +34,7 @@ pub(super) fn draw(seed: u64) -> Story {
             author.troubles(chapter == lasting);
         }
     }
+    author.ending();
     Story { founders, steps: author.steps }
 }
 
@@ -118,19 +121,45 @@ impl Author {
         self.repair_all();
         self.steps.extend([Step::FinishReplacement, Step::CutPower(old), Step::Settle]);
     }
+
+    /// Has no work that fails without a warning, because no node could know of that before it leads.
+    fn ending(&mut self) {
+        self.steps.push(Step::TakeSeats);
+        // The alarm about one fault would excuse the other, so most endings have only one.
+        let faults = if self.dice.chance(250) { 2 } else { 1 };
+        for _ in 0..faults {
+            let voter = Role::Seat(self.below(self.voters));
+            match self.dice.within(0..=9) {
+                0..=2 => self.cut_one_way(),
+                3 | 4 => self.break_storage(),
+                5 => self.restart_loop(),
+                6 => self.break_work(voter, Work::FailsSelfTest),
+                _ => self.rolling_update(),
+            }
+            self.pause();
+        }
+
+        // Storage shows its fault only when it has something to save.
+        self.steps.extend([Step::Settle, Step::WriteSetPoint]);
+        let victim = if self.dice.chance(500) { Role::Worker } else { Role::Seat(self.below(self.seats)) };
+        self.steps.push(Step::TestSilence(victim));
+    }
 }
 
 /// The parts of a chapter.
 impl Author {
     fn trouble(&mut self) {
-        match self.dice.within(0..=9) {
+        match self.dice.within(0..=12) {
             0..=4 => {
                 let slowly = Work::FailsAfter(self.dice.within(1..=SLOW_FAILURE_MAX.into()) as u32);
-                let work = [Work::FailsAtOnce, slowly, Work::Hangs, Work::NoCall][self.below(4)];
+                let work = [Work::FailsAtOnce, slowly, Work::Hangs, Work::NoCall, Work::FailsSelfTest][self.below(5)];
                 let voter = Role::Seat(self.victim(self.voters));
                 self.break_work(voter, work);
             }
             5..=7 => self.cut_links(),
+            8 => self.cut_one_way(),
+            9 => self.break_storage(),
+            10 => self.restart_loop(),
             _ => self.silence_member(),
         }
     }
@@ -143,7 +172,7 @@ impl Author {
     /// Cuts a member off from one other, from the voters, or from all.
     fn cut_links(&mut self) {
         let victim = self.victim(self.seats);
-        let neighbour = (victim + 1 + self.below(self.seats - 1)) % self.seats;
+        let neighbour = self.other_than(victim);
         let others = [neighbour..neighbour + 1, 0..self.voters, 0..self.seats][self.below(3)].clone();
         // Half of the cuts are in one direction only.
         let directions = [0..1, 1..2, 0..2, 0..2][self.below(4)].clone();
@@ -156,6 +185,35 @@ impl Author {
         }
         self.steps.extend(links.iter().copied().map(Step::CutLink));
         self.repairs.push(links.into_iter().map(Step::HealLink).collect());
+    }
+
+    /// Cuts one direction between any two members.
+    fn cut_one_way(&mut self) {
+        let from = self.below(self.seats);
+        let link = Link { from: Role::Seat(from), to: Role::Seat(self.other_than(from)) };
+        self.steps.push(Step::CutLink(link));
+        self.repairs.push(vec![Step::HealLink(link)]);
+    }
+
+    fn break_storage(&mut self) {
+        let member = Role::Seat(self.below(self.seats));
+        self.steps.push(Step::BreakStorage(member));
+        self.repairs.push(vec![Step::Restart(member)]);
+    }
+
+    fn restart_loop(&mut self) {
+        let member = Role::Seat(self.below(self.seats));
+        let period = [0.5, 1.0, 3.0, 6.0][self.below(4)];
+        self.steps.push(Step::BeginRestartLoop(member, period));
+        self.repairs.push(vec![Step::EndRestartLoop(member)]);
+    }
+
+    fn rolling_update(&mut self) {
+        for member in (0..self.seats).map(Role::Seat) {
+            self.steps.push(Step::CutPower(member));
+            self.pause();
+            self.steps.extend([Step::RestorePower(member), Step::Settle]);
+        }
     }
 
     fn silence_member(&mut self) {
@@ -226,6 +284,10 @@ impl Author {
     /// Returns one of the first `seats`. Troubles matter most at the worker's.
     fn victim(&mut self, seats: usize) -> usize {
         if self.dice.chance(300) { 0 } else { self.below(seats) }
+    }
+
+    fn other_than(&mut self, seat: usize) -> usize {
+        (seat + 1 + self.below(self.seats - 1)) % self.seats
     }
 
     fn below(&mut self, count: usize) -> usize {

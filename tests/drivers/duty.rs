@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use symphony_raft::Alarm;
 
-use super::{program::WATCHDOG, story::SLOW_FAILURE_MAX};
+use super::{program::WATCHDOG, story::SLOW_FAILURE_MAX, weakness::Weakness};
 
 /// `Alarm::MemberSilent`: "silent for 20 of the longest election timeouts, and for at least 30 seconds".
 pub(super) const SILENCE: u32 = 20;
 const SILENCE_MIN: Duration = Duration::from_secs(30);
+
+/// `Alarm::KeepsRestarting`: "has restarted five times".
+pub(super) const LOOP_RESTARTS: u32 = 5;
 
 /// `write_value` and `replace_member` give up after this time, and `Alarm::ReplacementUnfinished` begins.
 pub(super) const CALL_PATIENCE: u32 = 20;
@@ -36,7 +39,11 @@ pub(super) enum Duty {
     WorkOrRaiseAlarm,
     /// With such a voter, healthy work must keep its output on for a whole timeout. No alarm excuses that.
     BringOutputBack,
+    /// The same after a death that no alarm has warned of, whatever else is broken.
+    Survive,
     WriteSetPoint,
+    /// An alarm of the worker must show this.
+    Show(Weakness),
     /// This member is dead, or has the wrong key.
     Name(u16),
     /// The old member is still listed, and no alarm says so.
@@ -50,12 +57,12 @@ pub(super) enum Duty {
 impl Duty {
     /// Returns how long the duty may stay open while the story changes nothing.
     pub(super) fn bound(self, timeout: Duration) -> Duration {
-        let silence = SILENCE_MIN.max(timeout * SILENCE);
+        let silence = grace_time(timeout);
         match self {
             // The slowest alarms are those about a silent member and about a call that has not begun.
             Self::WorkOrRaiseAlarm => silence + timeout,
             // The healthy voter may have failed before, and must sit out its backoff.
-            Self::BringOutputBack => {
+            Self::BringOutputBack | Self::Survive => {
                 timeout * (BACKOFF_MAX + RECONNECTION + BROKEN_VOTERS_MAX * (ELECTION + ATTEMPT) + ELECTION)
             }
             // A worker has its majority, so a write takes a few round trips.
@@ -63,6 +70,11 @@ impl Duty {
             // A follower does not listen for the others, so the count may begin only after an election.
             Self::Name(_) => silence + timeout * (RECONNECTION + ELECTION),
             Self::ReportReplacement => timeout * (CALL_PATIENCE + 1),
+            Self::Show(_) => alarm_time(timeout),
+            // These last until the next probe, or until a report is too old.
+            Self::EndAlarm(_, Alarm::Unreachable { .. } | Alarm::CannotSave { .. } | Alarm::CannotWork { .. }) => {
+                silence + timeout * RECONNECTION
+            }
             // Each needs a handshake, and then a few heartbeats.
             Self::FinishReplacement | Self::EndAlarm(..) => timeout * (RECONNECTION + 2),
         }
@@ -70,6 +82,15 @@ impl Duty {
 
     /// Returns whether the duty is an alarm that comes only after a long wait.
     pub(super) const fn is_slow_alarm(self) -> bool {
-        matches!(self, Self::Name(_) | Self::ReportReplacement)
+        matches!(self, Self::Name(_) | Self::Show(_) | Self::ReportReplacement)
     }
+}
+
+/// docs/library.md: a fault shows "within two grace times".
+pub(super) fn alarm_time(timeout: Duration) -> Duration {
+    grace_time(timeout) * 2
+}
+
+fn grace_time(timeout: Duration) -> Duration {
+    SILENCE_MIN.max(timeout * SILENCE)
 }

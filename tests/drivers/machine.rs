@@ -21,8 +21,8 @@ pub(super) struct Machine {
     /// What has happened and when, for the report of a failure.
     pub(super) journal: Vec<(Duration, String)>,
     /// Set-points count up from 1, so that the lower one is the older one.
-    latest_set_point: u32,
-    acknowledged: u32,
+    pub(super) latest_set_point: u32,
+    pub(super) acknowledged: u32,
 }
 
 /// A time in which the output of a node is on without a break.

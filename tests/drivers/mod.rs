@@ -11,6 +11,7 @@
 //! | `machine.rs` | what the works drive. It checks what must never happen, such as two outputs at once |
 //! | `situation.rs` | what the story has broken so far |
 //! | `duty.rs` | what the cluster must do in a situation, such as bring the output back, and how soon |
+//! | `weakness.rs` | the faults that an alarm must show before a failover meets them |
 //! | `oracle.rs` | finds the duties that are open, and fails if one is overdue |
 //!
 //! Times are in *timeouts*: multiples of the longest election timeout.
@@ -25,6 +26,7 @@ mod program;
 mod rig;
 mod situation;
 mod story;
+mod weakness;
 
 pub(crate) use self::{
     dice::Dice,

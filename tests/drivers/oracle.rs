@@ -6,7 +6,14 @@ use std::{collections::BTreeMap, time::Duration};
 
 use symphony_raft::{Alarm, NodeId};
 
-use super::{View, duty::Duty, machine::Machine, situation::Situation};
+use super::{
+    View,
+    duty::{Duty, LOOP_RESTARTS},
+    machine::Machine,
+    situation::Situation,
+    story::Work,
+    weakness::Weakness,
+};
 
 /// A node counts a member's silence only while it does not follow. So no name is due within the usual bound while the
 /// leadership keeps moving, as it does when the work fails everywhere: after this many starts in one situation.
@@ -63,7 +70,7 @@ impl Oracle {
 
         if self.starts_at_check != scene.machine.starts {
             // There may be a new leader.
-            self.open.retain(|(duty, _)| !matches!(duty, Duty::Name(_)));
+            self.open.retain(|(duty, _)| !matches!(duty, Duty::Name(_) | Duty::Show(_)));
             self.starts_at_check = scene.machine.starts;
         }
         self.open = self.find_duties(scene).into_iter().map(|duty| (duty, self.open_since(duty, scene.now))).collect();
@@ -95,11 +102,19 @@ impl Oracle {
                 duties.push(Duty::WorkOrRaiseAlarm);
             }
         }
-        if worker.is_some() && scene.machine.wants_write {
+        if scene.situation.must_survive && worker.is_none() {
+            duties.push(Duty::Survive);
+        }
+        if scene.machine.wants_write && worker.is_some_and(|worker| scene.can_commit(worker)) {
             duties.push(Duty::WriteSetPoint);
         }
+        if let Some(worker) = worker.filter(|_| scene.situation.replacement.is_none()) {
+            duties.extend(scene.hidden_weaknesses(worker).map(Duty::Show));
+        }
 
-        if scene.machine.starts - self.starts_at_change < RESTLESS_STARTS {
+        // A leader that keeps restarting forgets whom it misses.
+        let may_forget = worker.is_none() && scene.situation.hosts.values().any(|host| host.restart_loop.is_some());
+        if scene.machine.starts - self.starts_at_change < RESTLESS_STARTS && !may_forget {
             duties.extend(scene.unnamed_members().map(Duty::Name));
         }
         duties.extend(scene.wrong_alarms().map(|(node, alarm)| Duty::EndAlarm(node, alarm)));
@@ -129,6 +144,28 @@ impl Scene<'_> {
         view.members.len() == future.len() && future.iter().all(|member| view.members.contains(member))
     }
 
+    /// Returns an alarm whose cause lasts. One that only remains from an earlier chapter would hide a missing one.
+    pub(super) fn warning(&self) -> Option<(u16, Alarm)> {
+        self.alarms().find(|(id, alarm)| match alarm {
+            Alarm::WorkFailed(_) => !self.situation.is_healthy(*id),
+            Alarm::KeepsRestarting { node } => self.situation.hosts[&node.0].restart_loop.is_some(),
+            _ => true,
+        })
+    }
+
+    /// A lease proves that a majority answers, but not that it can save.
+    fn can_commit(&self, worker: u16) -> bool {
+        let situation = self.situation;
+        situation.reaches_majority(worker)
+            || self.views.keys().all(|id| situation.is_sound(*id) == situation.is_well(*id))
+    }
+
+    fn hidden_weaknesses(&self, worker: u16) -> impl Iterator<Item = Weakness> {
+        let alarms = &self.views[&worker].alarms;
+        let all = Weakness::find(self.situation, self.machine, worker).into_iter();
+        all.filter(|weakness| !alarms.iter().any(|alarm| weakness.is_shown_by(*alarm)))
+    }
+
     /// Returns the alarms of the nodes that are well. One with the wrong key misses all others.
     fn alarms(&self) -> impl Iterator<Item = (u16, Alarm)> {
         let well = self.views.iter().filter(|(id, _)| self.situation.is_well(**id));
@@ -141,7 +178,7 @@ impl Scene<'_> {
 
     fn unnamed_members(&self) -> impl Iterator<Item = u16> {
         let members: Vec<_> = self.situation.certain_members().iter().map(|member| member.id.0).collect();
-        let has_reporter = members.iter().any(|id| self.situation.is_well(*id));
+        let has_reporter = members.iter().any(|id| self.situation.is_sound(*id));
         members.into_iter().filter(move |id| {
             has_reporter && !self.situation.is_well(*id) && !self.has_alarm(Alarm::MemberSilent { node: NodeId(*id) })
         })
@@ -158,6 +195,12 @@ impl Scene<'_> {
             Alarm::WorkFailed(_) => false,
             Alarm::MemberSilent { node } if is_member(node.0) => self.situation.are_connected(*id, node.0),
             Alarm::MemberSilent { .. } | Alarm::ReplacementUnfinished { .. } => self.situation.replacement.is_none(),
+            Alarm::Unreachable { node, peer } => {
+                is_member(node.0) && is_member(peer.0) && self.situation.are_connected(node.0, peer.0)
+            }
+            Alarm::CannotSave { node } => self.situation.hosts[&node.0].storage_broken_after.is_none(),
+            Alarm::KeepsRestarting { node } => self.situation.hosts[&node.0].starts <= LOOP_RESTARTS,
+            Alarm::CannotWork { node } => self.situation.hosts[&node.0].work.get() == Work::Healthy,
             // No story gives a cause for any other.
             _ => true,
         })

@@ -2,15 +2,15 @@
 
 use std::{cell::RefCell, collections::BTreeMap, fmt::Write, rc::Rc, time::Duration};
 
-use symphony_raft::{Member, MemberKind, NodeId};
+use symphony_raft::{Alarm, Member, MemberKind, NodeId};
 
 use super::{
     Node, Program, Rig, Start, View,
     draw::draw,
-    duty::Duty,
+    duty::{Duty, alarm_time},
     machine::Machine,
     oracle::{Oracle, Scene},
-    situation::{Host, Replacement, Situation},
+    situation::{Host, Replacement, RestartLoop, Situation},
     story::{Link, Role, Step, Work},
 };
 
@@ -56,6 +56,7 @@ impl<R: Rig> Player<R> {
             Step::Settle => self.settle().await?,
             Step::AwaitAlarms => self.wait_for_duties(|_| true).await?,
             Step::TakeSeats => self.take_seats(),
+            Step::TestSilence(victim) => self.test_silence(victim).await?,
 
             Step::SetWork(role, work) => self.set_work(self.id(role), work),
             Step::CutLink(link) => self.set_cut(link, true),
@@ -65,6 +66,10 @@ impl<R: Rig> Player<R> {
             Step::RestorePowerOfAll => self.switch_all_on().await,
             Step::GiveWrongKey(role) => self.set_key(self.id(role), true).await,
             Step::GiveRightKey(role) => self.set_key(self.id(role), false).await,
+            Step::BreakStorage(role) => self.break_storage(self.id(role)),
+            Step::Restart(role) => self.restart(self.id(role)).await,
+            Step::BeginRestartLoop(role, timeouts) => self.set_restart_loop(self.id(role), Some(timeouts)),
+            Step::EndRestartLoop(role) => self.set_restart_loop(self.id(role), None),
 
             Step::WriteSetPoint => self.machine.borrow_mut().wants_write = true,
             Step::WriteSetPointAtNextStart => self.machine.borrow_mut().wants_write_at_next_start = true,
@@ -116,13 +121,36 @@ impl<R: Rig> Player<R> {
         }
     }
 
+    fn break_storage(&mut self, id: u16) {
+        if self.situation.host(id).is_on {
+            self.rig.set_storage_broken(id, true);
+            let set_point = self.machine.borrow().latest_set_point;
+            self.change().host(id).storage_broken_after = Some(set_point);
+        }
+    }
+
+    fn set_restart_loop(&mut self, id: u16, timeouts: Option<f64>) {
+        let period = timeouts.map(|timeouts| R::Node::TIMEOUT.mul_f64(timeouts));
+        self.change().host(id).restart_loop = period.map(|period| RestartLoop { period, next_at: R::Node::now() });
+    }
+
+    async fn restart(&mut self, id: u16) {
+        if self.situation.host(id).is_on {
+            self.switch_off(id).await;
+            self.switch_on(id).await;
+        }
+    }
+
     async fn switch_off(&mut self, id: u16) {
         if self.situation.host(id).is_on {
-            self.rig.switch_off(id).await;
-            let host = self.change().host(id);
-            host.is_on = false;
-            host.knows_replacement = false;
+            self.stop_node(id).await;
+            self.change().host(id).is_on = false;
         }
+    }
+
+    async fn stop_node(&mut self, id: u16) {
+        self.rig.switch_off(id).await;
+        self.situation.host(id).knows_replacement = false;
     }
 
     async fn switch_on(&mut self, id: u16) {
@@ -132,6 +160,20 @@ impl<R: Rig> Player<R> {
             return;
         }
 
+        self.start_node(id).await;
+        self.change().host(id).is_on = true;
+        if let Some(replacement) = &mut self.situation.replacement {
+            replacement.has_spare_run |= id == self.spare;
+        }
+    }
+
+    async fn start_node(&mut self, id: u16) {
+        if self.situation.host(id).storage_broken_after.is_some() {
+            self.rig.set_storage_broken(id, false);
+            self.change().host(id).storage_broken_after = None;
+        }
+
+        let members = self.situation.members_and_spare();
         // The manual gives all members the new list and `join` after a replacement.
         let join = self.situation.hosts.contains_key(&self.spare);
         let host = self.situation.host(id);
@@ -139,11 +181,7 @@ impl<R: Rig> Player<R> {
         let start = Start { id, members, join, expects_work, has_wrong_key: host.has_wrong_key };
         let program = Program::new(id, Rc::clone(&host.work), Rc::clone(&self.machine));
         self.rig.switch_on(start, program).await;
-
-        self.change().host(id).is_on = true;
-        if let Some(replacement) = &mut self.situation.replacement {
-            replacement.has_spare_run |= id == self.spare;
-        }
+        self.situation.host(id).starts += 1;
     }
 
     async fn switch_all_on(&mut self) {
@@ -153,12 +191,8 @@ impl<R: Rig> Player<R> {
     }
 
     async fn set_key(&mut self, id: u16, is_wrong: bool) {
-        let host = self.change().host(id);
-        host.has_wrong_key = is_wrong;
-        if host.is_on {
-            self.switch_off(id).await;
-            self.switch_on(id).await;
-        }
+        self.change().host(id).has_wrong_key = is_wrong;
+        self.restart(id).await;
     }
 
     fn choose_spare(&mut self, old: u16) {
@@ -193,11 +227,49 @@ impl<R: Rig> Player<R> {
     async fn wait(&mut self, mut time: Duration) -> Result<(), String> {
         while !time.is_zero() {
             let part = time.min(Self::CHECK_INTERVAL);
+            self.continue_restart_loops().await;
             self.rig.run(part).await;
             self.check()?;
             time -= part;
         }
         Ok(())
+    }
+
+    /// These restarts are no change of the situation, so the time of the duties runs on.
+    async fn continue_restart_loops(&mut self) {
+        let now = R::Node::now();
+        for member in self.situation.members_and_spare() {
+            let id = member.id.0;
+            let host = self.situation.host(id);
+            if let Some(due) = host.restart_loop.as_mut().filter(|restarts| host.is_on && restarts.next_at <= now) {
+                due.next_at = now + due.period;
+                self.stop_node(id).await;
+                self.start_node(id).await;
+            }
+        }
+    }
+
+    async fn test_silence(&mut self, victim: Role) -> Result<(), String> {
+        self.wait(alarm_time(R::Node::TIMEOUT)).await?;
+        if R::PATIENCE.is_some() {
+            // A busy machine delays the alarms.
+            self.wait_for_duties(|_| true).await?;
+        }
+
+        if let Some((id, alarm)) = self.warning() {
+            self.note(format!("  node {id} warns with {alarm:?}"));
+            return self.wait_for_duties(|_| true).await;
+        }
+        self.note(format!("  no alarm shows, and node {} dies", self.id(victim)));
+        self.switch_off(self.id(victim)).await;
+        self.change().must_survive = true;
+        self.settle().await
+    }
+
+    fn warning(&self) -> Option<(u16, Alarm)> {
+        let views = self.views();
+        let machine = self.machine.borrow();
+        Scene { now: R::Node::now(), situation: &self.situation, machine: &machine, views: &views }.warning()
     }
 
     async fn settle(&mut self) -> Result<(), String> {

@@ -34,7 +34,7 @@ impl Program {
 
     /// Runs until it is dropped.
     pub(crate) async fn run(self, node: impl Node) {
-        race(self.make_calls(&node), self.feed_watchdog(&node)).await;
+        race(self.make_calls(&node), self.report_health(&node)).await;
     }
 
     async fn make_calls<N: Node>(&self, node: &N) {
@@ -48,8 +48,14 @@ impl Program {
         }
     }
 
-    async fn feed_watchdog<N: Node>(&self, node: &N) {
+    async fn report_health<N: Node>(&self, node: &N) {
+        let mut has_passed = true;
         loop {
+            if has_passed == (self.work.get() == Work::FailsSelfTest) {
+                has_passed = !has_passed;
+                node.set_self_test(has_passed).await;
+            }
+
             self.is_stuck.set(self.is_stuck.get() && self.work.get() == Work::Hangs);
             if !self.is_stuck.get() {
                 node.feed_watchdog(N::TIMEOUT * WATCHDOG).await;
@@ -62,10 +68,10 @@ impl Program {
         self.machine.borrow_mut().start_work(N::now(), self.id, &node.value());
         loop {
             self.load_timer::<N>(lease);
-            self.write_set_point(node).await;
+            self.write_set_point(node).await?;
 
             match self.work.get() {
-                Work::FailsAtOnce => return Err("the sensor is broken"),
+                Work::FailsAtOnce | Work::FailsSelfTest => return Err("the sensor is broken"),
                 Work::FailsAfter(timeouts) => {
                     N::sleep(N::TIMEOUT * timeouts).await;
                     return Err("the sensor does not answer");
@@ -95,20 +101,23 @@ impl Program {
         }
     }
 
-    async fn write_set_point<N: Node>(&self, node: &N) {
-        let Some(set_point) = self.machine.borrow_mut().next_set_point() else { return };
+    async fn write_set_point<N: Node>(&self, node: &N) -> Result<(), &'static str> {
+        let Some(set_point) = self.machine.borrow_mut().next_set_point() else { return Ok(()) };
         let began_at = N::now();
         let result = node.write_value(&set_point.to_le_bytes()).await;
 
         let mut machine = self.machine.borrow_mut();
         match result {
             Ok(()) => machine.acknowledge(N::now(), set_point),
-            Err(ValueError::Refused(error)) if N::now() - began_at < N::TIMEOUT * CALL_PATIENCE => {
+            // A majority answers, but cannot save. Another leader may reach one that can.
+            Err(_) if N::now() - began_at >= N::TIMEOUT * CALL_PATIENCE => return Err("cannot store the set-point"),
+            Err(ValueError::Refused(error)) => {
                 machine.fail(format!("node {} leads, but cannot write the set-point: {error}", self.id));
             }
-            // The leadership or the time has ended. The next round or the next work writes again.
+            // The leadership has ended. The next round or the next work writes again.
             Err(_) => {}
         }
+        Ok(())
     }
 }
 

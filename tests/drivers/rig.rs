@@ -22,6 +22,9 @@ pub(crate) trait Rig {
     /// Loses the datagrams in one direction, or lets them pass again.
     fn set_cut(&mut self, from: u16, to: u16, is_cut: bool);
 
+    /// Lets every save of a running node fail, or mends its storage before its next start.
+    fn set_storage_broken(&mut self, id: u16, is_broken: bool);
+
     /// Begins a call of `replace_member` on a node, and ignores its result.
     fn replace_member(&mut self, id: u16, old: u16, new: Member);
 
@@ -49,6 +52,8 @@ pub(crate) trait Node {
     async fn try_while_leading(&self, work: impl AsyncFnMut(Self::Lease) -> Result<(), &'static str>);
 
     async fn feed_watchdog(&self, patience: Duration);
+
+    async fn set_self_test(&self, has_passed: bool);
 
     fn value(&self) -> Vec<u8>;
 

@@ -4,6 +4,7 @@ use std::{
     cell::Cell,
     collections::{BTreeMap, BTreeSet},
     rc::Rc,
+    time::Duration,
 };
 
 use symphony_raft::{Member, MemberKind};
@@ -18,6 +19,8 @@ pub(super) struct Situation {
     /// The sender and the receiver of datagrams that are lost.
     pub(super) cuts: BTreeSet<(u16, u16)>,
     pub(super) replacement: Option<Replacement>,
+    /// A member has died while no alarm showed, so no fault excuses a stop of the work.
+    pub(super) must_survive: bool,
 }
 
 #[derive(Default)]
@@ -27,6 +30,16 @@ pub(super) struct Host {
     pub(super) work: Rc<Cell<Work>>,
     /// `replace_member` was called since the latest start.
     pub(super) knows_replacement: bool,
+    /// The latest set-point before its storage broke; none while that works.
+    pub(super) storage_broken_after: Option<u32>,
+    pub(super) restart_loop: Option<RestartLoop>,
+    pub(super) starts: u32,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct RestartLoop {
+    pub(super) period: Duration,
+    pub(super) next_at: Duration,
 }
 
 #[derive(Clone, Copy)]
@@ -40,7 +53,7 @@ pub(super) struct Replacement {
 impl Situation {
     pub(super) fn new(founders: &[Member]) -> Self {
         let hosts = founders.iter().map(|member| (member.id.0, Host::default())).collect();
-        Self { members: founders.to_vec(), hosts, cuts: BTreeSet::new(), replacement: None }
+        Self { members: founders.to_vec(), hosts, cuts: BTreeSet::new(), replacement: None, must_survive: false }
     }
 
     pub(super) fn host(&mut self, id: u16) -> &mut Host {
@@ -72,14 +85,25 @@ impl Situation {
         self.hosts[&id].is_on && !self.hosts[&id].has_wrong_key
     }
 
+    /// Returns whether a node is well, stays up, and can save.
+    pub(super) fn is_sound(&self, id: u16) -> bool {
+        let host = &self.hosts[&id];
+        self.is_well(id) && host.storage_broken_after.is_none() && host.restart_loop.is_none()
+    }
+
     pub(super) fn is_healthy(&self, id: u16) -> bool {
         self.is_well(id) && self.hosts[&id].work.get() == Work::Healthy
     }
 
     /// Returns whether two nodes are well, and hear each other.
-    pub(super) fn are_connected(&self, one: u16, other: u16) -> bool {
+    pub(super) fn are_linked(&self, one: u16, other: u16) -> bool {
         let is_cut = self.cuts.contains(&(one, other)) || self.cuts.contains(&(other, one));
         self.is_well(one) && self.is_well(other) && !is_cut
+    }
+
+    /// Returns whether two nodes are sound, and hear each other.
+    pub(super) fn are_connected(&self, one: u16, other: u16) -> bool {
+        self.are_linked(one, other) && self.is_sound(one) && self.is_sound(other)
     }
 
     pub(super) fn reaches_majority(&self, id: u16) -> bool {

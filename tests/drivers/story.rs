@@ -21,6 +21,8 @@ pub(super) enum Step {
     AwaitAlarms,
     /// Numbers the members for [`Role::Seat`].
     TakeSeats,
+    /// Lets the documented time of the alarms pass. If none shows then, this member dies, and the work must go on.
+    TestSilence(Role),
 
     SetWork(Role, Work),
     /// Loses the datagrams in one direction.
@@ -33,6 +35,13 @@ pub(super) enum Step {
     /// Restarts a member with a key that no other has.
     GiveWrongKey(Role),
     GiveRightKey(Role),
+    /// Lets all saves of a running member fail, until its next start.
+    BreakStorage(Role),
+    /// Restarts a member if it runs.
+    Restart(Role),
+    /// Restarts a member again and again, each time after this many timeouts.
+    BeginRestartLoop(Role, f64),
+    EndRestartLoop(Role),
 
     WriteSetPoint,
     /// Lets the next work write the set-point in the first moment of its lease.
@@ -68,6 +77,8 @@ pub(super) enum Work {
     #[default]
     Healthy,
     FailsAtOnce,
+    /// It fails at once, and the program knows that beforehand.
+    FailsSelfTest,
     /// It waits for a device for this many timeouts, and then fails.
     FailsAfter(u32),
     /// It keeps loading its timer, ignores a hand-over, and lets the watchdog expire.

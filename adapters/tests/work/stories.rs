@@ -25,16 +25,17 @@ use tokio::{
 use crate::{
     cluster::Cluster,
     drivers::{Node, Program, Rig, Start, View, play},
+    mortal_file::MortalFile,
     relays::Relays,
 };
 
 /// Five members and a spare.
 const NODES: u16 = 6;
 
-/// The longest election timeout. A story takes about a minute, of which the alarm about a silent member takes 30 s.
+/// The longest election timeout. A story takes two or three minutes, most of which it waits for alarms.
 const TIMEOUT: Duration = Duration::from_millis(800);
 
-/// A story has up to 80 open files, and a process may have as few as 1024.
+/// A story has up to 90 open files, and a process may have as few as 1024.
 const STORIES_AT_ONCE: usize = 8;
 
 #[tokio::test]
@@ -60,6 +61,7 @@ async fn one_output_is_on_or_an_alarm_says_why() {
 struct Site {
     cluster: Cluster,
     relays: Relays,
+    states: BTreeMap<u16, MortalFile>,
     /// The program of each node that runs, and its calls of `replace_member`.
     tasks: BTreeMap<u16, JoinSet<()>>,
 }
@@ -67,7 +69,8 @@ struct Site {
 impl Site {
     async fn new() -> Self {
         let cluster = Cluster::stopped(NODES, TIMEOUT);
-        Self { relays: Relays::new(&cluster.addresses).await, cluster, tasks: BTreeMap::new() }
+        let states = (1..=NODES).map(|id| (id, MortalFile::new(&cluster.file(id)))).collect();
+        Self { relays: Relays::new(&cluster.addresses).await, cluster, states, tasks: BTreeMap::new() }
     }
 
     /// Returns the address that node `id` has in its settings for `member`.
@@ -114,6 +117,11 @@ impl Rig for Site {
 
     fn set_cut(&mut self, from: u16, to: u16, is_cut: bool) {
         self.relays.set_cut(from, to, is_cut);
+    }
+
+    fn set_storage_broken(&mut self, id: u16, is_broken: bool) {
+        let state = self.states.get_mut(&id).unwrap();
+        if is_broken { state.die() } else { state.mend() }
     }
 
     fn replace_member(&mut self, id: u16, old: u16, new: Member) {
@@ -169,6 +177,11 @@ impl Node for Handle {
     async fn feed_watchdog(&self, patience: Duration) {
         // An error means that the node has stopped.
         let _ = self.commander.feed_watchdog(patience).await;
+    }
+
+    async fn set_self_test(&self, has_passed: bool) {
+        // An error means that the node has stopped.
+        let _ = self.commander.set_self_test(has_passed);
     }
 
     fn value(&self) -> Vec<u8> {

@@ -52,6 +52,10 @@ impl Rig for Plant {
         self.world.network.borrow_mut().set_cut(*self.address(from).ip(), *self.address(to).ip(), is_cut);
     }
 
+    fn set_storage_broken(&mut self, id: u16, is_broken: bool) {
+        self.world.boards[&id].state.cells().worn = if is_broken { 0..usize::MAX } else { 0..0 };
+    }
+
     fn replace_member(&mut self, id: u16, old: u16, new: Member) {
         let handle = self.units[&id].handle;
         let address = self.address(new.id.0);
@@ -95,6 +99,10 @@ impl Node for Handle<'static> {
 
     async fn feed_watchdog(&self, patience: Duration) {
         Handle::feed_watchdog(self, patience.try_into().unwrap());
+    }
+
+    async fn set_self_test(&self, has_passed: bool) {
+        Handle::set_self_test(self, has_passed);
     }
 
     fn value(&self) -> Vec<u8> {

@@ -218,7 +218,15 @@ pub(crate) struct Panel(pub(crate) Rc<RefCell<Seen>>);
 impl Board for Panel {
     fn on_event(&mut self, event: &Event) {
         if let Event::Alarm(alarm) = event {
-            assert!(matches!(alarm, Alarm::MemberSilent { .. } | Alarm::WorkFailed(_)), "{alarm:?}");
+            let has_cause = matches!(
+                alarm,
+                Alarm::MemberSilent { .. }
+                    | Alarm::WorkFailed(_)
+                    | Alarm::Unreachable { .. }
+                    | Alarm::CannotSave { .. }
+                    | Alarm::KeepsRestarting { .. }
+            );
+            assert!(has_cause, "{alarm:?}");
         }
         self.0.borrow_mut().events.push(*event);
     }
