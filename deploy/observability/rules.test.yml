@@ -99,6 +99,7 @@ tests:
       - { series: 'symphony_alarm{node="2", kind="clock_went_back"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="3", kind="work_failed"}', values: 0 1x200 }
       - { series: 'symphony_member_silent{node="1"}', values: 0 1x200 }
+      - { series: 'symphony_redundancy_lost{node="1"}', values: 0 1x200 }
       - { series: 'symphony_replacement_unfinished{node="2"}', values: 0 1x200 }
       - { series: 'symphony_state_unsaved{node="3"}', values: 0 1x200 }
       - { series: 'symphony_datagrams_refused_total{node="3", reason="forged"}', values: 0+3x200 }
@@ -135,6 +136,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, node: "1" }
             exp_annotations: { summary: Node 1 misses a member. Its log and symphony status name it. }
+      - eval_time: 5s
+        alertname: RedundancyLost
+        exp_alerts:
+          - exp_labels: { severity: warning, node: "1" }
+            exp_annotations: { summary: The next failover may fail. The log of node 1 and symphony status say why. }
       - eval_time: 5s
         alertname: ReplacementUnfinished
         exp_alerts:

@@ -84,6 +84,11 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "Node {{ $labels.node }} misses a member. Its log and symphony status name it." }
 
+      - alert: RedundancyLost
+        expr: symphony_redundancy_lost == 1
+        labels: { severity: warning }
+        annotations: { summary: "The next failover may fail. The log of node {{ $labels.node }} and symphony status say why." }
+
       - alert: ReplacementUnfinished
         expr: symphony_replacement_unfinished == 1
         labels: { severity: warning }

@@ -25,6 +25,7 @@ pub(crate) fn describe() {
     describe_gauge!("symphony_record_unsaved", "Deprecated name of symphony_state_unsaved.");
     describe_gauge!("symphony_alarm", "1 while the election has an alarm of this kind, else 0.");
     describe_gauge!("symphony_member_silent", "1 while the node misses a member, else 0.");
+    describe_gauge!("symphony_redundancy_lost", "1 while a known fault could stop the next failover, else 0.");
     describe_gauge!("symphony_replacement_unfinished", "1 while the replacement of a member is overdue, else 0.");
     describe_counter!("symphony_alarms_total", "Alarms that the election has raised.");
     describe_counter!("symphony_datagrams_accepted_total", "Datagrams that were accepted.");

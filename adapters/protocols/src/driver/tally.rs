@@ -74,6 +74,8 @@ impl Tally {
         set(gauge!("symphony_member_silent", "node" => self.node.clone()), is_silent);
         let is_unfinished = status.alarms.iter().any(|alarm| matches!(alarm, Alarm::ReplacementUnfinished { .. }));
         set(gauge!("symphony_replacement_unfinished", "node" => self.node.clone()), is_unfinished);
+        let is_weakened = status.alarms.iter().copied().any(endangers_failover);
+        set(gauge!("symphony_redundancy_lost", "node" => self.node.clone()), is_weakened);
     }
 
     pub(super) fn alarm(&self, alarm: Alarm) {
@@ -125,6 +127,17 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
         Alarm::AddressChanged { .. } => "address_changed",
         _ => "other",
     }
+}
+
+const fn endangers_failover(alarm: Alarm) -> bool {
+    matches!(
+        alarm,
+        Alarm::Unreachable { .. }
+            | Alarm::CannotSave { .. }
+            | Alarm::KeepsRestarting { .. }
+            | Alarm::CannotWork { .. }
+            | Alarm::ElectionsFail
+    )
 }
 
 /// Returns whether such datagrams will be refused until somebody changes a configuration or a key. Other errors come

@@ -1,5 +1,7 @@
 //! Finds the faults in the report on the cluster.
 
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 
 use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, STORAGE_RECOVERY, Subject};
@@ -7,6 +9,7 @@ use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, STORAGE_RECOVERY, Subject
 /// The kinds of alarms that the crate `symphony-cluster` gives, beside the names of dependencies.
 const CERTIFICATE: &str = "certificate";
 const MEMBER_SILENT: &str = "member_silent";
+const REDUNDANCY: &str = "redundancy";
 
 const UNREACHABLE_REMEDY: &str = "Start the node, or repair its network. Until then, the next failure may stop the \
                                   cluster. If the node will not return, remove it with `symphony member remove`.";
@@ -81,7 +84,7 @@ impl ClusterHealth {
     pub fn member_faults(&self, has_database_failed: bool, now_ms: i64) -> Vec<Fault> {
         let fault = |member: &MemberHealth| {
             let (cause, remedy) = match member.state {
-                MemberState::Unreachable => (member.why_unreachable(), UNREACHABLE_REMEDY),
+                MemberState::Unreachable => (self.why_unreachable(member), UNREACHABLE_REMEDY),
                 MemberState::Other => (self.alarms_about(member, has_database_failed)?, ALARM_REMEDY),
             };
             let id = format!("member-{}", member.id);
@@ -90,10 +93,18 @@ impl ClusterHealth {
         self.members.iter().filter_map(fault).collect()
     }
 
+    fn why_unreachable(&self, member: &MemberHealth) -> String {
+        let mut causes = vec!["it takes no part in the election"];
+        causes.extend(member.error.as_deref());
+        // A member that keeps restarting is down for most of the time.
+        causes.extend(self.weaknesses_of(member));
+        causes.join("; ")
+    }
+
     fn alarms_about(&self, member: &MemberHealth, has_database_failed: bool) -> Option<String> {
         let own = member.alarm_details.iter().filter(|alarm| match alarm.kind.as_str() {
             // These are faults of the certificates, of other members, and of the database.
-            CERTIFICATE | MEMBER_SILENT | STORAGE | STORAGE_RECOVERY => false,
+            CERTIFICATE | MEMBER_SILENT | REDUNDANCY | STORAGE | STORAGE_RECOVERY => false,
             DATABASE | SHARED_DATABASE => !has_database_failed,
             _ => true,
         });
@@ -101,19 +112,26 @@ impl ClusterHealth {
         let of_leader = self.leader_row().into_iter().flat_map(|leader| &leader.alarm_details);
         let silence = of_leader.filter(|alarm| alarm.kind == MEMBER_SILENT && alarm.node == member.id);
 
-        own.chain(silence).map(|alarm| alarm.text.clone()).reduce(|all, next| format!("{all}; {next}"))
+        let texts = own.chain(silence).map(|alarm| alarm.text.as_str()).chain(self.weaknesses_of(member));
+        texts.map(str::to_owned).reduce(|all, next| format!("{all}; {next}"))
+    }
+
+    /// Returns why a failover could not rely on a member. Several nodes may say the same.
+    fn weaknesses_of(&self, member: &MemberHealth) -> BTreeSet<&str> {
+        // A leader of release 0.2.4 passes on no alarms, so the word of followers counts. It does not tell them of a
+        // dead member either, and each would then blame its own link.
+        let misses_member =
+            |leader: &&MemberHealth| leader.alarm_details.iter().any(|alarm| alarm.kind == MEMBER_SILENT);
+        let reporters = self.leader_row().filter(misses_member).map_or(self.members.as_slice(), std::slice::from_ref);
+
+        let alarms = reporters.iter().flat_map(|reporter| &reporter.alarm_details);
+        let about_member = alarms.filter(|alarm| alarm.kind == REDUNDANCY && alarm.node == member.id);
+        about_member.map(|alarm| alarm.text.as_str()).collect()
     }
 
     fn leader_row(&self) -> Option<&MemberHealth> {
         let leader = self.leader.as_ref()?;
         self.members.iter().find(|member| member.id == leader.id)
-    }
-}
-
-impl MemberHealth {
-    fn why_unreachable(&self) -> String {
-        const SILENT: &str = "it takes no part in the election";
-        self.error.as_ref().map_or_else(|| SILENT.to_owned(), |error| format!("{SILENT}; {error}"))
     }
 }
 
@@ -137,6 +155,21 @@ mod tests {
 
     fn faults(cluster: &ClusterHealth, has_database_failed: bool) -> Vec<String> {
         cluster.member_faults(has_database_failed, 0).into_iter().map(|fault| fault.id).collect()
+    }
+
+    #[test]
+    fn a_weakness_is_one_fault_of_the_member_that_it_names_whoever_reports_it() {
+        for reporters in [&[1, 2, 3][..], &[1], &[3]] {
+            let alarms: Vec<_> = reporters.iter().map(|reporter| (*reporter, REDUNDANCY, 2)).collect();
+            let cluster = cluster(None, &alarms);
+            assert_eq!(faults(&cluster, false), ["member-2"]);
+            assert_eq!(cluster.member_faults(false, 0)[0].cause, REDUNDANCY);
+        }
+    }
+
+    #[test]
+    fn a_follower_is_not_blamed_for_its_link_to_a_dead_member() {
+        assert_eq!(faults(&cluster(Some(3), &[(1, MEMBER_SILENT, 3), (2, REDUNDANCY, 2)]), false), ["member-3"]);
     }
 
     #[test]
