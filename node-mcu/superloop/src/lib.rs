@@ -1,0 +1,94 @@
+//! The pump of `docs/two-controllers.md` as a superloop on smoltcp. Both controllers and the witness run it.
+//!
+//! Call [`start`], and then [`control`] and [`serve`] for ever. Between two turns, the board may sleep for the time that
+//! `serve` returns, or until a frame arrives.
+
+#![no_std]
+
+mod board;
+
+use smoltcp::{iface::PollIngressSingleResult, phy::Device, socket::udp::Socket};
+use symphony_raft::{Config, Duration, Output, SupervisedNode, slots, supervised::Work};
+
+pub use self::board::{Board, Network, StartError};
+
+/// Room for five members and a spare.
+pub const PEERS_MAX: usize = 5;
+
+/// A node with four bytes of room for the shared value.
+pub type Node = SupervisedNode<PEERS_MAX, 4>;
+
+/// The longest time between two steps of the control loop.
+const STEP: Duration = Duration::from_millis(50);
+
+/// The time that the relay takes to open, and a margin for the ticks of clock and timer.
+const RELAY_OPENS: Duration = Duration::from_millis(25);
+
+/// The set-point of a new plant, in kPa.
+const FIRST_SET_POINT: u16 = 300;
+
+/// A flood must not stop the control loop.
+const FRAMES_PER_TURN: usize = 32;
+
+/// Starts the node. `salt` comes from the board's random generator.
+pub fn start<B: Board>(config: Config<PEERS_MAX>, salt: [u8; 8], board: &mut B) -> Result<Node, StartError<B::Error>> {
+    let state = slots::load(board, salt, &mut [0; Node::BUFFER_SIZE]).map_err(StartError::Slots)?;
+    Node::new(config, state, RELAY_OPENS, board.now()).map_err(StartError::Setup)
+}
+
+/// Takes one step of the work.
+pub fn control(node: &mut Node, board: &mut impl Board) {
+    match node.work(board.now()) {
+        Work::Run(lease) => match regulate(node, board) {
+            Some(()) => board.run_pump_for(lease.remaining(board.now())),
+            None => node.work_failed(board.now()),
+        },
+        Work::Skip => {}
+        Work::Stop => {
+            board.run_pump_for(Duration::ZERO);
+            node.work_stopped(board.now());
+            // An entry would be stale at the next failover.
+            board.read_keypad();
+        }
+    }
+    node.set_self_test(board.test_sensor());
+    board.set_alarm_lamp(node.alarms().next().is_some());
+}
+
+/// Moves datagrams and states, and returns the time until the next turn.
+pub fn serve(node: &mut Node, board: &mut impl Board, network: &mut Network<'_, impl Device>) -> Duration {
+    let Network { device, interface, sockets, udp, broadcast } = network;
+    let timestamp = smoltcp::time::Instant::from_micros(board.now().as_micros().cast_signed());
+    let mut buffer = [0; Node::BUFFER_SIZE];
+
+    for _ in 0..FRAMES_PER_TURN {
+        if interface.poll_ingress_single(timestamp, device, sockets) == PollIngressSingleResult::None {
+            break;
+        }
+        while let Ok((size, _)) = sockets.get_mut::<Socket>(*udp).recv_slice(&mut buffer) {
+            let _ = node.receive(board.now(), buffer.get_mut(..size).unwrap_or_default());
+        }
+    }
+
+    loop {
+        interface.poll_egress(timestamp, device, sockets);
+        match node.poll(board.now(), &mut buffer) {
+            Output::Save(state) => match slots::save(board, &state, &mut buffer) {
+                Ok(()) => node.handle_saved(board.now(), &state),
+                Err(_) => node.handle_save_failed(board.now()),
+            },
+            // A broadcast needs no ARP, so a dead member cannot block the socket.
+            Output::Send { datagram, .. } => drop(sockets.get_mut::<Socket>(*udp).send_slice(datagram, *broadcast)),
+            Output::Event(_) => {}
+            Output::Wait(time) => return time.min(STEP),
+        }
+    }
+}
+
+fn regulate(node: &mut Node, board: &mut impl Board) -> Option<()> {
+    board.regulate(node.value().try_into().map_or(FIRST_SET_POINT, u16::from_le_bytes))?;
+    if let Some(entered) = board.read_keypad() {
+        node.write_value(board.now(), &entered.to_le_bytes()).ok()?;
+    }
+    Some(())
+}
