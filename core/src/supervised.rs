@@ -11,7 +11,7 @@ mod work;
 pub use self::drivers::LatestLease;
 use self::own_loop::OwnLoop;
 pub use self::{
-    start::SetupError,
+    start::{Setup, SetupError},
     work::{Lease, Work},
 };
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
 /// A member of the cluster that runs the leader's work on one node at a time, and moves it when it fails or hangs.
 ///
 /// It has no clock, socket or storage of its own. In every turn of your loop, ask [`Self::work`], and then call
-/// [`Self::poll`] until that returns [`Output::Wait`]. [The front page](crate) shows the loop, and has a checklist.
+/// [`Self::poll`] until that returns [`Output::Wait`]. [The front page](crate) shows the loop.
 ///
 /// `PEERS_MAX` is the number of members minus one, and needs room for a spare during a replacement. `VALUE_MAX` is the
 /// room for the shared value in bytes, and must be the same on all members.

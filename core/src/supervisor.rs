@@ -24,7 +24,7 @@ pub use self::{
 };
 use crate::{
     Alarm, Command, CommandError, Duration, Instant, MemberError, MemberKind, Node, Receipt, Retirement, Role,
-    WorkFailure,
+    WorkFailure, config::Settings,
 };
 
 /// What a program whose node has retired must do.
@@ -75,13 +75,17 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     /// Returns the supervisor of a node that has just started.
     #[must_use]
     pub fn new(node: &Node<P, V>) -> Self {
-        let timeout = node.election.settings().timing.election_timeout_max;
+        Self::from_settings(node.election.settings())
+    }
+
+    pub(crate) fn from_settings(settings: &Settings) -> Self {
+        let timeout = settings.timing.election_timeout_max;
         let silence = Silence::new(timeout);
         Self {
             work: Work::new(timeout),
             handover: Handover::new(),
             addresses: Addresses::new(timeout),
-            redundancy: Redundancy::new(node.id(), silence.limit()),
+            redundancy: Redundancy::new(settings.id, silence.limit()),
             silence,
             former_leader: FormerLeader::new(),
             replacements: Replacements::new(),

@@ -98,6 +98,7 @@
 // - The library keeps no pointer that you pass, and has no global state. The arguments of a call must not overlap.
 // - No function blocks. Use a node from one task at a time.
 // - With the default sizes, sy_start() takes 6 KiB of stack and later calls 4.5 KiB. Give the task 8 KiB.
+//   sy_supervised_start() takes up to 9 KiB: give its task 11 KiB.
 //
 // Sizes, codes, structs and functions follow, in this order. docs/boards.md in the repository covers timings, keys and flash.
 //

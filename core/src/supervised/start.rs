@@ -5,7 +5,17 @@ use core::fmt;
 use super::{LatestLease, OwnLoop, SupervisedNode};
 use crate::{Boot, Config, Duration, Instant, KeyRing, Node, PersistentState, Term, supervisor::Supervisor};
 
-/// Why a [`SupervisedNode`] refuses to start, or refuses new keys.
+/// All that a [`SupervisedNode`] starts with, checked.
+// With a `Result` around the node itself, its start takes 12 KiB of stack on a Cortex-M3, for four copies.
+#[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct Setup<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
+    config: Config<PEERS_MAX>,
+    state: PersistentState<PEERS_MAX, VALUE_MAX>,
+    stop_time: Duration,
+}
+
+/// Why a [`Setup`] or new keys were refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -18,21 +28,15 @@ pub enum SetupError {
     StopTimeTooLong,
 }
 
-impl<const P: usize, const V: usize> SupervisedNode<P, V> {
-    /// Starts a node with the state that [`crate::slots::load`] has returned. Its leases are always exclusive.
+impl<const P: usize, const V: usize> Setup<P, V> {
+    /// Checks a configuration, and the state that [`crate::slots::load`] has returned. Leases are always exclusive.
     ///
     /// `stop_time` is how long the output takes to go off, such as the time in which a relay opens. Add a tick of your
     /// clock, and one of your timer. No successor begins before it has passed.
     ///
     /// # Errors
     /// [`SetupError`].
-    #[inline(always)]
-    pub fn new(
-        config: Config<P>,
-        state: PersistentState<P, V>,
-        stop_time: Duration,
-        now: Instant,
-    ) -> Result<Self, SetupError> {
+    pub fn new(config: Config<P>, state: PersistentState<P, V>, stop_time: Duration) -> Result<Self, SetupError> {
         check_keys(&config.settings.keys)?;
 
         // The salt of a node that has run cannot be changed, because its peers know it.
@@ -45,7 +49,15 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         if stop_time * 2 > super::pace::lease_reserve(&config.settings.timing) {
             return Err(SetupError::StopTimeTooLong);
         }
-        Ok(Self::start(config.with_exclusive_leases(), state, Some(stop_time), now))
+        Ok(Self { config: config.with_exclusive_leases(), state, stop_time })
+    }
+}
+
+impl<const P: usize, const V: usize> SupervisedNode<P, V> {
+    /// Starts a node. To spare the stack, call it where the node stays, such as in `StaticCell::init_with`.
+    #[must_use]
+    pub fn new(setup: Setup<P, V>, now: Instant) -> Self {
+        Self::start(setup.config, setup.state, Some(setup.stop_time), now)
     }
 
     /// Replaces the keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
@@ -66,10 +78,9 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         now: Instant,
     ) -> Self {
         let timing = config.settings.timing;
-        let node = Node::new(config, state, now);
         Self {
-            supervisor: Supervisor::new(&node),
-            node,
+            supervisor: Supervisor::from_settings(&config.settings),
+            node: Node::new(config, state, now),
             lease: LatestLease { number: 0, term: Term(0), is_ending: true },
             committed: None,
             has_save_failed: false,

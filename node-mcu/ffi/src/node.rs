@@ -154,7 +154,6 @@ pub extern "C" fn sy_stop(node: Option<&mut MaybeUninit<sy_node>>) {
 }
 
 /// Returns the state that a node starts with. `state` must be null or point to `size` bytes.
-#[inline(always)]
 pub(crate) unsafe fn first_or_stored_state(config: &sy_config, state: *const u8, size: usize) -> Result<State, Error> {
     if config.seed == 0 || (size == 0 && config.salt == 0) {
         return Err(SY_ERROR_NOT_RANDOM.into());

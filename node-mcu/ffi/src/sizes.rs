@@ -26,6 +26,7 @@ pub const SY_VALUE_MAX: usize = setting(option_env!("SY_VALUE_MAX"), 384);
 
 pub(crate) type Config = symphony_raft::Config<{ SY_MEMBERS_MAX - 1 }>;
 pub(crate) type Node = symphony_raft::Node<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
+pub(crate) type Setup = symphony_raft::supervised::Setup<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
 pub(crate) type Supervised = symphony_raft::SupervisedNode<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
 pub(crate) type State = symphony_raft::PersistentState<{ SY_MEMBERS_MAX - 1 }, SY_VALUE_MAX>;
 

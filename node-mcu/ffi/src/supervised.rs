@@ -17,7 +17,7 @@ use crate::{
     node::first_or_stored_state,
     output::sy_output,
     required,
-    sizes::{SY_SUPERVISED_SIZE, State, Supervised},
+    sizes::{SY_SUPERVISED_SIZE, Setup, State, Supervised},
     status::{fill_document, fill_status, sy_document, sy_status},
 };
 
@@ -53,13 +53,11 @@ pub unsafe extern "C" fn sy_supervised_start(
         // SAFETY: the caller passes a configuration, and its header has our sizes.
         let config = required(unsafe { config.as_ref() })?;
         // SAFETY: the caller passes that many bytes.
-        let state = unsafe { first_or_stored_state(config, state, state_size) }?;
-        let config = config.check(options.copied().unwrap_or_default(), &state)?;
+        let setup = unsafe { check_setup(config, options, stop_time_us, state, state_size) }?;
 
-        let stop_time = Duration::from_micros(stop_time_us);
         // SAFETY: an `sy_supervised` has the size and the alignment for a `RunningSupervised`: see `layout`.
         unsafe {
-            (&raw mut (*running).node).write(Supervised::new(config, state, stop_time, Instant::from_micros(now_us))?);
+            (&raw mut (*running).node).write(Supervised::new(setup, Instant::from_micros(now_us)));
             (*running).mark = SUPERVISED;
         }
         Ok(())
@@ -173,6 +171,21 @@ pub(crate) struct RunningSupervised {
 /// It differs from the mark of a plain node, so that each kind of function refuses the other kind of node.
 /// cbindgen:ignore
 const SUPERVISED: u64 = u64::from_le_bytes(*b"sy-super");
+
+/// `state` must be null or point to `state_size` bytes.
+#[inline(never)] // Its copies of the state, of 600 bytes each, leave the stack before the node is built.
+unsafe fn check_setup(
+    config: &sy_config,
+    options: Option<&sy_options>,
+    stop_time_us: u64,
+    state: *const u8,
+    state_size: usize,
+) -> Result<Setup, Error> {
+    // SAFETY: both functions have the same rules.
+    let state = unsafe { first_or_stored_state(config, state, state_size) }?;
+    let config = config.check(options.copied().unwrap_or_default(), &state)?;
+    Ok(Setup::new(config, state, Duration::from_micros(stop_time_us))?)
+}
 
 fn running(node: Option<&sy_supervised>) -> Result<&Supervised, Error> {
     let node = required(node)?;

@@ -1,22 +1,28 @@
 //! The pump of `docs/two-controllers.md` as a superloop on smoltcp. Both controllers and the witness run it.
 //!
-//! Call [`start`], and then [`control`] and [`serve`] for ever. Between two turns, the board may sleep for the time that
-//! `serve` returns, or until a frame arrives.
+//! Pass the result of [`set_up`] to [`Node::new`], and then call [`control`] and [`serve`] for ever. Between two turns, the
+//! board may sleep for the time that `serve` returns, or until a frame arrives.
 
 #![no_std]
 
 mod board;
 
 use smoltcp::{iface::PollIngressSingleResult, phy::Device, socket::udp::Socket};
-use symphony_raft::{Config, Duration, Output, SupervisedNode, slots, supervised::Work};
+use symphony_raft::{
+    Config, Duration, Output, SupervisedNode, slots,
+    supervised::{Setup, Work},
+};
 
 pub use self::board::{Board, Network, StartError};
 
 /// Room for five members and a spare.
 pub const PEERS_MAX: usize = 5;
 
-/// A node with four bytes of room for the shared value.
-pub type Node = SupervisedNode<PEERS_MAX, 4>;
+/// Room for the set-point, in bytes.
+pub const VALUE_MAX: usize = 4;
+
+/// The node of a board.
+pub type Node = SupervisedNode<PEERS_MAX, VALUE_MAX>;
 
 /// The longest time between two steps of the control loop.
 const STEP: Duration = Duration::from_millis(50);
@@ -30,10 +36,14 @@ const FIRST_SET_POINT: u16 = 300;
 /// A flood must not stop the control loop.
 const FRAMES_PER_TURN: usize = 32;
 
-/// Starts the node. `salt` comes from the board's random generator.
-pub fn start<B: Board>(config: Config<PEERS_MAX>, salt: [u8; 8], board: &mut B) -> Result<Node, StartError<B::Error>> {
+/// Reads and checks what the node starts with. `salt` comes from the board's random generator.
+pub fn set_up<B: Board>(
+    config: Config<PEERS_MAX>,
+    salt: [u8; 8],
+    board: &mut B,
+) -> Result<Setup<PEERS_MAX, VALUE_MAX>, StartError<B::Error>> {
     let state = slots::load(board, salt, &mut [0; Node::BUFFER_SIZE]).map_err(StartError::Slots)?;
-    Node::new(config, state, RELAY_OPENS, board.now()).map_err(StartError::Setup)
+    Setup::new(config, state, RELAY_OPENS).map_err(StartError::Setup)
 }
 
 /// Takes one step of the work.

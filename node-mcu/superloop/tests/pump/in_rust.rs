@@ -10,7 +10,7 @@ use smoltcp::{
     wire::{EthernetAddress, Ipv4Cidr},
 };
 use symphony_raft::{ClusterId, Command, Config, Duration, Key, KeyRing, Member, NodeId, ValueError, supervised::Work};
-use symphony_superloop::{Board, Network, Node, PEERS_MAX, control, serve, start};
+use symphony_superloop::{Board, Network, Node, PEERS_MAX, control, serve, set_up};
 
 use crate::{
     drivers::View,
@@ -32,7 +32,8 @@ impl Firmware for InRust {
         let configure = if join { Config::join } else { Config::new };
         let keys = KeyRing::new(Key::new(1, [key; 32]));
         let config = configure(ClusterId([1; 16]), NodeId(id), members, timing, keys, seed).unwrap();
-        let node = start(config, salt.to_le_bytes(), &mut board).ok()?;
+        let setup = set_up(config, salt.to_le_bytes(), &mut board).ok()?;
+        let node = Node::new(setup, board.now());
         Some(Self { node, network: network(id as u8, board.clone()), board })
     }
 
