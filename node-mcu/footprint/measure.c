@@ -1,11 +1,9 @@
 // Runs two nodes of the C library on the board of ffi/examples/board. Prints their memory and peak stack as a JSON object.
 
 #include "board.h"
+#include "stack.h"
 #include "symphony.h"
 
-enum { PATTERN = 0xa5, OWN_FRAME = 256 };
-
-extern volatile uint8_t bss_end[];
 static sy_node nodes[2];
 static sy_output out;
 static sy_status status;
@@ -16,14 +14,6 @@ static sy_config config = {
     .keys = {.send = {1, "secret"}},
     .timing = SY_TIMING_LOCAL,
 };
-
-// Returns how many of the `free` bytes of stack were used since the last call, and fills them with the pattern again.
-static size_t stack_used(size_t free) {
-    size_t unused = 0;
-    while (bss_end[unused] == PATTERN) unused++;
-    for (size_t i = 0; i < free - OWN_FRAME; i++) bss_end[i] = PATTERN;
-    return free - unused;
-}
 
 int main(void) {
     uintptr_t free = (uintptr_t)__builtin_frame_address(0) - (uintptr_t)bss_end;

@@ -110,20 +110,31 @@ pub struct Measurement {
     refuse: u64,
     /// Code and texts of the whole C library.
     c_code: u64,
-    c_run: CRun,
+    c_run: LoopRun,
+    c_supervised: StartRun,
+    /// Code of the supervised node with its slots, including the core.
+    supervised: u64,
+    supervised_run: LoopRun,
     /// Rows of a table with the RAM and the state of a node for each `PEERS_MAX`. They are the same on all processors.
     capacities: [String; 4],
 }
 
-/// The output of `measure.c`.
+/// The output of `measure.c` and of `footprint-superloop`.
 #[derive(Debug, Deserialize)]
-struct CRun {
-    /// RAM of a node and its output.
+struct LoopRun {
+    /// RAM of a node, in C with its output.
     memory: u64,
-    /// Stack of `sy_start`.
+    /// Stack of the start.
     start_stack: u64,
     /// Stack of the deepest call on a running node.
     stack: u64,
+}
+
+/// The output of `supervised.c`. Its fields are those of [`LoopRun`].
+#[derive(Debug, Deserialize)]
+struct StartRun {
+    memory: u64,
+    start_stack: u64,
 }
 
 /// The output of `footprint-measure`.
@@ -188,7 +199,8 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
     let Run { memory, stack, build: built, handle, refuse } = run(board, &folder.join("footprint-measure"))?;
     let capacities = memory.map(|[peers_max, node, state]| format!("| {peers_max} | {node} | {state} |"));
     let [_, _, [4, node, state], _] = memory else { return Err("a node with 4 peers is not measured".into()) };
-    let (archive, c_run) = measure_c_library(board)?;
+    let supervised = image("supervised")?;
+    let archive = package_c_library(board)?;
     Ok(Measurement {
         processor: board.processor,
         code_max: board.code_max,
@@ -196,7 +208,7 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
         core: core.own_code() - empty.own_code(),
         memory_functions: core.memory_functions - empty.memory_functions,
         firmware: Image::read(&build(board.firmware, board.target)?.join(board.firmware))?.code,
-        forbidden: [forbidden(&core), forbidden(&archive)].concat(),
+        forbidden: [forbidden(&core), forbidden(&supervised), forbidden(&archive)].concat(),
         node,
         state,
         stack,
@@ -204,17 +216,25 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
         handle: handle.instructions(board.timer_hz),
         refuse: refuse.instructions(board.timer_hz),
         c_code: archive.code,
-        c_run,
+        c_run: run_c(board, "measure")?,
+        c_supervised: run_c(board, "supervised")?,
+        supervised: supervised.own_code() - empty.own_code(),
+        supervised_run: run(board, &folder.join("footprint-superloop"))?,
         capacities,
     })
 }
 
-fn measure_c_library(board: &MeasuredBoard) -> Result<(Image, CRun), Box<dyn Error>> {
-    let ffi = Path::new(NODE_MCU).join("ffi");
-    let folder = output(Command::new(ffi.join("package")).arg(board.target))?;
-    let (example, image) = (ffi.join("examples/board"), format!("measure-{}.elf", board.target));
-    output(Command::new("make").current_dir(&example).args(["MAIN=../../../footprint/measure.c", &image]))?;
-    Ok((Image::read(&Path::new(folder.trim()).join("libsymphony.a"))?, run(board, &example.join(image))?))
+fn package_c_library(board: &MeasuredBoard) -> Result<Image, Box<dyn Error>> {
+    let folder = output(Command::new(Path::new(NODE_MCU).join("ffi/package")).arg(board.target))?;
+    Image::read(&Path::new(folder.trim()).join("libsymphony.a"))
+}
+
+/// Links a C program of `node-mcu/footprint` with the packaged library, and runs it.
+fn run_c<T: DeserializeOwned>(board: &MeasuredBoard, name: &str) -> Result<T, Box<dyn Error>> {
+    let example = Path::new(NODE_MCU).join("ffi/examples/board");
+    let image = format!("{name}-{}.elf", board.target);
+    output(Command::new("make").current_dir(&example).arg(format!("MAIN=../../../footprint/{name}.c")).arg(&image))?;
+    run(board, &example.join(image))
 }
 
 fn forbidden(image: &Image) -> Vec<String> {

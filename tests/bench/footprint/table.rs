@@ -14,7 +14,7 @@ const TOLERANCE: u64 = 5;
 /// A name, and the function that returns the value of a processor. Sizes are in bytes.
 type Row = (&'static str, fn(&Measurement) -> u64);
 
-const ROWS: [Row; 14] = [
+const ROWS: [Row; 20] = [
     ("code: election without authentication", |measured| measured.election),
     ("code: the whole core", |measured| measured.core),
     ("code: `memcpy` and similar functions", |measured| measured.memory_functions),
@@ -25,10 +25,16 @@ const ROWS: [Row; 14] = [
     ("instructions: build a heartbeat", |measured| measured.build),
     ("instructions: handle a heartbeat", |measured| measured.handle),
     ("instructions: refuse a forged heartbeat", |measured| measured.refuse),
+    ("supervised node: code, with the core and two slots", |measured| measured.supervised),
+    ("supervised node: RAM", |measured| measured.supervised_run.memory),
+    ("supervised node: stack of the start", |measured| measured.supervised_run.start_stack),
+    ("supervised node: stack of a turn", |measured| measured.supervised_run.stack),
     ("C library: code and texts of all functions", |measured| measured.c_code),
     ("C library: RAM of `sy_node` and `sy_output`", |measured| measured.c_run.memory),
     ("C library: stack of `sy_start`", |measured| measured.c_run.start_stack),
     ("C library: stack of later calls", |measured| measured.c_run.stack),
+    ("C library: RAM of `sy_supervised` and `sy_output`", |measured| measured.c_supervised.memory),
+    ("C library: stack of `sy_supervised_start`", |measured| measured.c_supervised.start_stack),
 ];
 
 /// A table with a column for each processor, and one with a row for each capacity of a node.

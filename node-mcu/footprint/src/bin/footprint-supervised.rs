@@ -1,0 +1,50 @@
+//! The supervised node with all its calls, and the two slots.
+
+#![no_std]
+#![no_main]
+
+use symphony_footprint::processor::entry;
+use symphony_footprint::{PEERS_MAX, RamSlots, Supervised, VALUE_MAX, link};
+use symphony_raft::{Config, slots, supervised::Setup};
+
+symphony_footprint::halt_on_panic!();
+
+const SIZE: usize = Supervised::BUFFER_SIZE;
+
+/// Runs after a reset.
+#[entry]
+fn main() -> ! {
+    link![
+        Config::<PEERS_MAX>::new,
+        Setup::<PEERS_MAX, VALUE_MAX>::new,
+        Supervised::new,
+        Supervised::poll::<SIZE>,
+        Supervised::receive,
+        Supervised::handle_saved,
+        Supervised::handle_save_failed,
+        Supervised::handle_command,
+        Supervised::work,
+        Supervised::work_stopped,
+        Supervised::work_failed,
+        Supervised::set_self_test,
+        Supervised::feed_watchdog,
+        Supervised::value,
+        Supervised::write_value,
+        Supervised::write_status,
+        Supervised::change_members,
+        Supervised::members_status,
+        Supervised::set_keys,
+        read_alarms,
+        slots::load::<RamSlots, PEERS_MAX, VALUE_MAX, SIZE>,
+        slots::save::<RamSlots, PEERS_MAX, VALUE_MAX, SIZE>,
+    ];
+    loop {
+        core::hint::spin_loop();
+    }
+}
+
+fn read_alarms(node: &Supervised) {
+    for alarm in node.alarms() {
+        core::hint::black_box(alarm);
+    }
+}
