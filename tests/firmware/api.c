@@ -1,4 +1,4 @@
-// Calls every function of symphony.h, with a cluster in memory and simulated time.
+// Calls every function of a plain node, with a cluster in memory and simulated time.
 
 #include <assert.h>
 #include <stdio.h>
@@ -103,6 +103,15 @@ static void mistakes_are_refused(void) {
     assert(sy_handle_datagram(&nodes[1], now, saved[0].data, (size_t)-1) == SY_ERROR_ARGUMENT);
     assert(sy_transfer(&nodes[1], now, 65537) == SY_ERROR_ARGUMENT);
     assert(strstr(sy_text(SY_ERROR_DATAGRAM_TOO_LONG), "whole buffer") && strstr(sy_text(12345), "Unknown"));
+}
+
+// lwIP would take a shorter wait for no timeout.
+static void no_wait_is_shorter_than_a_millisecond(void) {
+    sy_node *node = &nodes[leader()];
+    sy_output out;
+    for (uint64_t end = now + 100000; now < end; now += 100) {
+        assert(sy_poll(node, now, &out) == SY_OK && (out.kind != SY_WAIT || out.wait_us >= 1000));
+    }
 }
 
 static void erased_keys_are_refused(void) {
@@ -282,6 +291,7 @@ static void a_survivor_is_recovered(void) {
 int main(void) {
     void (*tests[])(void) = {
         mistakes_are_refused,
+        no_wait_is_shorter_than_a_millisecond,
         erased_keys_are_refused,
         the_last_terms_are_refused,
         a_wrong_count_is_told_from_a_member_0,
@@ -304,5 +314,5 @@ int main(void) {
         assert(leader() != SY_NOBODY);
         tests[i]();
     }
-    puts("ok: every function of symphony.h");
+    puts("ok: every function of a plain node");
 }

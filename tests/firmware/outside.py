@@ -36,6 +36,8 @@ def copy_programs(crate: Path) -> None:
     shutil.copytree(NODE_MCU / "own-stack", crate)
     shutil.copytree(NODE_MCU / "stm32f429/src", crate / "src/bin/my-board")
     source = "".join(path.read_text() for path in crate.rglob("*.rs"))
+    # tests/firmware/superloop builds this one.
+    source += (NODE_MCU / "superloop/src/lib.rs").read_text()
     for block in blocks("rust"):
         assert block in source or textwrap.indent(block, "    ") in source, f"no program has this code:\n{block}"
 

@@ -237,6 +237,19 @@ fn a_wrong_configuration_and_foreign_flash_are_refused() {
     assert_eq!(error(world), Some(Error::Storage(StorageError::Unreadable)));
 }
 
+#[test]
+fn a_key_and_a_salt_of_erased_flash_are_refused() {
+    for (key, random) in [(0xff, 1), (7, u64::MAX)] {
+        let mut world = voters(1, 1);
+        let (stack, link) = ethernet(&mut world, 1);
+        let members = [(Member::voter(1), SocketAddrV4::new(world.boards[&1].address, 7400))];
+        let config = Config::new(NodeId(1), &members, KeyRing::new(Key::new(1, [key; 32])));
+        let flash = &world.boards[&1].state;
+        let result = block_on(driver::new(stack, link, flash.clone(), flash.range(), config, Random::draw(|| random)));
+        assert_eq!(result.err(), Some(Error::Start(StartError::Erased)));
+    }
+}
+
 /// The world fails at the alarm about a lost state.
 #[test]
 fn a_board_restarts_with_its_state_and_another_hardware_address() {
