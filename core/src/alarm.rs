@@ -51,7 +51,7 @@ pub enum Alarm {
     },
     /// This node knows no leader, and its document no longer lists it. It does not count for any majority.
     Removed,
-    /// The leader's work has failed on this node, so the node leaves it to the others for a while. Only a driver raises
+    /// The leader's work has failed on this node, so the node leaves it to the others for a while. A supervised node raises
     /// this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed; and before the first
     /// call, when that begins. It also lasts while the node leaves the work to a leader of lower priority.
     WorkFailed(WorkFailure),
@@ -61,7 +61,7 @@ pub enum Alarm {
         /// The member, which may be this node.
         node: NodeId,
     },
-    /// A member is dead, cut off, or has another key, so the next failure may end all work. Only a driver raises this
+    /// A member is dead, cut off, or has another key, so the next failure may end all work. A supervised node raises this
     /// alarm: on the leader, and on a node that has no leader. The member has then been silent for 20 of the longest
     /// election timeouts, and for at least 30 seconds.
     MemberSilent {
@@ -69,7 +69,7 @@ pub enum Alarm {
         node: NodeId,
     },
     /// `replace_member` was called on this node 20 of the longest election timeouts ago, and the old member is still
-    /// listed. Only a driver raises this alarm. It ends when the old member or the new one is removed.
+    /// listed. A supervised node raises this alarm. It ends when the old member or the new one is removed.
     ReplacementUnfinished {
         /// The member that is being replaced.
         old: NodeId,
@@ -131,7 +131,7 @@ pub enum WorkFailure {
     Error,
     /// It has panicked.
     Panic,
-    /// The program has dropped the call that runs it.
+    /// The program has dropped the call that runs it, or no longer calls [`crate::SupervisedNode::work`].
     Dropped,
     /// The watchdog has expired, so the node does not lead until it is fed again.
     Hung,

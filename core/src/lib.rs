@@ -4,53 +4,75 @@
 //! the leader. Nodes exchange authenticated datagrams. The library has no sockets, clock, threads or allocation of its
 //! own, and no input makes it panic.
 //!
-//! # A node
+//! # A supervised node
 //!
-//! The program brings a socket, a clock, and a place to keep about a hundred bytes:
+//! A [`SupervisedNode`] runs your work on one machine at a time, moves it when it fails, and raises alarms. The program
+//! brings a socket, a clock, two [`slots`] of flash or EEPROM, and a hardware timer that switches its output off:
 //!
 //! ```no_run
-//! use symphony_raft::{Config, DATAGRAM_SIZE_MAX, Event, Instant, Node, NodeId, Output, PersistentState};
-//! # struct Flash; impl Flash { fn write(&mut self, _: &PersistentState<2>) -> Result<(), ()> { Ok(()) } }
-//! # struct Udp;
-//! # impl Udp {
+//! use symphony_raft::{
+//!     ClusterId, Config, Duration, KeyRing, Member, NodeId, Output, SupervisedNode, Timing, slots,
+//!     supervised::{Setup, Work},
+//! };
+//! # struct Board;
+//! # impl Board {
 //! #     fn send(&mut self, _: NodeId, _: &[u8]) {}
-//! #     fn receive<'a>(&mut self, _: &'a mut [u8], _: symphony_raft::Duration) -> Option<&'a mut [u8]> { None }
+//! #     fn receive<'a>(&mut self, _: &'a mut [u8], _: Duration) -> Option<&'a mut [u8]> { None }
+//! #     fn regulate(&mut self) -> Result<(), ()> { Ok(()) }
+//! #     fn close_relay_for(&mut self, _: Duration) {}
+//! #     fn set_alarm_lamp(&mut self, _: bool) {}
 //! # }
-//! # fn now() -> Instant { Instant::from_secs(1) }
-//! # fn on_event(_: Event) {}
-//! # fn run(config: Config<2>, state: PersistentState<2>, mut flash: Flash, mut udp: Udp) {
-//! let mut node = Node::new(config, state, now());
-//! let mut buffer = [0; DATAGRAM_SIZE_MAX];
+//! # fn now() -> symphony_raft::Instant { symphony_raft::Instant::MIN }
+//! # fn random() -> u64 { 1 }
+//! # fn run(id: NodeId, keys: KeyRing, mut flash: impl slots::SlotMemory<Error = ()>, mut board: Board)
+//! # -> Result<(), Box<dyn std::error::Error>> {
+//!
+//! type Node = SupervisedNode<3>; // Room for two peers and a spare.
+//! const RELAY_OPENS: Duration = Duration::from_millis(25);
+//!
+//! let members = [Member::voter(1), Member::voter(2), Member::witness(3)];
+//! let config = Config::new(ClusterId(*b"pumping station "), id, &members, Timing::ETHERNET, keys, random())?;
+//! let mut buffer = [0; Node::BUFFER_SIZE];
+//! let state = slots::load(&mut flash, random().to_le_bytes(), &mut buffer)?;
+//! let mut node = Node::new(Setup::new(config, state, RELAY_OPENS)?, now());
+//!
 //! loop {
-//!     match node.poll(now(), &mut buffer) {
-//!         Output::Save(state) => {
-//!             if flash.write(&state).is_ok() {
-//!                 node.handle_saved(now(), &state);
-//!             }
+//!     match node.work(now()) {
+//!         Work::Run(lease) => match board.regulate() {
+//!             Ok(()) => board.close_relay_for(lease.remaining(now())),
+//!             Err(_) => node.work_failed(now()),
+//!         },
+//!         Work::Skip => {}
+//!         Work::Stop => {
+//!             board.close_relay_for(Duration::ZERO);
+//!             node.work_stopped(now());
 //!         }
-//!         Output::Send { to, datagram } => udp.send(to, datagram),
-//!         Output::Event(event) => on_event(event),
-//!         Output::Wait(time) => {
-//!             if let Some(datagram) = udp.receive(&mut buffer, time) {
-//!                 let _ = node.handle_datagram(now(), datagram);
-//!             }
+//!     }
+//!     board.set_alarm_lamp(node.alarms().next().is_some());
+//!
+//!     let wait = loop {
+//!         match node.poll(now(), &mut buffer) {
+//!             Output::Save(state) => match slots::save(&mut flash, &state, &mut buffer) {
+//!                 Ok(()) => node.handle_saved(now(), &state),
+//!                 Err(_) => node.handle_save_failed(now()),
+//!             },
+//!             Output::Send { to, datagram } => board.send(to, datagram),
+//!             Output::Event(_) => {}
+//!             Output::Wait(time) => break time,
 //!         }
+//!     };
+//!     if let Some(datagram) = board.receive(&mut buffer, wait) {
+//!         let _ = node.receive(now(), datagram);
 //!     }
 //! }
 //! # }
 //! ```
 //!
-//! `examples/udp.rs` is a complete program with three nodes, and `examples/memory.rs` runs a cluster without a network.
+//! **On smoltcp and on the sockets of a W5500, send every datagram to the subnet's broadcast address.** Otherwise the
+//! socket waits for the ARP reply of a dead member, and the cluster loses its leader. Before you ship, go through the
+//! checklist in the repository's `docs/own-firmware.md`. `node-mcu/superloop` there is a controller on smoltcp.
 //!
-//! # Before you write this loop
-//!
-//! **A datagram to a dead member must not hold back those to the others.** On a UDP socket of embassy-net or smoltcp it
-//! does: 60 s after a member has lost its power, its ARP entry expires, the socket blocks, and the cluster loses its
-//! leader. Drop a datagram instead of waiting, and test with a member that stays off for ten minutes.
-//!
-//! Two drivers have the loop, the storage and `try_while_leading`, which runs your work while the node has the lease:
-//! `symphony_node_mcu::driver` for your own embassy stack, and `symphony-adapters` for tokio. The repository's
-//! `docs/own-firmware.md` and `docs/library.md` show them.
+//! Two drivers run this loop for async work: `symphony_node_mcu::driver` on embassy, and `symphony-adapters` on tokio.
 //!
 //! # What to bring
 //!
@@ -61,25 +83,25 @@
 //! | storage | for a [`PersistentState`] of at most [`PersistentState::SIZE_MAX`] bytes. It is written at starts, at elections, and when a peer has restarted. |
 //! | randomness | a secret key that all members share, 8 bytes when a node is set up, and a seed for each start |
 //!
-//! # Which lease to ask for
+//! # A plain node
+//!
+//! A [`Node`] only elects. It is smaller, and enough for work that a receiver fences with the term. It does not notice
+//! failed work or a missing member. `examples/udp.rs` is a complete program with three such nodes, and
+//! `examples/memory.rs` runs a cluster without a network.
+//!
+//! ## Which lease to ask for
 //!
 //! Being elected is not enough, because a leader that is cut off learns that late. **Act as leader only while
 //! [`Node::lease`] returns a time.** [`Node::term`] is then a fencing token: store it with what you write, and refuse
 //! writes of earlier terms.
 //!
-//! Work that cannot be fenced, such as driving a motor, needs time to stop before another node begins. Use
-//! [`Config::with_exclusive_leases`] for it. Only then do the other two queries return a time.
-//!
-//! | to know | ask |
-//! |---|---|
-//! | whether you may begin or continue work, and for how long | [`Node::lease`] |
-//! | how long you have to stop, after [`Event::ReleaseRequested`] | [`Node::held_lease`] |
-//! | why a new leader has no lease yet, for the log | [`Node::lease_delay`] |
+//! For work that cannot be fenced, such as driving a motor, use a [`SupervisedNode`].
 //!
 //! # Storing the state
 //!
-//! Store the bytes of [`PersistentState::encode`], which have a checksum, and read them with
-//! [`PersistentState::decode`]. With serde, for example with postcard, store a [`StoredState`].
+//! [`slots`] serves both kinds of node. If your storage already survives power failures, store the bytes of
+//! [`PersistentState::encode`], and pass exactly those to [`PersistentState::decode`]. With serde, store a
+//! [`StoredState`].
 //!
 //! **Do not serialize a bare [`PersistentState`].** That form lacks the time for which the node has promised not to
 //! vote. If the node restarts with shorter timeouts, it can then help to elect a second leader during the lease of the
@@ -88,11 +110,13 @@
 //! # On a microcontroller
 //!
 //! Any target with 64-bit integers will do, down to Cortex-M0. The size of a [`Node`] grows with `PEERS_MAX`, the
-//! number of members minus one. Add a buffer of [`Node::BUFFER_SIZE_MIN`] bytes, and at most 2 KiB of stack. The
-//! measured sizes are in `docs/performance.md` in the repository.
+//! number of members minus one. With four peers, a [`SupervisedNode`] takes 2.6 KiB of RAM. Its start takes 8 KiB of
+//! stack, and a turn of the loop 2.5 KiB. Each call of a plain node takes at most 2 KiB, but moving the node into its
+//! place can add two copies of it. The measured sizes are in `docs/performance.md` in the repository.
 //!
 //! # Members and a shared value
 //!
+//! A supervised node has [`SupervisedNode::change_members`] and [`SupervisedNode::write_value`]. On a plain one,
 //! [`Node::change`] adds and removes members while the cluster runs, and replaces one small value that all members
 //! share, such as a set-point or an address. A new leader has the value of its predecessor. The room for the value is
 //! `VALUE_MAX` bytes, the second parameter of [`Node`] and [`PersistentState`], and must be the same on all members. By
@@ -125,7 +149,8 @@
 //! 2. `persistence.rs` holds messages back until the state is saved.
 //! 3. `secure.rs` has the handshake and the encryption.
 //! 4. `node.rs` joins the three.
-//! 5. `supervisor.rs` has what both drivers decide about failed work, the shared value and missing members.
+//! 5. `supervisor.rs` has the decisions about failed work, the shared value and missing members.
+//! 6. `supervised.rs` joins those with the node.
 
 #![no_std]
 #![forbid(unsafe_code)]

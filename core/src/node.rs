@@ -260,8 +260,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     /// Returns how much longer this node is certain to be the only leader; none if it is not certain now.
     ///
-    /// **Ask this before you act as leader.** [The front page](crate#which-lease-to-ask-for) compares it with the other two
-    /// queries.
+    /// **Ask this before you act as leader.** For work that cannot be fenced, use a [`crate::SupervisedNode`].
     ///
     /// It holds if no clock drifts more than the configuration says. Subtract the time that passes between this call
     /// and what you do. A command, a change of members, a transfer to a peer of higher priority, or a later term can
