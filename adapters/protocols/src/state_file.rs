@@ -120,6 +120,11 @@ impl Store {
         result
     }
 
+    /// Returns whether the file can still be opened for writing. Linux makes a file system read-only when its disk fails.
+    pub(crate) fn seems_writable(&self) -> bool {
+        OpenOptions::new().write(true).open(&self.path).is_ok()
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

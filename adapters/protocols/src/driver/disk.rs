@@ -22,6 +22,9 @@ const RETRY_MAX: Duration = Duration::from_secs(5);
 /// not notice a dead disk, but could not take part in the next election.
 const TEST_INTERVAL: Duration = Duration::from_secs(2);
 
+/// How often any other node checks its disk. It writes only if the file no longer seems writable, which spares flash.
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+
 /// The state file of a running node.
 pub(super) struct Disk {
     writer: Writer,
@@ -32,7 +35,8 @@ pub(super) struct Disk {
     /// No write starts before this time, because an earlier one has failed.
     retry_at: Instant,
     backoff: Backoff,
-    test_at: Instant,
+    /// When the disk has last passed a write or a check.
+    tested_at: Instant,
 }
 
 /// Why a state was not saved.
@@ -60,7 +64,7 @@ impl Disk {
             is_unsaved: false,
             retry_at: Instant::MIN,
             backoff: Backoff::new(RETRY_MIN, RETRY_MAX),
-            test_at: Instant::MIN,
+            tested_at: Instant::MIN,
         }
     }
 
@@ -70,22 +74,24 @@ impl Disk {
         self.is_unsaved = true;
     }
 
-    /// Returns when the next write is due; [`Instant::MAX`] if none is, or while one is running.
+    /// Returns when the next write or check is due; [`Instant::MAX`] if none is, or while one is running.
     pub(super) fn next_write(&self, is_leader: bool) -> Instant {
         match (&self.writer, &self.latest) {
             (Writer::Idle(_), Some(_)) if self.is_unsaved => self.retry_at,
-            (Writer::Idle(_), Some(_)) if is_leader => self.test_at,
+            (Writer::Idle(_), Some(_)) if is_leader => self.tested_at + TEST_INTERVAL.into(),
+            (Writer::Idle(_), Some(_)) => self.tested_at + CHECK_INTERVAL.into(),
             _ => Instant::MAX,
         }
     }
 
-    /// Starts a write if one is due.
+    /// Starts a write or a check if one is due.
     pub(super) fn write_if_due(&mut self, now: Instant, is_leader: bool) {
         let Some(state) = self.latest.as_ref().filter(|_| self.next_write(is_leader) <= now).cloned() else { return };
+        let must_write = self.is_unsaved || is_leader;
         self.writer = match std::mem::replace(&mut self.writer, Writer::Lost) {
             Writer::Idle(mut store) => Writer::Writing(spawn_blocking(move || {
-                let result = store.save(&state).map(|()| state);
-                (store, result)
+                let result = if must_write || !store.seems_writable() { store.save(&state) } else { Ok(()) };
+                (store, result.map(|()| state))
             })),
             other => other,
         };
@@ -104,7 +110,7 @@ impl Disk {
                 // The node repeats its state during a slow write. Writing it twice would delay the next vote.
                 self.is_unsaved = self.latest.as_ref() != Some(state);
                 self.backoff.reset();
-                self.test_at = now() + TEST_INTERVAL.into();
+                self.tested_at = now();
             }
             Err(_) => {
                 self.is_unsaved = true;
@@ -130,12 +136,30 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_follower_tests_its_disk_with_a_write_only_when_it_cannot_open_its_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut disk = writing(&folder, 1);
+        disk.written(|| NOW).await.unwrap();
+
+        let mut check_changes = async |file| {
+            let before = std::fs::read(file).unwrap();
+            disk.write_if_due(NOW + CHECK_INTERVAL.into(), false);
+            disk.written(|| NOW).await.unwrap();
+            std::fs::read(file).unwrap() != before
+        };
+        let [file, moved] = ["node.state", "moved"].map(|name| folder.path().join(name));
+        assert!(!check_changes(&file).await);
+        std::fs::rename(&file, &moved).unwrap();
+        assert!(check_changes(&moved).await);
+    }
+
+    #[tokio::test]
     async fn a_state_that_is_repeated_during_its_write_is_written_once() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = writing(&folder, 1);
         disk.save(State::with_value([1; 8]));
         assert_eq!(disk.written(|| NOW).await.unwrap(), State::with_value([1; 8]));
-        assert_eq!(disk.next_write(false), Instant::MAX);
+        assert_eq!(disk.next_write(false), NOW + CHECK_INTERVAL.into());
         assert_eq!(disk.next_write(true), NOW + TEST_INTERVAL.into());
     }
 
