@@ -123,6 +123,10 @@ async fn look_up<T: Copy + PartialEq>(
                 if std::mem::take(&mut is_missed) {
                     tracing::info!(member = id.0, name, "found the address of a member");
                 }
+                if name.parse::<SocketAddr>().is_ok() {
+                    // An address in numbers never changes.
+                    return;
+                }
             }
             Err(cause) if warned_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) => {
                 warned_at = Some(Instant::now());

@@ -29,6 +29,18 @@ mod tests {
         assert_never_early(async |wait| timer.wait(wait).await).await;
     }
 
+    #[tokio::test]
+    async fn a_dropped_wait_neither_shortens_nor_prolongs_the_next() {
+        let timer = Timer::new().unwrap();
+        let wait = Duration::from_millis(100);
+        for dropped in [wait * 3 / 4, Duration::from_secs(3600)] {
+            let _ = tokio::time::timeout(Duration::ZERO, timer.wait(dropped)).await;
+            let began = Instant::now();
+            symphony_test_support::in_time(timer.wait(wait)).await.unwrap();
+            assert!(began.elapsed() >= wait);
+        }
+    }
+
     async fn assert_never_early(timer: impl AsyncFn(Duration)) {
         for micros in [0, 1, 300, 5_000, 20_000, 120_000] {
             let wait = Duration::from_micros(micros);

@@ -31,7 +31,7 @@ use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
     task::JoinSet,
-    time::{interval, sleep, timeout},
+    time::{MissedTickBehavior, interval, sleep, timeout},
 };
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tokio_util::sync::CancellationToken;
@@ -113,6 +113,7 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
     let mut connections = Connections::default();
     let mut tasks = JoinSet::new();
     let mut stall_check = interval(STALL_CHECK_INTERVAL);
+    stall_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             // Accept last: after `shutdown`, a new connection belongs to the next server on this socket.
@@ -122,7 +123,8 @@ pub async fn serve(listener: impl Into<Listener>, router: Router, shutdown: Canc
                 Ok((task, ())) => task,
                 Err(error) => error.id(),
             }),
-            _ = stall_check.tick() => {
+            // A server without connections sleeps.
+            _ = stall_check.tick(), if !tasks.is_empty() => {
                 connections.close_stalled(STALL_TIMEOUT);
                 connections.limit_unread(UNREAD_SIZE_MAX, UNREAD_AGE_MIN);
             }

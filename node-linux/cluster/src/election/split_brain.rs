@@ -47,12 +47,16 @@ struct Rival {
 }
 
 impl Search {
-    async fn run(self, commander: Commander, health: Health) {
+    async fn run(mut self, commander: Commander, health: Health) {
         let node = self.status.borrow().id.0.to_string();
         let [origins, leases] =
             ["two_origins", "two_leases"].map(|kind| gauge!("symphony_alarm", "node" => node.clone(), "kind" => kind));
-        let mut raised = None;
+        let mut raised: Option<String> = None;
         loop {
+            if raised.is_none() {
+                // A follower asks nobody, so it sleeps. If the driver ends, `view` fails.
+                let _ = self.status.wait_for(|status| status.leader.is_none_or(|leader| leader == status.id)).await;
+            }
             sleep(INTERVAL).await;
             let Ok(view) = commander.view().await else { return };
             let own = members::info(&view, &self.book);

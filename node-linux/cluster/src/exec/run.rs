@@ -34,6 +34,10 @@ use crate::{
 const KILL_INTERVAL_MIN: Duration = Duration::from_millis(2);
 const KILL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
+/// A renewal that adds less than this part of a lease does not wake the guard. With a lease of 2 s and a heartbeat of
+/// 100 ms, that is every second one. The guard's deadlines are then a little early, and never late.
+const RENEWAL_PARTS: u32 = 16;
+
 /// One run of the program.
 pub(super) struct Run<'a> {
     pub(super) job: &'a Job,
@@ -93,9 +97,10 @@ impl Run<'_> {
         Ok((OwnChild::spawn(Command::from(command).stdin(OwnedFd::from(guards_socket.into_std()?)))?, socket))
     }
 
-    /// Sends new deadlines after every renewal, also while the program stops. Never returns.
+    /// Sends new deadlines after renewals, also while the program stops. Never returns.
     async fn renew<T>(&self, mut guard: OwnedWriteHalf, claim: &mut Claim, failed_check: &mut Option<String>) -> T {
         let mut is_stopping = false;
+        let mut sent_end = Duration::ZERO;
         loop {
             let lease = claim.lease();
             let why = if self.shutdown.is_cancelled() {
@@ -122,8 +127,12 @@ impl Run<'_> {
                 self.monitor.record_stopping(why);
             }
 
-            // An error means that the guard has ended, which `listen` notices.
-            let _ = guard.write_all(format!("{deadlines}\n").as_bytes()).await;
+            let adds_little = (sent_end..sent_end + lease.length / RENEWAL_PARTS).contains(&lease.end);
+            if is_stopping || sent_end.is_zero() || !adds_little {
+                sent_end = lease.end;
+                // An error means that the guard has ended, which `listen` notices.
+                let _ = guard.write_all(format!("{deadlines}\n").as_bytes()).await;
+            }
             tokio::select! {
                 () = claim.hold.changed() => {}
                 () = self.shutdown.cancelled(), if !is_stopping => {}

@@ -1,16 +1,22 @@
 //! Linux's timer, with a resolution of microseconds. Tokio's has milliseconds, which is a tenth of the shortest
 //! election timeouts.
 
-use std::{io, os::fd::OwnedFd, time::Duration};
+use std::{cell::Cell, io, os::fd::OwnedFd, time::Duration};
 
 use rustix::time::{
     Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
 };
 use tokio::io::unix::AsyncFd;
 
+use crate::lease::BootTime;
+
+/// How late the timer may expire. Two waits for the same moment differ by the time that their callers took.
+const SLACK: Duration = Duration::from_micros(100);
+
 /// A timer on the clock that keeps running while the machine sleeps.
 pub(in crate::driver) struct Timer {
     timer: AsyncFd<OwnedFd>,
+    expires_at: Cell<BootTime>,
 }
 
 impl Timer {
@@ -18,7 +24,7 @@ impl Timer {
     #[allow(deprecated, reason = "tokio 1.53 lacks `AsyncFd::register`, and `new` is sound for an owned descriptor")]
     pub(in crate::driver) fn new() -> io::Result<Self> {
         let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC)?;
-        Ok(Self { timer: AsyncFd::new(timer)? })
+        Ok(Self { timer: AsyncFd::new(timer)?, expires_at: Cell::new(BootTime::now()) })
     }
 
     /// Waits for at least `wait`. Replaces an earlier wait that was dropped.
@@ -30,17 +36,34 @@ impl Timer {
     }
 
     async fn try_wait(&self, wait: Duration) -> io::Result<()> {
-        let once = Timespec { tv_sec: 0, tv_nsec: 0 };
-        // Zero would stop the timer.
-        let value = Timespec::try_from(wait.max(Duration::from_nanos(1))).map_err(io::Error::other)?;
-        let settings = Itimerspec { it_interval: once, it_value: value };
-        timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &settings)?;
+        let deadline = BootTime::now() + wait;
         loop {
-            let mut ready = self.timer.readable().await?;
-            // After an earlier wait the descriptor may seem readable, although there is nothing to read.
-            if let Ok(read) = ready.try_io(|timer| Ok(rustix::io::read(timer.get_ref(), &mut [0; 8])?)) {
-                return read.map(|_| ());
+            self.arm(deadline)?;
+            // The descriptor need not be read: each expiry wakes the runtime, and the clock tells whose it was.
+            self.timer.readable().await?.clear_ready();
+            if BootTime::now() >= deadline {
+                return Ok(());
             }
         }
+    }
+
+    /// Lets the timer expire at `deadline` or before.
+    ///
+    /// Each heartbeat puts a follower's deadline off, and each reply leaves the leader's as it was. A timer that will
+    /// expire in the second half of the wait stays, which saves most system calls and rarely costs a wake-up.
+    fn arm(&self, deadline: BootTime) -> io::Result<()> {
+        let now = BootTime::now();
+        let left = deadline.saturating_since(now);
+        if now + left / 2 < self.expires_at.get() && self.expires_at.get() <= deadline + SLACK {
+            return Ok(());
+        }
+
+        let once = Timespec { tv_sec: 0, tv_nsec: 0 };
+        // Zero would stop the timer.
+        let value = Timespec::try_from(left.max(Duration::from_nanos(1))).map_err(io::Error::other)?;
+        let settings = Itimerspec { it_interval: once, it_value: value };
+        timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &settings)?;
+        self.expires_at.set(deadline);
+        Ok(())
     }
 }
