@@ -111,7 +111,7 @@
 //!
 //! Any target with 64-bit integers will do, down to Cortex-M0. The size of a [`Node`] grows with `PEERS_MAX`, the
 //! number of members minus one. With four peers, a [`SupervisedNode`] takes 2.6 KiB of RAM. Its start takes 8 KiB of
-//! stack, and a turn of the loop 2.5 KiB. Each call of a plain node takes at most 2 KiB, but moving the node into its
+//! stack, and a turn of the loop 3 KiB. Each call of a plain node takes at most 2 KiB, but moving the node into its
 //! place can add two copies of it. The measured sizes are in `docs/performance.md` in the repository.
 //!
 //! # Members and a shared value

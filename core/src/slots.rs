@@ -112,14 +112,14 @@ pub(crate) const fn record_size_max<const P: usize, const V: usize>() -> usize {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Header {
+struct RecordHeader {
     format: u16,
     length: u16,
     sequence: u32,
     state_checksum: u32,
 }
 
-impl Header {
+impl RecordHeader {
     /// Returns none if the checksum is wrong.
     fn parse(bytes: &[u8; HEADER_SIZE]) -> Option<Self> {
         let [_, [f0, f1, l0, l1], sequence, state_checksum] = *bytes.as_chunks().0.first_chunk()?;
@@ -153,16 +153,16 @@ fn encode<'a, const P: usize, const V: usize>(
     state: &PersistentState<P, V>,
     sequence: u32,
     buffer: &'a mut [u8],
-) -> Option<(Header, &'a [u8])> {
+) -> Option<(RecordHeader, &'a [u8])> {
     let (start, rest) = buffer.split_first_chunk_mut::<HEADER_SIZE>()?;
     let bytes = state.encode(rest).ok()?;
     let length = bytes.len().try_into().ok()?;
-    let header = Header { format: FORMAT, length, sequence, state_checksum: fnv1a(bytes.iter()) };
+    let header = RecordHeader { format: FORMAT, length, sequence, state_checksum: fnv1a(bytes.iter()) };
     *start = *header.to_words().as_flattened().first_chunk()?;
     Some((header, buffer.get(..header.record_size())?))
 }
 
-fn find_latest<M: SlotMemory>(memory: &mut M, buffer: &mut [u8]) -> Result<Option<Header>, SlotError<M::Error>> {
+fn find_latest<M: SlotMemory>(memory: &mut M, buffer: &mut [u8]) -> Result<Option<RecordHeader>, SlotError<M::Error>> {
     let first = read_record(memory, 0, buffer)?;
     let second = read_record(memory, 1, buffer)?;
     Ok(core::cmp::max_by_key(first, second, |header| header.map_or(0, |header| header.sequence)))
@@ -173,8 +173,8 @@ fn read_record<M: SlotMemory>(
     memory: &mut M,
     slot: u8,
     buffer: &mut [u8],
-) -> Result<Option<Header>, SlotError<M::Error>> {
-    let Some(header) = Header::parse(&read_start(memory, slot)?) else { return Ok(None) };
+) -> Result<Option<RecordHeader>, SlotError<M::Error>> {
+    let Some(header) = RecordHeader::parse(&read_start(memory, slot)?) else { return Ok(None) };
     if header.format != FORMAT {
         return Err(SlotError::Incompatible);
     }
@@ -193,7 +193,7 @@ fn read_start<M: SlotMemory>(memory: &mut M, slot: u8) -> Result<[u8; HEADER_SIZ
 /// Returns the bytes of a record's state; none if their checksum is wrong.
 fn read_state<'a, M: SlotMemory>(
     memory: &mut M,
-    header: Header,
+    header: RecordHeader,
     buffer: &'a mut [u8],
 ) -> Result<Option<&'a [u8]>, SlotError<M::Error>> {
     // A record that is too long is not torn. Going back to the one before would forget a vote.

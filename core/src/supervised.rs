@@ -95,7 +95,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
     /// # Errors
     /// [`DatagramError`]: the datagram was ignored. That is normal now and then, and for a broadcast to another member.
     pub fn receive(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
-        self.receive_from(now, datagram, |_, _| false)
+        let receipt = self.receive_from(now, datagram, |_, _| false)?;
+        // The program must reload its timer before it sleeps for another heartbeat interval.
+        self.own_loop.has_news |= !self.lease.is_ending;
+        Ok(receipt)
     }
 
     /// Records that `state`, which [`Self::poll`] has returned, is on stable storage.

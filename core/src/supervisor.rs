@@ -15,7 +15,7 @@ use core::ops::ControlFlow;
 
 use self::{
     address::Addresses, former_leader::FormerLeader, handover::Handover, redundancy::Redundancy,
-    replacement::Replacements, silence::Silence, work::Work,
+    replacement::Replacements, silence::Silence, work::WorkHistory,
 };
 pub use self::{
     members::MemberTask,
@@ -44,7 +44,7 @@ pub type Progress<E> = Result<ControlFlow<(), Duration>, E>;
 /// The driver passes all commands through it, and calls [`Self::update`] before it polls the node.
 #[derive(Debug)]
 pub struct Supervisor<const P: usize, const V: usize> {
-    work: Work,
+    work: WorkHistory,
     handover: Handover,
     addresses: Addresses,
     silence: Silence<P>,
@@ -82,7 +82,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         let timeout = settings.timing.election_timeout_max;
         let silence = Silence::new(timeout);
         Self {
-            work: Work::new(timeout),
+            work: WorkHistory::new(timeout),
             handover: Handover::new(),
             addresses: Addresses::new(timeout),
             redundancy: Redundancy::new(settings.id, silence.limit()),

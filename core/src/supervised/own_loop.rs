@@ -11,8 +11,8 @@ pub(super) struct OwnLoop<const V: usize> {
     pub(super) pace: Pace,
     pub(super) runs: Runs,
     pub(super) requests: Requests<V>,
-    /// The lease has begun or ended since the latest wait.
-    has_news: bool,
+    /// The lease may have begun, grown or ended since the program has asked for its work.
+    pub(super) has_news: bool,
 }
 
 impl<const V: usize> OwnLoop<V> {

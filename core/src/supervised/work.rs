@@ -67,7 +67,7 @@ impl Lease {
 #[derive(Debug)]
 pub(super) struct Runs {
     stop_time: Duration,
-    phase: Phase,
+    phase: RunPhase,
     asking: Asking,
     /// When the output is certain to be off.
     off_at: Instant,
@@ -79,7 +79,7 @@ pub(super) struct Runs {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Phase {
+enum RunPhase {
     /// Before the work starts, the shared value must be committed.
     Stopped(ConfirmTask),
     Running,
@@ -97,7 +97,7 @@ impl Runs {
     pub(super) fn new(stop_time: Duration) -> Self {
         Self {
             stop_time,
-            phase: Phase::Stopped(ConfirmTask::default()),
+            phase: RunPhase::Stopped(ConfirmTask::default()),
             asking: Asking::JustStarted,
             off_at: Instant::MIN,
             retry_at: Instant::MIN,
@@ -119,11 +119,11 @@ impl Runs {
     }
 
     pub(super) const fn is_running(&self) -> bool {
-        matches!(self.phase, Phase::Running)
+        matches!(self.phase, RunPhase::Running)
     }
 
     fn stop(&mut self) {
-        self.phase = Phase::Stopped(ConfirmTask::default());
+        self.phase = RunPhase::Stopped(ConfirmTask::default());
     }
 }
 
@@ -134,6 +134,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
     /// [`crate::Alarm::WorkFailed`].
     pub fn work(&mut self, now: Instant) -> Work {
         self.own_loop.pace.end_activity(now);
+        self.own_loop.has_news = false;
+
         let asking = &mut self.own_loop.runs.asking;
         if !matches!(asking, Asking::Yes { .. }) {
             self.supervisor.call_began();
@@ -147,7 +149,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
         let runs = &mut self.own_loop.runs;
         // A member that cannot confirm the value must not stop the work for ever, so an error lets it start too.
-        if let Phase::Stopped(confirmation) = &mut runs.phase
+        if let RunPhase::Stopped(confirmation) = &mut runs.phase
             && let Ok(ControlFlow::Continue(_)) = confirmation.step(&mut self.node, now)
         {
             return Work::Stop;
@@ -161,7 +163,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
             self.own_loop.requests.adopt_value(self.node.document());
         }
 
-        runs.phase = Phase::Running;
+        runs.phase = RunPhase::Running;
         runs.off_at = runs.off_at.max(now + left);
         Work::Run(Lease { token: self.lease.term, until: now + left - runs.stop_time, is_first })
     }

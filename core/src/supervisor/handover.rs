@@ -4,7 +4,7 @@
 //! is cut off from the leader but reaches the witness, or one that defers to the leader. Then the leader steps down,
 //! and lets the others campaign first.
 
-use super::work::Work;
+use super::work::WorkHistory;
 use crate::{Command, CommandError, Instant, MemberKind, Node, NodeId, Role};
 
 #[derive(Debug)]
@@ -41,7 +41,12 @@ impl Handover {
         matches!(self.phase, Phase::SteppingDown | Phase::Yielding { .. })
     }
 
-    pub(super) fn update<const P: usize, const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant, work: &Work) {
+    pub(super) fn update<const P: usize, const V: usize>(
+        &mut self,
+        node: &mut Node<P, V>,
+        now: Instant,
+        work: &WorkHistory,
+    ) {
         match self.phase {
             Phase::Idle => self.leave_if_resting(node, now, work),
             Phase::SteppingDown if node.role() != Role::Leader => self.phase = phase_after_step_down(node, now),
@@ -52,7 +57,11 @@ impl Handover {
     }
 
     /// Returns until when the node leads only if no other can.
-    pub(super) fn reluctance_end<const P: usize, const V: usize>(&self, node: &Node<P, V>, work: &Work) -> Instant {
+    pub(super) fn reluctance_end<const P: usize, const V: usize>(
+        &self,
+        node: &Node<P, V>,
+        work: &WorkHistory,
+    ) -> Instant {
         if self.phase != Phase::Idle {
             Instant::MAX
         } else if would_be_preferred(node) {
@@ -62,7 +71,12 @@ impl Handover {
         }
     }
 
-    fn leave_if_resting<const P: usize, const V: usize>(&mut self, node: &mut Node<P, V>, now: Instant, work: &Work) {
+    fn leave_if_resting<const P: usize, const V: usize>(
+        &mut self,
+        node: &mut Node<P, V>,
+        now: Instant,
+        work: &WorkHistory,
+    ) {
         let Some(leading_since) = work.leading_since() else { return };
         if now >= work.rests_until() || hand_over_in_turn(node, now) {
             return;

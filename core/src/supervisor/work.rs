@@ -20,7 +20,7 @@ const DEFERRAL_FACTOR_MAX: u32 = 32;
 const ALARM_TIME: Duration = Duration::from_secs(600);
 
 #[derive(Debug)]
-pub(super) struct Work {
+pub(super) struct WorkHistory {
     /// The longest election timeout, which is also the first backoff.
     timeout: Duration,
     calls: Calls,
@@ -49,7 +49,7 @@ enum Calls {
     Running(u32),
 }
 
-impl Work {
+impl WorkHistory {
     pub(super) const fn new(timeout: Duration) -> Self {
         Self {
             timeout,
@@ -183,7 +183,7 @@ mod tests {
 
     #[test]
     fn the_backoff_doubles_up_to_its_limit_and_starts_over_after_a_quiet_time() {
-        let mut work = Work::new(Duration::from_secs(1));
+        let mut work = WorkHistory::new(Duration::from_secs(1));
         for (quiet, backoff) in [(0, 1), (0, 2), (5, 4), (0, 8), (0, 16), (0, 32), (0, 64), (64, 64), (65, 1)] {
             let now = work.rests_until() + Duration::from_secs(quiet);
             assert_eq!(work.failed(now, WorkFailure::Error), Duration::from_secs(backoff));
@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn the_deferral_doubles_up_to_its_limit_and_starts_over_after_half_an_hour_of_work() {
-        let mut work = Work::new(Duration::from_secs(1));
+        let mut work = WorkHistory::new(Duration::from_secs(1));
         let failures = [(35, 70), (35, 140), (10, 80), (35, 560), (35, 1120), (1800, 57_600), (1801, 0), (35, 70)];
         for (attempt, deferral) in failures {
             let elected_at = work.defers_until().max(work.rests_until());

@@ -13,6 +13,7 @@ use crate::{
 
 crate::in_both_languages!(10:
     the_standby_pumps_for_ten_minutes_beside_a_dead_leader,
+    a_renewal_reaches_the_timer_before_the_loop_sleeps,
     the_set_point_survives_a_failover_and_a_stale_entry_does_not,
     a_value_that_no_majority_has_saved_is_not_used,
     a_write_that_cannot_succeed_says_why,
@@ -95,6 +96,19 @@ fn the_standby_pumps_for_ten_minutes_beside_a_dead_leader<F: Firmware>(seed: u64
     plant.wait(603);
     assert!(plant.has_pumped(2, 600));
     assert!(plant.has_alarm(2, Alarm::MemberSilent { node: NodeId(1) }));
+}
+
+fn a_renewal_reaches_the_timer_before_the_loop_sleeps<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::switched_off(seed);
+    // Without the stop time, a lease is shorter than two heartbeat intervals.
+    plant.start_all(Timing { heartbeat_interval: Duration::from_millis(75), ..Timing::LOCAL });
+    plant.wait(60);
+
+    for _ in 0..300 {
+        plant.pass(Duration::from_millis(1));
+        let reserve = plant.hardware(1).closed.last().unwrap().end - NOW.get();
+        assert!(reserve > Duration::from_millis(50), "{reserve:?}");
+    }
 }
 
 fn the_set_point_survives_a_failover_and_a_stale_entry_does_not<F: Firmware>(seed: u64) {
