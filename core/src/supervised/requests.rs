@@ -15,12 +15,12 @@ pub(super) struct Requests<const V: usize> {
     /// The value of the running work. The node's document may have a later one that is not committed.
     value: Vec<u8, V>,
     wanted_value: Vec<u8, V>,
-    write: Request<WriteTask, ValueError>,
-    change: Request<MemberTask, MemberError>,
+    write: Operation<WriteTask, ValueError>,
+    change: Operation<MemberTask, MemberError>,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Request<T, E> {
+enum Operation<T, E> {
     Running(T),
     Ended(Result<(), E>),
 }
@@ -46,8 +46,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         if requests.write.status().is_ready() || requests.wanted_value != value {
             requests.wanted_value.clear();
             requests.write = match requests.wanted_value.extend_from_slice(value) {
-                Ok(()) => Request::Running(WriteTask::default()),
-                Err(_) => Request::Ended(Err(ValueError::Refused(ChangeError::ValueTooLong))),
+                Ok(()) => Operation::Running(WriteTask::default()),
+                Err(_) => Operation::Ended(Err(ValueError::Refused(ChangeError::ValueTooLong))),
             };
         }
 
@@ -77,8 +77,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         remove: Option<NodeId>,
     ) -> Result<(), MemberError> {
         self.own_loop.requests.change = match MemberTask::new(add, remove) {
-            Ok(task) => Request::Running(task),
-            Err(error) => Request::Ended(Err(error)),
+            Ok(task) => Operation::Running(task),
+            Err(error) => Operation::Ended(Err(error)),
         };
         self.update_requests(now);
         self.own_loop.requests.change.result_so_far()
@@ -97,7 +97,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
             requests.adopt_value(self.node.document());
         }
 
-        if let Request::Running(task) = &mut requests.write {
+        if let Operation::Running(task) = &mut requests.write {
             let progress = task.step(&mut self.node, now, &requests.wanted_value);
             requests.write.note(progress);
             if progress == Ok(ControlFlow::Break(())) {
@@ -105,7 +105,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
                 requests.adopt_value(self.node.document());
             }
         }
-        if let Request::Running(task) = &mut requests.change {
+        if let Operation::Running(task) = &mut requests.change {
             let progress = self.supervisor.change_members(&mut self.node, now, task);
             requests.change.note(progress);
         }
@@ -117,8 +117,8 @@ impl<const V: usize> Requests<V> {
         Self {
             value: Vec::new(),
             wanted_value: Vec::new(),
-            write: Request::Ended(Ok(())),
-            change: Request::Ended(Ok(())),
+            write: Operation::Ended(Ok(())),
+            change: Operation::Ended(Ok(())),
         }
     }
 
@@ -129,7 +129,7 @@ impl<const V: usize> Requests<V> {
     }
 }
 
-impl<T, E: Copy> Request<T, E> {
+impl<T, E: Copy> Operation<T, E> {
     fn note(&mut self, progress: Progress<E>) {
         if !matches!(progress, Ok(ControlFlow::Continue(_))) {
             *self = Self::Ended(progress.map(drop));
