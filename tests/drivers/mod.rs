@@ -1,5 +1,6 @@
 //! Seeded stories for both drivers, and their oracle. `node-mcu/tests/lan` plays them on embassy in virtual time, and
-//! `adapters/tests/work` on tokio in real time. This folder uses only `std` and `symphony-raft`.
+//! `adapters/tests/work` on tokio in real time. `node-mcu/superloop/tests` plays them on a superloop and on C.
+//! This folder uses only `std` and `symphony-raft`.
 //!
 //! | file | job |
 //! |---|---|
