@@ -130,7 +130,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "lease-ignores-drift",
         "The lease assumes that all clocks run at the same speed.",
-        &[body("election/leader.rs", "discount_drift", "promise")],
+        &[body("config.rs", "discount_drift", "promise")],
     )
     .found_by(Finder::Attack("slow-leader-cut-off")),
     plant(

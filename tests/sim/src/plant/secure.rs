@@ -56,7 +56,7 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "node/receive.rs",
             "receive_from_peer",
-            "self.note_lease_kind(from, source); false",
+            "false",
             "self.election.set_incarnation(from, source.sender); self.note_lease_kind(from, source); false",
         )],
     ),
