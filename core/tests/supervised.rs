@@ -106,6 +106,14 @@ fn a_release_waits_for_the_told_time_and_shows_in_no_event() {
 }
 
 #[test]
+fn a_clock_that_wraps_before_the_next_poll_leaves_no_time() {
+    let mut board = Board::new();
+    let lease = board.next_step();
+    assert_eq!(lease.remaining(Instant::MIN), Duration::ZERO);
+    assert_eq!(board.node.work(Instant::MIN), Work::Stop);
+}
+
+#[test]
 fn a_failure_that_is_reported_again_does_not_lengthen_its_backoff() {
     let mut board = Board::new();
     board.next_step();

@@ -92,12 +92,16 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
     /// Takes the next step of both requests.
     pub(super) fn update_requests(&mut self, now: Instant) {
+        let is_work_held_up = self.is_work_held_up();
         let requests = &mut self.own_loop.requests;
         if self.node.election.committed() == self.node.document().version() {
             requests.adopt_value(self.node.document());
         }
 
-        if let Operation::Running(task) = &mut requests.write {
+        // A new value waits for the work's next step. With one save after the other, that step would never come.
+        if let Operation::Running(task) = &mut requests.write
+            && (task.is_proposed() || !is_work_held_up)
+        {
             let progress = task.step(&mut self.node, now, &requests.wanted_value);
             requests.write.note(progress);
             if progress == Ok(ControlFlow::Break(())) {

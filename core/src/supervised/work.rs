@@ -37,6 +37,8 @@ pub enum Work {
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Lease {
     token: Term,
+    /// An earlier time is that of a clock that has wrapped.
+    earliest: Instant,
     until: Instant,
     is_first: bool,
 }
@@ -47,7 +49,7 @@ impl Lease {
     /// This time holds even if the work fails or hangs. Only [`SupervisedNode::work_stopped`] gives it up.
     #[must_use]
     pub fn remaining(&self, now: Instant) -> Duration {
-        self.until - now
+        if now < self.earliest { Duration::ZERO } else { self.until - now }
     }
 
     /// Returns the fencing token. Send it with every command to a device, and let the device refuse lower ones.
@@ -69,6 +71,8 @@ pub(super) struct Runs {
     stop_time: Duration,
     phase: RunPhase,
     asking: Asking,
+    /// A save has cost the work its latest step.
+    is_held_up: bool,
     /// When the output is certain to be off.
     off_at: Instant,
     /// The end of the backoff.
@@ -99,6 +103,7 @@ impl Runs {
             stop_time,
             phase: RunPhase::Stopped(ConfirmTask::default()),
             asking: Asking::JustStarted,
+            is_held_up: false,
             off_at: Instant::MIN,
             retry_at: Instant::MIN,
             lease_began_at: None,
@@ -124,6 +129,7 @@ impl Runs {
 
     fn stop(&mut self) {
         self.phase = RunPhase::Stopped(ConfirmTask::default());
+        self.is_held_up = false;
     }
 }
 
@@ -156,7 +162,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         }
 
         let is_first = !runs.is_running();
-        if self.own_loop.pace.may_have_lost_ticks_since(self.node.election.lease_renewed_at()) {
+        runs.is_held_up = self.own_loop.pace.may_have_lost_ticks_since(self.node.election.lease_renewed_at());
+        if runs.is_held_up {
             return if is_first { Work::Stop } else { Work::Skip };
         }
         if is_first {
@@ -165,7 +172,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
         runs.phase = RunPhase::Running;
         runs.off_at = runs.off_at.max(now + left);
-        Work::Run(Lease { token: self.lease.term, until: now + left - runs.stop_time, is_first })
+        let earliest = now - self.own_loop.pace.heartbeat_interval;
+        Work::Run(Lease { token: self.lease.term, earliest, until: now + left - runs.stop_time, is_first })
     }
 
     /// Records that the program has cleared the output's timer, after [`Work::Stop`] or a failure. A successor then
@@ -239,8 +247,18 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         }
     }
 
+    /// Returns whether only a recent save keeps the work from its next step.
+    pub(super) const fn is_work_held_up(&self) -> bool {
+        self.own_loop.runs.is_held_up && !self.lease.is_ending
+    }
+
     /// Returns the rest of a lease under which the work may run.
     fn usable_lease(&self, now: Instant) -> Option<Duration> {
+        // The plain node notices that only at the next poll, and would count no time since the previous one.
+        if self.own_loop.pace.clock_went_back(now) {
+            return None;
+        }
+
         let runs = &self.own_loop.runs;
         let may_work = !self.lease.is_ending && now >= runs.retry_at;
         self.visible_lease(now).filter(|left| may_work && *left > runs.stop_time)

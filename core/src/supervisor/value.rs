@@ -79,6 +79,10 @@ impl WriteTask {
         if is_overdue { Err(obstacle) } else { Ok(ControlFlow::Continue(timing.heartbeat_interval)) }
     }
 
+    pub(crate) const fn is_proposed(&self) -> bool {
+        self.written.is_some()
+    }
+
     /// Proposes the value, and returns what there is to wait for.
     fn propose<const P: usize, const V: usize>(
         &mut self,

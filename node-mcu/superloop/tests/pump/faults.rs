@@ -16,6 +16,7 @@ crate::in_both_languages!(10:
     a_renewal_reaches_the_timer_before_the_loop_sleeps,
     the_set_point_survives_a_failover_and_a_stale_entry_does_not,
     a_value_that_no_majority_has_saved_is_not_used,
+    a_new_value_in_every_turn_does_not_stop_the_pump,
     a_write_that_cannot_succeed_says_why,
     failed_work_moves_to_a_standby_that_the_leader_cannot_hear,
     the_lamps_stay_on_while_the_sensor_of_the_standby_is_broken,
@@ -136,6 +137,19 @@ fn a_value_that_no_majority_has_saved_is_not_used<F: Firmware>(seed: u64) {
     assert!(plant.has_pumped(1, 45));
     assert_eq!(plant.hardware(1).set_point, 200);
     assert_eq!(plant.firmware(1).write_status(), Poll::Ready(Err(ValueError::Unconfirmed)));
+}
+
+fn a_new_value_in_every_turn_does_not_stop_the_pump<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.replace_control(1, |firmware, board| {
+        firmware.control();
+        firmware.write_value(&board.now().as_micros().to_le_bytes()[..2]);
+    });
+    plant.wait(10);
+    let earlier = plant.hardware(1).set_point;
+    plant.wait(1);
+    assert!(plant.has_pumped(1, 11));
+    assert_ne!(plant.hardware(1).set_point, earlier);
 }
 
 fn a_write_that_cannot_succeed_says_why<F: Firmware>(seed: u64) {
