@@ -5,21 +5,29 @@ from pathlib import Path
 
 from crates import INTERFACES, Target, targets
 
+STRING = re.compile(r'"[^"\n]*"')
 HIDDEN_MODULE = re.compile(r"#\[doc\(hidden\)\]\s*(?:#.*\s*)*pub mod (\w+)")
 
 
-def leave_out(source: Path, tests: list[Target]) -> list[Target]:
-    """Returns the tests that remain, and empties their private modules. `source` must be a copy of the release."""
+def leave_out(source: Path, tests: list[Target], skipped: set[str]) -> list[Target]:
+    """Returns the tests that remain, and empties their private modules. `source` must be a copy of the release.
+
+    `skipped` names further files, such as one that calls a hidden method, or needs a crate that today's tests lack.
+    """
     private = private_paths(source)
 
+    def is_private_file(file: Path) -> bool:
+        code = STRING.sub("", file.read_text())
+        return str(file.relative_to(source)) in skipped or private.search(code) is not None
+
     def is_private(module: Path) -> bool:
-        return any(private.search(file.read_text()) for file in files_of(module))
+        return any(map(is_private_file, files_of(module)))
 
     # All tests of a package in tests/ build on its library.
     dropped = {test.package for test in tests if test.kind == "lib" and is_private(test.source)}
     remaining = [test for test in tests if test.package not in dropped]
     for test in remaining:
-        is_folder = test.source.name == "main.rs" and not private.search(test.source.read_text())
+        is_folder = test.source.name == "main.rs" and not is_private_file(test.source)
         modules = set(test.source.parent.glob("*.rs")) - {test.source} if is_folder else {test.source}
         for module in sorted(filter(is_private, modules)):
             print(f"private, and left out: {module.relative_to(source)}")
