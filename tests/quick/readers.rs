@@ -23,6 +23,13 @@ struct Released {
     checksum: u32,
 }
 
+impl Released {
+    /// Returns the version that a reader with this checksum has until the next release.
+    fn next_version(&self, checksum: u32) -> u32 {
+        if checksum == self.checksum { self.version } else { self.version.wrapping_add(1) }
+    }
+}
+
 #[test]
 fn the_version_of_the_page_reader_follows_its_code() {
     let modules = ["node-linux/scraper/src/extract", "node-linux/scraper/src/plan/json_path", "model/src/page_url"];
@@ -40,19 +47,20 @@ fn assert_version(name: &str, version: u32, own: &[&str]) {
     let latest = list.lines().rev().find_map(|line| line.split_whitespace().next()).unwrap();
     let records: BTreeMap<String, Released> = toml::from_str(&read(RECORDS)).unwrap();
     let released = &records[name];
-    let checksum = checksum(own);
-    assert!(
-        released.commit == latest,
-        "if the readers are as in release {latest}, put this line into {RECORDS}:\n\
-         {name} = {{ commit = \"{latest}\", version = {}, checksum = {} }}",
-        literal(version),
-        literal(checksum)
-    );
+    if released.commit != latest {
+        // The record comes from the release's own source, because today's reader may have been edited since.
+        let source = Path::new(REPOSITORY).join("target/releases").join(latest).join("source");
+        assert!(source.exists(), "run `tests/releases/libraries {latest} describe`, which unpacks the release");
+        let checksum = checksum(&source, own);
+        panic!(
+            "put this line into {RECORDS}:\n{name} = {{ commit = \"{latest}\", version = {}, checksum = {} }}",
+            literal(released.next_version(checksum)),
+            literal(checksum)
+        );
+    }
 
-    let (expected, reason) = match checksum == released.checksum {
-        true => (released.version, "is the same as in"),
-        false => (released.version.wrapping_add(1), "has changed since"),
-    };
+    let expected = released.next_version(checksum(Path::new(REPOSITORY), own));
+    let reason = if expected == released.version { "is the same as in" } else { "has changed since" };
     assert!(
         version == expected,
         "the reader {reason} release {latest}: set {name} to {} in model/src/change/reading.rs",
@@ -61,9 +69,9 @@ fn assert_version(name: &str, version: u32, own: &[&str]) {
 }
 
 /// Returns the checksum of the shared modules and a reader's own.
-fn checksum(own: &[&str]) -> u32 {
+fn checksum(source: &Path, own: &[&str]) -> u32 {
     let mut hash = Sha256::new();
-    for module in SHARED.iter().chain(own).map(|module| Path::new(REPOSITORY).join(module)) {
+    for module in SHARED.iter().chain(own).map(|module| source.join(module)) {
         let code = code(&module) + &code(&module.with_extension("rs"));
         assert!(!code.is_empty(), "{} has moved", module.display());
         hash.update(code);
