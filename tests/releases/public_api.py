@@ -9,6 +9,7 @@ types, put the reported line into COMMIT.compatible, below a comment with the re
 Rustdoc does not say whether a future or an `impl Trait` is `Send`. For that, `libraries` compiles old programs.
 """
 
+import gc
 import json
 import re
 import subprocess
@@ -25,6 +26,8 @@ INDENT = "    "
 
 
 def main() -> None:
+    # The descriptions are large trees without cycles, and a search for cycles would take most of the time.
+    gc.disable()
     describe = describer(targets(ROOT), workspace(), ROOT / "target/releases/today")
     problems = [problem for commit in released_commits() for problem in compare(commit, describe)]
     if problems:

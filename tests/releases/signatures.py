@@ -82,7 +82,7 @@ class Export:
 
 def facts(libraries: Iterable[str], describe: Describer, released: Facts) -> Facts:
     """Returns the facts about `libraries`. An item with several paths keeps the name that it has in `released`."""
-    workspace = Workspace(describe)
+    workspace = read_workspace(describe)
     paths = defaultdict(list)
     hidden = set()
     for library in libraries:
@@ -133,13 +133,30 @@ def preferred_name(item: Item, paths: list[str], released: Facts) -> str:
 
 def breaks(released: Facts, today: Facts) -> Iterator[str]:
     """Yields one line for each fact of a release that no longer holds."""
+    holding = {with_owner(path, fact) for path, own in today.items() for fact in own}
     for path, before in sorted(released.items()):
         after = today.get(path)
         if after is None:
             yield f"{path} is gone"
             continue
-        yield from (f"{path} has lost: {fact}" for fact in sorted(before - after) if not fact.startswith(REQUIRES))
+        lost = [fact for fact in sorted(before) if with_owner(path, fact) not in holding]
+        yield from (f"{path} has lost: {fact}" for fact in lost if not fact.startswith(REQUIRES))
         yield from (f"{path} now {fact}" for fact in sorted(after - before) if fact.startswith(REQUIRES))
+
+
+def with_owner(path: str, fact: str) -> tuple[str, str]:
+    """Returns the path that a fact is about, and the fact as it would stand there.
+
+    Rustdoc lists `impl From<A> for B` under A, B or both, depending on the crates that they are in.
+    """
+    other = re.fullmatch(r"(impl.*) for ([\w:()]+)(, type .*|)", fact)
+    return (other[2], other[1] + other[3]) if other else (path, fact)
+
+
+@cache
+def read_workspace(describe: Describer) -> "Workspace":
+    """Lets the comparisons with all releases share today's descriptions, which take long to parse."""
+    return Workspace(describe)
 
 
 class Workspace:

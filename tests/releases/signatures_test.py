@@ -113,6 +113,13 @@ class Comparison(unittest.TestCase):
     def test_compatible_changes_are_accepted(self) -> None:
         self.assertEqual(self.changed(COMPATIBLE), [])
 
+    def test_a_conversion_counts_under_either_of_its_types(self) -> None:
+        under_source = {"a::A": {"impl From<a::A> for a::B"}, "a::B": set()}
+        under_target = {"a::A": set(), "a::B": {"impl From<a::A>"}}
+        self.assertFalse(list(signatures.breaks(under_source, under_target)))
+        self.assertFalse(list(signatures.breaks(under_target, under_source)))
+        self.assertTrue(list(signatures.breaks(under_source, {"a::A": set(), "a::B": set()})))
+
     def test_each_break_of_the_header_is_found(self) -> None:
         header = (ROOT / public_api.HEADER).read_text()
         for old, new in HEADER_BREAKS.items():
