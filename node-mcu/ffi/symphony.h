@@ -158,8 +158,8 @@
 // The first number of this header's version.
 #define SY_VERSION_MAJOR 0
 
-// The second number. It rises with every addition.
-#define SY_VERSION_MINOR 5
+// The second number. A new function does not raise it: the linker names one that an older library lacks.
+#define SY_VERSION_MINOR 4
 
 // Both numbers in one. A program works with a library of this version, and with every later one.
 #define SY_VERSION ((SY_VERSION_MAJOR * 1000) + SY_VERSION_MINOR)

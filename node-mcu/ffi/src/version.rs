@@ -5,8 +5,8 @@ use crate::{Error, codes::sy_error::SY_ERROR_STATE_LATER_FORMAT, sizes::State};
 /// The first number of this header's version.
 pub const SY_VERSION_MAJOR: u32 = 0;
 
-/// The second number. It rises with every addition.
-pub const SY_VERSION_MINOR: u32 = 5;
+/// The second number. A new function does not raise it: the linker names one that an older library lacks.
+pub const SY_VERSION_MINOR: u32 = 4;
 
 /// Both numbers in one. A program works with a library of this version, and with every later one.
 pub const SY_VERSION: u32 = SY_VERSION_MAJOR * 1000 + SY_VERSION_MINOR;
