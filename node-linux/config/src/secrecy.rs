@@ -11,7 +11,8 @@ use crate::{
 const KEYS: [&str; 7] = ["url", "password", "token", "headers", "proxy", "webhook", "notify"];
 
 /// The sections with such a key. In `api = "hunter2"`, the secret stands in the place of its section.
-const SECTIONS: [&str; 9] = ["alerts", "api", "broker", "database", "feeds", "ftp", "ftp_server", "mail", "scraper"];
+const SECTIONS: [&str; 10] =
+    ["alerts", "api", "broker", "database", "feeds", "ftp", "ftp_server", "mail", "monitor", "scraper"];
 
 /// Returns an error without the secrets of the URLs that it quotes: accounts, queries, and the URLs of channels. These may
 /// stand under any key by mistake.

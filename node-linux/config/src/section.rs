@@ -2,6 +2,7 @@
 
 mod floating;
 mod node;
+mod notices;
 mod retention;
 mod scraper;
 mod site;
@@ -29,6 +30,7 @@ use url::Url;
 pub use self::{
     floating::FloatingAddress,
     node::{CheckScope, Member, MemberKind, Node},
+    notices::{FileMails, LeaderMails, Mail, Monitor},
     retention::RetentionSettings,
     scraper::Scraper,
     site::{Field, FieldKind, Site},
@@ -57,6 +59,8 @@ pub struct Config {
     pub ftp_server: FtpServer,
     /// Notifications by mail.
     pub mail: Mail,
+    /// A monitor on another machine.
+    pub monitor: Monitor,
     /// How long data are kept.
     pub retention: RetentionSettings,
     /// Scraper role.
@@ -244,6 +248,8 @@ pub struct Manager {
     /// Time between checks of the FTP server.
     #[serde(with = "crate::duration")]
     pub ftp_every: Duration,
+    /// File in which the manager remembers where notices go, for a start without the database.
+    pub state: PathBuf,
 }
 
 impl Default for Manager {
@@ -256,6 +262,7 @@ impl Default for Manager {
             prefetch: 200,
             deliveries_max: 10,
             ftp_every: Duration::from_secs(30),
+            state: "symphony-data/manager.state".into(),
         }
     }
 }
@@ -356,39 +363,6 @@ impl Default for FtpServer {
             passive_port_min: 30000,
             passive_port_max: 30099,
             passive_address: None,
-        }
-    }
-}
-
-/// Notifications by mail.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct Mail {
-    /// `smtp://…` (STARTTLS), `smtps://…` (TLS), `smtp://…?tls=none` (unencrypted) or `file:FOLDER`. Without a URL, no
-    /// mail is sent.
-    pub url: Option<Secret>,
-    /// Sender.
-    pub from: String,
-    /// Recipients.
-    pub to: Vec<String>,
-    /// Whether each run that has changed something causes a mail. By default it does unless there are `[[alerts]]`.
-    pub run_digest: Option<bool>,
-    /// Whether each of the scraper's reports causes a mail, as other files do.
-    pub reports: bool,
-    /// Time for which a fault of a member or a server must last before it causes a mail.
-    #[serde(with = "crate::duration")]
-    pub fault_after: Duration,
-}
-
-impl Default for Mail {
-    fn default() -> Self {
-        Self {
-            url: None,
-            from: "symphony@localhost".into(),
-            to: Vec::new(),
-            run_digest: None,
-            reports: false,
-            fault_after: Duration::from_secs(90),
         }
     }
 }

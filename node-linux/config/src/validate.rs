@@ -34,6 +34,7 @@ pub(crate) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec
     web_and_manager(&mut check, config);
     ftp(&mut check, config, role);
     mail(&mut check, config);
+    monitor(&mut check, config);
     alerts::check(&mut check, &config.alerts);
     feeds::check(&mut check, config);
     scraper(&mut check, config, role);
@@ -192,6 +193,16 @@ fn mail(check: &mut Check<'_>, config: &Config) {
     check.require(!mail.to.is_empty(), &to, "must name somebody, as mail.url is set");
     for (index, address) in mail.to.iter().enumerate() {
         check.accept(text::mail_address(address), &to.index(index));
+    }
+}
+
+fn monitor(check: &mut Check<'_>, config: &Config) {
+    let monitor = &config.monitor;
+    check.require(!monitor.every.is_zero(), &Path::new("monitor", "every"), "must be above 0");
+    if let Some(url) = &monitor.url
+        && let Err(message) = text::url(url.expose(), &["http", "https"], &[])
+    {
+        check.secret_problem(&Path::new("monitor", "url"), message);
     }
 }
 
