@@ -4,13 +4,11 @@
 //! - `letters`: sorts the dead letters by cause.
 //! - `seconds`: finds items whose time counts seconds.
 //! - `reporter`: sends the mails that are due.
-//! - `wording`: the text of such a mail.
 
 mod letters;
 mod observer;
 mod reporter;
 mod seconds;
-mod wording;
 
 use std::convert::Infallible;
 

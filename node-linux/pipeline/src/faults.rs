@@ -5,9 +5,12 @@
 //!
 //! - `log`: decides when a fault has lasted, when it has ended, and which mail is due.
 //! - `members`: finds the faults in the report on the cluster.
+//! - `claims`: lets one of several managers send each mail. `wording` has its text.
 
+mod claims;
 mod log;
 mod members;
+pub mod wording;
 
 use std::time::Duration;
 
@@ -16,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use symphony_model::pipeline::{Stage, StageName, StageState};
 
 pub use self::{
+    claims::MailClaims,
     log::{Event, FaultLog, MailedFault, News},
     members::ClusterHealth,
 };

@@ -8,7 +8,7 @@ pub(crate) mod channels;
 pub(crate) mod comparison;
 pub(crate) mod definitions;
 mod failure;
-pub(crate) mod fault_mails;
+mod fault_mails;
 pub(crate) mod files;
 pub(crate) mod held_lists;
 pub(crate) mod imports;

@@ -10,7 +10,12 @@ use std::{
 
 use axum::extract::FromRef;
 use symphony_config::Config;
-use symphony_pipeline::{access::password::Passwords, faults::Fault, leader_api::LeaderApi, preferences::General};
+use symphony_pipeline::{
+    access::password::Passwords,
+    faults::{Fault, MailClaims},
+    leader_api::LeaderApi,
+    preferences::General,
+};
 use symphony_protocols::{
     broker::Broker,
     http::{Bearer, Health},
@@ -21,7 +26,6 @@ use tokio::sync::watch;
 use super::{definitions::Definitions, leadership::LeadershipHandle};
 use crate::{
     alerting::Alerting,
-    api::fault_mails::MailClaims,
     definitions::Defined,
     problems::{MetNeeds, RecentProblems},
     schedule::Scheduler,

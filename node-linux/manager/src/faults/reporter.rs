@@ -6,7 +6,7 @@ use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_pipeline::{
     access::random_secret,
-    faults::{CLAIMS_PATH, Event, MailClaim, MailGrant, MailedFault, News},
+    faults::{CLAIMS_PATH, Event, MailClaim, MailGrant, MailedFault, News, wording},
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_protocols::{
@@ -18,7 +18,7 @@ use symphony_store::Store;
 use tokio::{sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
 
-use super::{SharedLog, wording};
+use super::SharedLog;
 use crate::{known_leader::KnownLeader, mails};
 
 /// The name under which the database keeps the faults that were mailed.

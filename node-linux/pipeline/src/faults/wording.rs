@@ -3,15 +3,16 @@
 use std::fmt::Write as _;
 
 use symphony_model::records::MailText;
-use symphony_pipeline::faults::{Event, FirstLetter, News};
 use symphony_protocols::unix_time::now_ms;
 use time::{OffsetDateTime, macros::format_description};
+
+use super::{Event, FirstLetter, News};
 
 /// Longest id of a message in a subject, in characters.
 const ID_LEN_MAX: usize = 80;
 
 /// Returns one mail for all news, with the first in its subject. Returns none without news.
-pub(super) fn mail(news: &[News], public_url: Option<&str>) -> Option<MailText> {
+pub fn mail(news: &[News], public_url: Option<&str>) -> Option<MailText> {
     let (first, others) = news.split_first()?;
     let mut subject = headline(first);
     if !others.is_empty() {
@@ -71,9 +72,8 @@ fn format_time(at_ms: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use symphony_pipeline::faults::{Fault, Subject};
-
     use super::*;
+    use crate::faults::{Fault, Subject};
 
     #[test]
     fn a_mail_has_the_start_the_cause_and_the_remedy_of_each_fault() {

@@ -1,0 +1,110 @@
+//! Lets one of several managers send each notice about a fault.
+//!
+//! A web node keeps the claims in memory, because the database may be the fault. All managers ask the same node while it
+//! answers.
+
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use symphony_protocols::smtp::MailSettings;
+use tokio::time::Instant;
+
+use super::{Fault, MailClaim, MailGrant};
+
+/// Time for which a mail that has left is remembered. Managers see a fault at most some minutes apart.
+const SENT_TIME: Duration = Duration::from_secs(600);
+/// Time for an attempt to send. After that, another manager may try, or the same one after its restart.
+const ATTEMPT_TIME: Duration = MailSettings::TIMEOUT.saturating_add(Duration::from_secs(5));
+
+/// The latest claim for each fault. Clones share them.
+#[derive(Clone, Default)]
+pub struct MailClaims(Arc<Mutex<HashMap<String, Claim>>>);
+
+struct Claim {
+    manager: String,
+    is_of_end: bool,
+    is_sent: bool,
+    at: Instant,
+}
+
+impl MailClaims {
+    /// Answers a claim. `faults` are those that any manager sees now.
+    pub fn grant(
+        &self,
+        MailClaim { manager, lasting, ended, is_sent }: MailClaim,
+        faults: &[Fault],
+        now: Instant,
+    ) -> MailGrant {
+        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        claims.retain(|_, claim| now - claim.at < if claim.is_sent { SENT_TIME } else { ATTEMPT_TIME });
+
+        let mut grant = MailGrant::default();
+        let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.into_iter().map(|id| (id, true)));
+        for (id, is_of_end) in wanted {
+            // After a restart, a manager also knows the mailed faults that only another manager can see.
+            if is_of_end && !is_sent && faults.iter().any(|fault| fault.id == id) {
+                grant.pending.push(id);
+                continue;
+            }
+            match claims.get(&id).filter(|claim| claim.is_of_end == is_of_end && claim.manager != manager) {
+                Some(other) if other.is_sent => grant.sent.push(id),
+                Some(_) if !is_sent => grant.pending.push(id),
+                _ => drop(claims.insert(id, Claim { manager: manager.clone(), is_of_end, is_sent, at: now })),
+            }
+        }
+        grant
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::Subject;
+
+    /// Returns the answer to a claim of the mail about the queue: at its `end`, or while it lasts.
+    fn ask(claims: &MailClaims, manager: &str, event: &str, is_sent: bool, at: Instant) -> &'static str {
+        let ids = |is_wanted: bool| Vec::from_iter(is_wanted.then(|| "queue".to_owned()));
+        let claim =
+            MailClaim { manager: manager.into(), lasting: ids(event != "end"), ended: ids(event == "end"), is_sent };
+        match claims.grant(claim, &[], at) {
+            grant if !grant.sent.is_empty() => "sent",
+            grant if !grant.pending.is_empty() => "pending",
+            _ => "granted",
+        }
+    }
+
+    #[test]
+    fn one_manager_sends_each_mail_about_a_fault() {
+        let claims = MailClaims::default();
+        let now = Instant::now();
+        for event in ["start", "end", "start"] {
+            assert_eq!(ask(&claims, "a", event, false, now), "granted");
+            assert_eq!(ask(&claims, "b", event, false, now), "pending");
+            ask(&claims, "a", event, true, now);
+            assert_eq!(ask(&claims, "b", event, false, now), "sent");
+        }
+        assert_eq!(ask(&claims, "b", "reminder", false, now + SENT_TIME), "granted");
+    }
+
+    #[test]
+    fn a_mail_that_has_not_left_goes_to_the_next_manager() {
+        let claims = MailClaims::default();
+        let now = Instant::now();
+        ask(&claims, "a", "start", false, now);
+        assert_eq!(ask(&claims, "a", "start", false, now), "granted", "its own retry");
+        assert_eq!(ask(&claims, "b", "start", false, now + ATTEMPT_TIME), "granted");
+    }
+
+    #[test]
+    fn the_end_of_a_fault_is_not_mailed_while_another_manager_sees_it() {
+        let claims = MailClaims::default();
+        let end =
+            || MailClaim { manager: "b".into(), lasting: Vec::new(), ended: vec!["queue".into()], is_sent: false };
+        let seen = [Fault::new("queue", Subject::Queue, "Queue", "", "", 0)];
+        assert_eq!(claims.grant(end(), &seen, Instant::now()).pending, ["queue"]);
+        assert_eq!(claims.grant(end(), &[], Instant::now()).pending, [""; 0]);
+    }
+}
