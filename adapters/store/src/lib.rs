@@ -66,6 +66,7 @@ mod definitions {
     pub(crate) mod edit;
     pub(crate) mod latest;
     pub(crate) mod names;
+    pub(crate) mod removed_feed;
     pub(crate) mod rows;
 }
 

@@ -7,6 +7,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
+use crate::definitions::removed_feed;
 use crate::definitions::rows::{self, Row};
 use crate::query::value;
 use crate::store::Store;
@@ -38,13 +39,6 @@ const RENAME: [&str; 7] = [
 const HURRY_SUMMARY: &str = "UPDATE sites SET digest_due_at_ms = 0 WHERE name = $1 AND digest_due_at_ms IS NOT NULL";
 
 const DELETE_PICTURE: &str = "DELETE FROM product_pictures WHERE name = $1";
-
-/// These let a removed feed begin anew if it is added again: it finds the files that were not stored, and reads the
-/// latest stored one again, because its settings differ.
-const RESET_LISTS: [&str; 2] = [
-    "DELETE FROM price_lists WHERE feed = $1 AND state IN ('waiting', 'held', 'refused', 'accepted', 'storing')",
-    "UPDATE price_lists SET settings = settings || ' ' WHERE feed = $1 AND state = 'stored'",
-];
 
 impl Store {
     /// Replaces the entries of a source. An unchanged declaration writes nothing. What the source drops is dropped for
@@ -151,8 +145,10 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
             }
         }
         if new.state == State::Removed && row.is_none_or(|row| row.body.state != State::Removed) {
-            let of_lists = RESET_LISTS.into_iter().filter(|_| new.kind == Kind::Feed);
-            for statement in of_lists.chain([HURRY_SUMMARY, DELETE_PICTURE]).collect::<Vec<_>>() {
+            if new.kind == Kind::Feed {
+                removed_feed::mark_lists(write, &new.name).await?;
+            }
+            for statement in [HURRY_SUMMARY, DELETE_PICTURE] {
                 write.session.run(statement, &[&new.name]).await?;
             }
         }

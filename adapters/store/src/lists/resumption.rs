@@ -5,7 +5,7 @@ use serde::Deserialize;
 use symphony_model::{alert::Rules, definition::FeedTable, feed::FeedSettings, records::Token};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::definitions::names;
+use crate::definitions::{names, removed_feed};
 use crate::items::update;
 use crate::query::{row, value};
 use crate::store::Store;
@@ -39,8 +39,7 @@ impl Store {
         }
         let name = feed.name.as_str();
         let last: Option<ListRow> = self.read(LAST_LIST, &[&name]).await?.first()?;
-        // A removal appends a space to the settings of the feed's lists.
-        let Some(last) = last.filter(|last| last.settings.ends_with(' ')) else { return Ok(()) };
+        let Some(last) = last.filter(|last| removed_feed::is_marked(&last.settings)) else { return Ok(()) };
         // The retired items that a whole list has not brought back were no longer on offer.
         let settings: FeedTable = row::parse(&last.settings)?;
         let since_ms = if settings.changes_only == Some(true) { 0 } else { last.started_at_ms };
