@@ -10,6 +10,7 @@
 //! - `schedule`, `run`: when a site is due, which scraper reads it, and what a message about a run means.
 //! - `health`: whether a site, a feed or a product is up to date.
 //! - `watchlist`: what a check means for a tracked product: its offer, its history and its alert.
+//! - `notice`: when a problem causes a notice, who gets it, and its key in the outbox.
 //! - `clock`: whether the wall clock has stepped.
 
 #[doc(hidden)]
@@ -33,6 +34,8 @@ pub mod item;
 pub mod lease;
 #[doc(hidden)]
 pub mod listing;
+#[doc(hidden)]
+pub mod notice;
 #[doc(hidden)]
 pub mod page_url;
 pub mod pipeline;

@@ -62,7 +62,7 @@ pub use self::{
     identity::Identity,
     offer::{ProductOffer, named_by},
     order::Order,
-    outage::{HealthNotice, Outage, OutageCheck, OutageReport, Outages},
+    outage::{HealthNotice, Outage, OutageCheck, OutageId, OutageReport, Outages},
     problem::ProductProblem,
     product::{ExpectedProduct, Product, ProductSummary},
     recent::PriceRange,

@@ -15,6 +15,7 @@ mod large_items;
 mod lists;
 mod mails;
 mod migrations;
+mod notices;
 mod prices;
 mod problems;
 mod products;
@@ -64,6 +65,7 @@ pub(crate) fn cases() -> Vec<Case> {
         dead_files::cases(),
         dead_letters::cases(),
         mails::cases(),
+        notices::cases(),
         problems::cases(),
         runs::cases(),
         traces::cases(),

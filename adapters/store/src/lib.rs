@@ -127,6 +127,12 @@ mod products {
 
 mod preferences;
 
+/// The notices about problems: their begin, their end and their withdrawal.
+mod notices {
+    pub(crate) mod lifecycle;
+    pub(crate) mod receivers;
+}
+
 /// Tracked products.
 mod watchlist {
     mod check;
@@ -134,6 +140,7 @@ mod watchlist {
     mod health;
     pub(crate) mod held;
     pub(crate) mod list;
+    mod overdue;
     mod pictures;
     mod row;
     pub(crate) mod run;

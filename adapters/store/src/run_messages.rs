@@ -1,8 +1,8 @@
 //! Stores the messages about runs. Several share a transaction, and most of its statements.
 
 use symphony_model::{
-    alert::{Channel, Notice, Rules},
-    health::{Condition, SourceHealth},
+    alert::{Notice, Rules},
+    notice::{KeyName, Presence, Subject},
     records::Token,
     run::RunMessage,
     schedule::SiteSchedule,
@@ -12,7 +12,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::changes::history;
 use crate::definitions::names;
 use crate::items::update::{self, Step, Steps};
-use crate::mails::outbox;
+use crate::notices::lifecycle::{self, Observation};
 use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::sites::summary;
@@ -132,21 +132,23 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
         rows.start(site, started_at_ms);
 
         let before = rows.get(site);
-        let is_new = |result: &&_| before.finished(started_at_ms, result, write.now_ms).is_some();
-        let Some(result) = result.as_ref().filter(is_new) else { continue };
+        let Some(result) = result else { continue };
+        // The result is known, or a later run has ended.
+        let Some(after) = before.finished(started_at_ms, result, write.now_ms) else { continue };
         match report {
             RunReport::Product(run) if run.site.name == site => {
                 rows.save(write).await?;
                 effects.has_news |= Box::pin(run.check(write, before.result_started_at_ms)).await?;
             }
-            RunReport::Site(_, Some(notice)) if before.turns_with(result) => {
-                let prefix = format!("site-{site:.100}-");
-                if SourceHealth::after(Some(result)).condition() == Condition::Broken {
-                    outbox::report(write, &format!("{prefix}{started_at_ms}"), notice, &Channel::default()).await?;
-                } else {
-                    outbox::report_end(write, &prefix, started_at_ms, notice).await?;
-                }
-                effects.has_news = true;
+            RunReport::Site(_, Some(notice)) => {
+                let observation = Observation {
+                    subject: Subject::Site { site: KeyName::new(site) },
+                    at_ms: started_at_ms,
+                    presence: after.presence(),
+                    is_notified: before.presence() == Presence::Present,
+                    notice: Some(notice),
+                };
+                effects.has_news |= lifecycle::observe(write, observation).await?.is_some();
             }
             RunReport::Product(_) | RunReport::Site(..) => {}
         }

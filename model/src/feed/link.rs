@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::FeedSettings;
+use crate::notice::Presence;
 use crate::reach::Reach;
 
 /// The start of the path of a fetched file. A path from the FTP server starts with `/`.
@@ -126,9 +127,13 @@ impl LinkState {
         wait.min(self.link.every).max(pause)
     }
 
-    /// Returns whether the last failure is the one that causes a mail.
-    pub fn needs_mail(&self) -> bool {
-        self.failures == FAILURES_BEFORE_MAIL
+    /// Returns whether a link has a problem after so many failures in a row.
+    pub fn presence_after(failures: u32) -> Presence {
+        match failures {
+            0 => Presence::Absent,
+            1..FAILURES_BEFORE_MAIL => Presence::Unconfirmed,
+            FAILURES_BEFORE_MAIL.. => Presence::Present,
+        }
     }
 
     /// Returns the path under which the file is stored: `url:FEED/NAME`.
@@ -180,13 +185,13 @@ mod tests {
     }
 
     #[test]
-    fn failures_in_a_row_cause_one_mail_and_ever_longer_waits() {
+    fn failures_in_a_row_become_a_problem_and_cause_ever_longer_waits() {
         let mut state = hourly("");
         let mut fail = |pause| {
             let wait = state.fail(LinkFailure { reason: "404".into(), pause: Duration::from_secs(pause) });
-            (wait.as_secs() / 60, state.needs_mail())
+            (wait.as_secs() / 60, LinkState::presence_after(state.failures) == Presence::Present)
         };
-        assert_eq!([0, 0, 0, 0, 7200].map(&mut fail), [(1, false), (4, false), (16, true), (60, false), (120, false)]);
+        assert_eq!([0, 0, 0, 0, 7200].map(&mut fail), [(1, false), (4, false), (16, true), (60, true), (120, true)]);
         assert_eq!((state.succeed().as_secs(), state.failures, state.error), (3600, 0, None));
     }
 

@@ -6,6 +6,7 @@ use super::{RunResult, UnreadItem};
 use crate::{
     clock::{follows_step_back, is_ahead, is_far_ahead},
     health::{Condition, SourceHealth},
+    notice::Presence,
     work::Routine,
 };
 
@@ -96,10 +97,10 @@ impl SiteRuns {
         !self.is_known && self.summary_due_at_ms.is_some()
     }
 
-    /// Returns whether the site breaks or recovers with the next result.
-    pub fn turns_with(&self, next: &RunResult) -> bool {
-        let is_broken = |result| SourceHealth::after(result).condition() == Condition::Broken;
-        is_broken(self.result.as_ref()) != is_broken(Some(next))
+    /// Returns whether the latest result shows a broken site.
+    pub fn presence(&self) -> Presence {
+        let is_broken = SourceHealth::after(self.result.as_ref()).condition() == Condition::Broken;
+        if is_broken { Presence::Present } else { Presence::Absent }
     }
 
     /// Returns whether the latest run has this start, has ended well, and has seen few enough items for a [`Routine`].

@@ -18,15 +18,15 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-pub use self::record::Outage;
 pub(super) use self::record::OutageKind;
+pub use self::record::{Outage, OutageId};
 use super::{
     failing::Failing,
     problem::ProductProblem,
     product::{Product, ProductSummary},
     view::ProductRow,
 };
-use crate::{item::Money, run::product::ProblemCause};
+use crate::{item::Money, notice::Phase, run::product::ProblemCause};
 
 /// A notice about the health of products.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,8 +56,10 @@ pub enum HealthNotice {
 pub struct OutageReport {
     /// What to tell.
     pub notice: HealthNotice,
-    /// Tells it from the shop's other notices.
-    pub key: String,
+    /// The outage.
+    pub outage: OutageId,
+    /// Whether it begins or ends.
+    pub phase: Phase,
     /// Some of [`OutageCheck::receivers`].
     pub receivers: BTreeSet<u32>,
 }

@@ -89,7 +89,8 @@ impl Links {
             }
         };
         counter!("symphony_manager_links_total", "outcome" => label).increment(1);
-        self.database.note_link(&state, wait, state.needs_mail().then(|| wording::failing_link(&state))).await?;
+        let mail = state.error.is_some().then(|| wording::failing_link(&state));
+        self.database.note_link(&state, wait, mail).await?;
         Ok(true)
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use symphony_model::{
     alert::{Channel, Notice},
+    notice::{KeyName, Subject},
     records::Token,
     run::{RunMessage, RunResult},
     schedule::SiteSchedule,
@@ -92,14 +93,13 @@ impl RunWriter<'_> {
         for watch in database.watches_of(&unread.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await? {
             by_recipient.entry(watch.recipient.clone()).or_insert((watch.channel(), Vec::new())).1.push(watch.item_id);
         }
-        for (place, (channel, ids)) in by_recipient.values().enumerate() {
-            let items = database.items_with_ids(ids).await?;
+        for (recipient, (channel, ids)) in by_recipient.into_values().enumerate() {
+            let items = database.items_with_ids(&ids).await?;
             let items: Vec<_> = items.iter().collect();
             if !items.is_empty() {
-                let key = format!("unread-{site:.100}-{started_at_ms}-{place}");
-                database
-                    .report(fence, &key, &alerting.notices().unread_products(site, &items, result), channel)
-                    .await?;
+                let subject = Subject::UnreadItems { site: KeyName::new(site), recipient };
+                let notice = alerting.notices().unread_products(site, &items, result);
+                database.begin_problem(fence, &subject, started_at_ms, &notice, channel).await?;
             }
         }
         Ok(())

@@ -5,16 +5,17 @@ use std::{collections::HashMap, time::Duration};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use symphony_model::{
-    alert::Channel,
+    alert::Notice,
     feed::{
         FeedSettings,
         link::{LinkState, ListLink},
     },
+    notice::{Presence, Subject},
     records::{MailText, Token},
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::mails::outbox;
+use crate::notices::lifecycle::{self, Observation};
 use crate::query::value;
 use crate::store::Store;
 
@@ -31,6 +32,8 @@ const LIMIT_WAIT: &str = "UPDATE list_links SET due_at_ms = $2 WHERE feed = $1 A
 const DUE: &str = "
     SELECT feed, link, defined_at_ms, validators, sha256, failures, error FROM list_links
     WHERE due_at_ms <= $1 ORDER BY due_at_ms, feed LIMIT 1";
+
+const FAILURES: &str = "SELECT failures FROM list_links WHERE feed = $1 AND defined_at_ms = $2 FOR UPDATE";
 
 const NOTE: &str = "
     UPDATE list_links SET due_at_ms = $3, validators = $4, sha256 = $5, failures = $6, error = $7
@@ -62,7 +65,7 @@ impl Store {
         let mut write = self.write(token).await?;
         for name in known.iter().filter(|name| !links.iter().any(|(feed, _)| feed.name == **name)) {
             write.session.run("DELETE FROM list_links WHERE feed = $1", &[name]).await?;
-            outbox::withdraw(&mut write, &mail_prefix(name), |_| Some(())).await?;
+            lifecycle::withdraw(&mut write, &subject(name)).await?;
         }
         for (feed, link) in links {
             write.session.run(LIMIT_WAIT, &[&feed.name, &value::after(write.now_ms, link.every)]).await?;
@@ -79,8 +82,8 @@ impl Store {
         self.read(DUE, &[&now_ms]).await?.first()
     }
 
-    /// Stores the result of a request and its `mail`, and makes the link due after `wait`. Does nothing if the feed has
-    /// changed since the link was read.
+    /// Stores the result of a request, and makes the link due after `wait`. `mail` is sent if the link becomes a problem with
+    /// this result. Does nothing if the feed has changed since the link was read.
     pub async fn note_link(
         &self,
         state: &LinkState,
@@ -92,16 +95,21 @@ impl Store {
         let sha256 = sha256.as_deref();
         let error = error.as_deref();
         let mut write = self.write_for_current_leader().await?;
+        let failures_before = write.session.run(FAILURES, &[feed, defined_at_ms]).await?.value()?;
+        let Some(failures_before) = failures_before else { return write.commit().await };
+
         let due_at_ms = value::after(write.now_ms, wait);
-        let noted =
-            write.session.run(NOTE, &[feed, defined_at_ms, &due_at_ms, &validators, &sha256, failures, &error]).await?;
-        if let Some(mail) = mail.filter(|_| noted.changed() > 0) {
-            let key = format!("{}{}", mail_prefix(feed), write.now_ms);
-            outbox::report(&mut write, &key, &mail.into(), &Channel::default()).await?;
-        } else if *failures == 0 {
-            // The link works again before the mail about it could leave.
-            outbox::withdraw(&mut write, &mail_prefix(feed), |_| Some(())).await?;
-        }
+        write.session.run(NOTE, &[feed, defined_at_ms, &due_at_ms, &validators, &sha256, failures, &error]).await?;
+
+        let notice = mail.map(Notice::from);
+        let observation = Observation {
+            subject: subject(feed),
+            at_ms: write.now_ms,
+            presence: LinkState::presence_after(*failures),
+            is_notified: LinkState::presence_after(failures_before) == Presence::Present,
+            notice: notice.as_ref(),
+        };
+        lifecycle::observe(&mut write, observation).await?;
         write.commit().await
     }
 
@@ -117,7 +125,7 @@ impl Store {
     }
 }
 
-/// Returns how the keys of the mails about a feed's link begin.
-fn mail_prefix(feed: &str) -> String {
-    format!("link-{}-", hex::encode(Sha256::digest(feed)))
+/// Returns the subject of the notices about a feed's link.
+fn subject(feed: &str) -> Subject {
+    Subject::Link { feed_hash: hex::encode(Sha256::digest(feed)) }
 }

@@ -4,13 +4,14 @@
 //! decision to store the list, and each step notes how far it has come. Any later leader continues from there.
 
 use symphony_model::{
-    alert::{Channel, Notice, Rules},
+    alert::{Notice, Rules},
     change::{
         ChangeKind, FormerList, MessageKind,
         reading::{Cause, ItemReading, LIST_READER},
     },
     feed::{LastList, ListFields, ListState, PriceList},
     item::Item,
+    notice::Subject,
     records::Token,
     update::Arrival,
 };
@@ -21,7 +22,7 @@ use crate::definitions::names;
 use crate::items::{matching, update};
 use crate::lists::last;
 use crate::lists::versions;
-use crate::mails::outbox;
+use crate::notices::{lifecycle, receivers};
 use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::store::Store;
@@ -207,8 +208,9 @@ async fn finish(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Re
 
 async fn insert_mail(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Result<(), DatabaseError> {
     let Some(notice) = mail else { return Ok(()) };
-    let key = format!("list-{}-{}-{}", list.id, list.state.name(), write.now_ms);
-    outbox::report(write, &key, &notice, &Channel::default()).await
+    let subject = Subject::List { id: list.id, state: list.state };
+    let receivers = receivers::usual(write, subject.kind()).await?;
+    lifecycle::begin(write, &subject, write.now_ms, &notice, &receivers).await
 }
 
 /// Writes the row. The report is large, and is written only `with_report`.

@@ -1,25 +1,21 @@
 //! Keeps the outages of shops, and adds the notices about the health of a tracked product to the outbox.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::BTreeSet;
 
 use symphony_model::{
-    alert::{Channel, UsualChannel, Watch},
-    text::fnv,
+    alert::{Channel, Watch},
+    notice::{KeyName, NoticeKind, Phase, Receiver, Subject},
     watchlist::{
         OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
     },
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::mails::{channels, outbox};
+use crate::notices::{lifecycle, receivers};
 use crate::preferences;
-use crate::query::value;
 use crate::watchlist::list::{self, ProductSet};
 use crate::watchlist::run::{ProductRun, Products};
-use crate::watchlist::unsent::{self, CONNECTION, SHOP_PREFIX};
+use crate::watchlist::unsent::{CONNECTION, SHOP_PREFIX};
 use crate::write::Write;
 
 const WATCHES: &str = "
@@ -47,24 +43,21 @@ impl ProductRun<'_> {
         let usual_watch = watches.iter().find(|watch| watch.recipient.is_empty());
         let alert = ProductAlert::new(self.products.rules.product_alert(name), usual_watch);
 
-        let currency_prefix = unsent::currency_prefix(name);
+        let currency = Subject::Currency { product: KeyName::new(name), shop: KeyName::new(shop) };
         let had_problem = product.has_problem();
         let currency_notice = product.currency_notice(alert.target.as_ref());
         if had_problem && !product.has_problem() {
-            // The time and the shop follow, unless the notice is about a product with a longer name.
-            let is_own = |rest: &str| rest.split_once('-')?.1.starts_with(&format!("{shop:.100}-")).then_some(());
-            outbox::withdraw(write, &currency_prefix, is_own).await?;
+            lifecycle::withdraw(write, &currency).await?;
         }
         if currency_notice.is_none() && !product.may_affect_outages(before) {
             return Ok(false);
         }
 
-        let receivers = self.products.receivers(write, name, &watches, |usual| usual.problems).await?;
-        let hashes = receivers.keys().copied().collect();
-        let Reports { mut reports, others } = self.update_outages(write, product, before, &hashes).await?;
-        let key = format!("{currency_prefix}{now_ms}");
-        reports.extend(currency_notice.map(|notice| OutageReport { notice, key, receivers: hashes }));
-        if reports.is_empty() {
+        let recipients = self.products.recipients(name, &watches);
+        let watchers = receivers::find(write, NoticeKind::Outage, &recipients).await?;
+        let hashes = watchers.keys().copied().filter_map(Receiver::watcher).collect();
+        let Reports { reports, others } = self.update_outages(write, product, before, &hashes).await?;
+        if reports.is_empty() && currency_notice.is_none() {
             return Ok(false);
         }
 
@@ -72,11 +65,20 @@ impl ProductRun<'_> {
         let others = self.products.views(others, now_ms);
         for report in reports {
             let notice = (self.products.word)(report.notice, &own, &others);
-            for (hash, receiver) in receivers.iter().filter(|(hash, _)| report.receivers.contains(hash)) {
-                let (text, envelope) = notice.to(receiver);
-                let key = format!("{}-{shop:.100}-{hash:08x}", report.key);
-                outbox::insert(write, &text.with_key(key), &envelope).await?;
+            let subject = report.outage.subject(shop);
+            let at_ms = report.outage.reported_at_ms;
+
+            let mut receivers = watchers.clone();
+            receivers.retain(|receiver, _| receiver.watcher().is_some_and(|hash| report.receivers.contains(&hash)));
+            match report.phase {
+                Phase::Begin => lifecycle::begin(write, &subject, at_ms, &notice, &receivers).await?,
+                Phase::End => lifecycle::end(write, &subject, at_ms, &notice, receivers).await?,
             }
+        }
+        if let Some(notice) = currency_notice {
+            let notice = (self.products.word)(notice, &own, &others);
+            let receivers = receivers::find(write, currency.kind(), &recipients).await?;
+            lifecycle::begin(write, &currency, now_ms, &notice, &receivers).await?;
         }
         Ok(true)
     }
@@ -123,7 +125,7 @@ impl ProductRun<'_> {
 
         let mut outages = stored.clone();
         for outage in outages.passed(product, &check) {
-            unsent::withdraw_start(write, outage, shop).await?;
+            lifecycle::withdraw_outage(write, outage, shop).await?;
         }
         let reports = outages.apply(product, &check, disconnected.is_some());
         if outages.at_shop != stored.at_shop {
@@ -153,24 +155,13 @@ impl Products<'_> {
         rows.into_iter().filter_map(view).collect()
     }
 
-    /// Returns who hears of a product's problems, by their hashes. Those who wait for its alerts hear that none can come.
-    /// `is_wanted` chooses among the channels of the Settings page.
-    pub(super) async fn receivers(
-        &self,
-        write: &mut Write,
-        name: &str,
-        watches: &[Watch],
-        is_wanted: fn(&UsualChannel) -> bool,
-    ) -> Result<BTreeMap<u32, Channel>, DatabaseError> {
+    /// Returns who hears of a product's problems. Those who wait for its alerts hear that none can come.
+    pub(super) fn recipients(&self, name: &str, watches: &[Watch]) -> Vec<Channel> {
         let rule = self.rules.product_alert(name);
         let mut recipients = vec![Channel::default()];
         recipients.extend(rule.map(|rule| Channel { rule: String::new(), webhook: None, ..rule.channel.clone() }));
         recipients.extend(watches.iter().map(Watch::channel));
-
-        let usual = channels::read(&mut write.session).await?;
-        let split = |channel: &Channel| channel.split(usual.iter().filter(|it| is_wanted(it)), Duration::ZERO);
-        let with_hash = |receiver: Channel| Ok((fnv(value::json(&receiver)?.as_bytes()) as u32, receiver));
-        recipients.iter().flat_map(split).map(with_hash).collect()
+        recipients
     }
 }
 

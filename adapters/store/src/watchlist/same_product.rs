@@ -5,17 +5,18 @@ use std::collections::{BTreeMap, HashSet};
 use symphony_model::{
     alert::Channel,
     item::Item,
+    notice::{KeyName, Receiver, Subject},
     watchlist::{HealthNotice, Product, ProductView, TrackedSite},
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::mails::outbox;
+use crate::mails::outbox::Receivers;
+use crate::notices::{lifecycle, receivers};
 use crate::preferences;
 use crate::query::session::Session;
 use crate::watchlist::health;
 use crate::watchlist::list::{self, ProductSet};
 use crate::watchlist::run::Products;
-use crate::watchlist::unsent;
 use crate::write::Write;
 
 /// The preference with the [`Questions`].
@@ -62,28 +63,27 @@ pub(super) async fn send_questions(
     preferences::set(write, QUESTIONS, &waiting).await
 }
 
-/// Sends each receiver one notice with the questions about its products. A question is both an alert and a problem.
+/// Sends each receiver one notice with the questions about its products.
 async fn send_notices(
     write: &mut Write,
     products: &Products<'_>,
     shop: &str,
     asked: &[ProductView],
 ) -> Result<(), DatabaseError> {
-    let mut by_receiver: BTreeMap<u32, (Channel, Vec<ProductView>)> = BTreeMap::new();
+    let subject = Subject::Question { shop: KeyName::new(shop) };
+    let mut by_receiver: BTreeMap<Receiver, (Channel, Vec<ProductView>)> = BTreeMap::new();
     for product in asked {
         let watches = health::watches(write, &product.name).await?;
-        let receivers =
-            products.receivers(write, &product.name, &watches, |usual| usual.alerts || usual.problems).await?;
-        for (hash, receiver) in receivers {
-            by_receiver.entry(hash).or_insert((receiver, Vec::new())).1.push(product.clone());
+        let recipients = products.recipients(&product.name, &watches);
+        for (receiver, channel) in receivers::find(write, subject.kind(), &recipients).await? {
+            by_receiver.entry(receiver).or_insert((channel, Vec::new())).1.push(product.clone());
         }
     }
 
-    for (hash, (receiver, asked)) in by_receiver {
+    for (receiver, (channel, asked)) in by_receiver {
         let Some((first, others)) = asked.split_first() else { continue };
-        let (text, envelope) = (products.word)(HealthNotice::PossibleSale, first, others).to(&receiver);
-        let key = format!("{}{}-{hash:08x}", unsent::question_prefix(shop), write.now_ms);
-        outbox::insert(write, &text.with_key(key), &envelope).await?;
+        let notice = (products.word)(HealthNotice::PossibleSale, first, others);
+        lifecycle::begin(write, &subject, write.now_ms, &notice, &Receivers::from([(receiver, channel)])).await?;
     }
     Ok(())
 }

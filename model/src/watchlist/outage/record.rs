@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{HealthNotice, OutageReport};
-use crate::{run::product::ProblemCause, watchlist::product::Product};
+use crate::{
+    notice::{KeyName, NoticeKey, Phase, Subject},
+    run::product::ProblemCause,
+    watchlist::product::Product,
+};
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -57,6 +61,27 @@ pub struct Outage {
     told_earlier: BTreeSet<u32>,
 }
 
+/// Tells an outage from the others of its shop.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OutageId {
+    /// What fails, as the keys of notices spell it: `Connection`, `Access` or, for example, `Page(NoPrice)`.
+    pub kind: String,
+    /// Time of its notice.
+    pub reported_at_ms: i64,
+}
+
+impl OutageId {
+    /// Returns the subject of the notices that a check at `shop` causes.
+    pub fn subject(&self, shop: &str) -> Subject {
+        Subject::Outage { kind: self.kind.clone(), shop: KeyName::new(shop) }
+    }
+
+    /// Returns whether a key names an outage of this kind and time, at any shop.
+    pub fn has_key(&self, key: &NoticeKey) -> bool {
+        key.at_ms == self.reported_at_ms && matches!(&key.subject, Subject::Outage { kind, .. } if *kind == self.kind)
+    }
+}
+
 impl From<ProblemCause> for OutageKind {
     fn from(cause: ProblemCause) -> Self {
         if matches!(cause, ProblemCause::Blocked | ProblemCause::Failed) { Self::Access } else { Self::Page(cause) }
@@ -64,9 +89,9 @@ impl From<ProblemCause> for OutageKind {
 }
 
 impl Outage {
-    /// Returns the [key](OutageReport::key) of the notice about its start.
-    pub fn start_key(&self) -> String {
-        self.key("unreadable")
+    /// Returns its id.
+    pub fn id(&self) -> OutageId {
+        OutageId { kind: format!("{:?}", self.kind), reported_at_ms: self.reported_at_ms }
     }
 
     /// Returns whether it is the loss of the connection, whose notice the check of any shop may have caused.
@@ -148,7 +173,7 @@ impl Outage {
             OutageKind::Connection => HealthNotice::Disconnected { is_recurring },
             OutageKind::Access | OutageKind::Page(_) => HealthNotice::Unreadable { is_recurring },
         };
-        OutageReport { notice, key: self.start_key(), receivers: self.tell(receivers) }
+        OutageReport { notice, outage: self.id(), phase: Phase::Begin, receivers: self.tell(receivers) }
     }
 
     /// Returns the notice of its end, for those receivers that wait for it; none while it lasts.
@@ -161,10 +186,6 @@ impl Outage {
             OutageKind::Access | OutageKind::Page(_) => HealthNotice::Recovered,
         };
         let receivers = self.awaiting_end.extract_if(.., |receiver| receivers.contains(receiver)).collect();
-        Some(OutageReport { notice, key: self.key("recovered"), receivers })
-    }
-
-    fn key(&self, prefix: &str) -> String {
-        format!("{prefix}-{:?}-{}", self.kind, self.reported_at_ms)
+        Some(OutageReport { notice, outage: self.id(), phase: Phase::End, receivers })
     }
 }

@@ -85,8 +85,9 @@ impl World {
             let is_disconnected = outages.suspects_connection(&own.product, &check)
                 && outages.is_disconnected(&own.product, shop, others.iter().map(|(shop, row)| (*shop, row)));
             for outage in outages.passed(&own.product, &check) {
-                let key = outage.start_key();
-                for report in self.unsent.iter_mut().flat_map(|unsent| unsent.extract_if(.., |it| it.key == key)) {
+                let id = outage.id();
+                let is_start = |report: &mut OutageReport| report.outage == id && report.phase == Phase::Begin;
+                for report in self.unsent.iter_mut().flat_map(|unsent| unsent.extract_if(.., is_start)) {
                     report.receivers.iter().for_each(|receiver| outage.withdraw(*receiver));
                 }
             }

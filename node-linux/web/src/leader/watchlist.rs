@@ -3,7 +3,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use symphony_model::{alert::Channel, records::Token, watchlist::Health};
+use symphony_model::{notice::Presence, records::Token, watchlist::Health};
 use symphony_store::{DatabaseError, ProductEdit, ProductSet};
 use tokio::time::Instant;
 
@@ -16,12 +16,6 @@ const SEARCH_EVERY: Duration = Duration::from_secs(60);
 
 /// A notice that has not left within this time has met a server that is out of reach.
 const NOTICE_STALE_AFTER: Duration = Duration::from_secs(60);
-
-/// The preference that is set while a notice about overdue checks holds.
-const OVERDUE_REPORTED: &str = "overdue_reported";
-
-/// Begins the key of that notice.
-const OVERDUE_PREFIX: &str = "overdue-";
 
 /// The products whose check has begun and has no result, each with the start of the check before.
 type OpenChecks = HashMap<String, Option<i64>>;
@@ -86,21 +80,21 @@ async fn repeat_lost_checks(web: &WebState, token: &Token, before: &OpenChecks) 
     Ok(open)
 }
 
-/// Sends one notice unless the overdue products become fewer, as they do after the machine was off. Returns their number.
+/// Tells the store whether checks are overdue. Returns the number of their products.
 async fn report_overdue(web: &WebState, token: &Token, count_before: usize) -> Result<usize, DatabaseError> {
-    let database = &web.database;
     let products = watchlist::with_problems(web).await?;
     let overdue: Vec<_> = products.iter().filter(|product| product.health == Health::Overdue).collect();
-    let is_reported = database.preference::<bool>(OVERDUE_REPORTED).await?.is_some();
+    let presence = if overdue.is_empty() {
+        Presence::Absent
+    } else if (1..=overdue.len()).contains(&count_before) {
+        Presence::Present
+    } else {
+        // The products are newly overdue, or become fewer, as they do after the machine was off.
+        Presence::Unconfirmed
+    };
 
-    if is_reported && overdue.is_empty() {
-        database.withdraw_reports(token, OVERDUE_PREFIX).await?;
-        database.remove_preference(token, OVERDUE_REPORTED).await?;
-    } else if !is_reported && (1..=overdue.len()).contains(&count_before) {
-        let since_ms = overdue.iter().filter_map(|product| product.checked_at_ms).min().unwrap_or_default();
-        let notice = web.alerting.notices().overdue_products(&overdue);
-        database.report(token, &format!("{OVERDUE_PREFIX}{since_ms}"), &notice, &Channel::default()).await?;
-        database.set_preference(token, OVERDUE_REPORTED, &true).await?;
-    }
+    let since_ms = overdue.iter().filter_map(|product| product.checked_at_ms).min().unwrap_or_default();
+    let notice = web.alerting.notices().overdue_products(&overdue);
+    web.database.note_overdue_checks(token, presence, since_ms, &notice).await?;
     Ok(overdue.len())
 }

@@ -1,0 +1,116 @@
+//! The problems that cause notices through the outbox, and what each kind of problem sends to whom.
+//!
+//! A subject says whether its problem is there. [`NoticeKind::step`] decides what follows. Whether a problem has had its notice
+//! is remembered where release 0.2.4 remembers it, so that a cluster with both releases repeats no notice:
+//!
+//! | kind | remembered in |
+//! |---|---|
+//! | outage | the [`Outage`](crate::watchlist::Outage), for each receiver |
+//! | currency, question | the product |
+//! | site, unread items | the site's previous run |
+//! | link | its count of failures |
+//! | overdue | a preference |
+//! | list | the feed's earlier lists |
+
+mod key;
+#[cfg(test)]
+mod tests;
+
+pub use self::key::{KeyName, NoticeKey, Phase, Receiver, Subject, UnknownKey};
+
+/// The kind of a problem.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NoticeKind {
+    /// Tracked products cannot be read, at one shop or at all.
+    Outage,
+    /// A product's price has another currency than its target.
+    Currency,
+    /// A product's page shows a sale, or another product.
+    Question,
+    /// A site is broken.
+    Site,
+    /// A run has not read a start page or a watched item.
+    UnreadItems,
+    /// The link of a feed keeps failing.
+    Link,
+    /// The checks of tracked products have stopped.
+    Overdue,
+    /// A list is set aside, or is stored with faults.
+    List,
+}
+
+/// The rules for one kind of problem.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Policy {
+    /// Who gets its notices.
+    pub audience: Audience,
+    /// What its end sends.
+    pub ending: Ending,
+}
+
+/// Who gets the notices about a problem.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audience {
+    /// One recipient. For the usual recipients, that includes the channels that take problems.
+    Recipient,
+    /// The usual recipients, and everybody who waits for the alerts of the product.
+    Watchers,
+    /// The same, and the channels that take only alerts.
+    WatchersAndAlertChannels,
+}
+
+/// What the end of a problem sends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// Nothing. A first notice that has not left is withdrawn.
+    Silent,
+    /// A notice. A receiver whose first notice has not left gets neither of the two.
+    Notice,
+    /// A notice to the receivers that the problem's own record names. The record already omits those whose first notice was
+    /// withdrawn.
+    NoticeByRecord,
+}
+
+/// Whether a problem is there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// It is there.
+    Present,
+    /// Something fails, but that may be a slip.
+    Unconfirmed,
+    /// It is not there.
+    Absent,
+}
+
+/// A change of the outbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NoticeStep {
+    /// Send the first notice.
+    Begin,
+    /// End the problem, as its [`Ending`] says.
+    End,
+}
+
+impl NoticeKind {
+    /// Returns the rules for this kind.
+    pub fn policy(self) -> Policy {
+        let (audience, ending) = match self {
+            Self::Outage => (Audience::Watchers, Ending::NoticeByRecord),
+            Self::Currency => (Audience::Watchers, Ending::Silent),
+            Self::Question => (Audience::WatchersAndAlertChannels, Ending::Silent),
+            Self::Site => (Audience::Recipient, Ending::Notice),
+            Self::UnreadItems | Self::Link | Self::Overdue | Self::List => (Audience::Recipient, Ending::Silent),
+        };
+        Policy { audience, ending }
+    }
+
+    /// Returns what follows from the presence of a problem. `is_notified` says whether the problem has had its first notice.
+    pub fn step(self, presence: Presence, is_notified: bool) -> Option<NoticeStep> {
+        match presence {
+            Presence::Present => (!is_notified).then_some(NoticeStep::Begin),
+            Presence::Unconfirmed => None,
+            // A silent end needs no memory. An edit of a feed resets the failures of its link, while their notice may wait.
+            Presence::Absent => (is_notified || self.policy().ending == Ending::Silent).then_some(NoticeStep::End),
+        }
+    }
+}
