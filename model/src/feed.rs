@@ -5,6 +5,7 @@ mod fields;
 mod keyless;
 mod last;
 pub mod link;
+mod news;
 pub mod outline;
 mod price_moves;
 mod reading;
@@ -23,6 +24,7 @@ pub use self::{
     fields::ListFields,
     keyless::KeylessRows,
     last::LastList,
+    news::{EarlierLists, ListNews},
     reading::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey, ListReading},
     verdict::{ListDifference, ListVerdict, judge},
     versions::ListVersion,

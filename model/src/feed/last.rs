@@ -3,11 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    ColumnRole, EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, ListReport, PriceList,
+    ColumnRole, EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, PriceList, news::row_fingerprints,
     outline::is_same_name,
 };
 
-/// Most problems of rows that a feed remembers.
+/// Most problems of rows that a feed remembers as text.
 const PROBLEMS_MAX: usize = 20;
 
 /// The last stored list of a feed. The database stores this as JSON.
@@ -18,8 +18,11 @@ pub struct LastList {
     pub reading: ListReading,
     /// Its rows that could not be read.
     pub bad_rows: u64,
-    /// The first of their problems, without the numbers of the rows.
+    /// The first of their problems, without the numbers of the rows. Release 0.2.4 compares these.
     pub problems: Vec<String>,
+    /// A hash of each problem that its report names; none up to release 0.2.4.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fingerprints: Vec<u32>,
     /// SHA-256 of its file.
     pub sha256: Option<String>,
     /// The [version](crate::change::reading) that has read it; none up to release 0.2.1.
@@ -47,16 +50,12 @@ impl LastList {
         Self {
             reading,
             bad_rows: list.report.bad_rows,
-            problems: first_problems(&list.report).cloned().collect(),
+            problems: list.report.problems.iter().take(PROBLEMS_MAX).map(|problem| problem.text.clone()).collect(),
+            fingerprints: row_fingerprints(&list.report),
             sha256: Some(list.sha256.clone()),
             reader: None,
             reader_since_ms: None,
         }
-    }
-
-    /// Returns whether the next list has no bad rows but those that this one had.
-    pub fn had_bad_rows_of(&self, report: &ListReport) -> bool {
-        report.bad_rows <= self.bad_rows && first_problems(report).all(|text| self.problems.contains(text))
     }
 
     /// Returns whether the feed may have items that left the supplier's lists long ago.
@@ -92,8 +91,4 @@ fn reading_of_columns(PriceList { settings, report, .. }: &PriceList) -> ListRea
     let empty_cells = if columns.len() > 1 { EmptyKeyCells::Empty } else { EmptyKeyCells::default() };
     let key = ListKey { columns, spare: None, is_set: !settings.key.is_empty(), empty_cells };
     ListReading { headings: price.into_iter().collect(), key, ..ListReading::default() }
-}
-
-fn first_problems(report: &ListReport) -> impl Iterator<Item = &String> {
-    report.problems.iter().take(PROBLEMS_MAX).map(|problem| &problem.text)
 }

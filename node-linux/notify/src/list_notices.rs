@@ -2,7 +2,7 @@
 
 use symphony_model::{
     alert::Notice,
-    feed::{LastList, ListEffect, ListState, PriceList},
+    feed::{EarlierLists, ListEffect, ListNews, ListState, PriceList},
 };
 
 use crate::{
@@ -69,31 +69,22 @@ fn why_held(list: &PriceList) -> String {
 }
 
 impl Notices {
-    /// Returns the notice about a list, unless all of it is stored, and it has neither a difference from the `last` one nor
-    /// a new doubt.
-    pub fn price_list(&self, list: &PriceList, last: Option<&LastList>) -> Option<Notice> {
+    /// Returns the notice about a list, unless it has nothing new to tell after the `earlier` ones.
+    pub fn price_list(&self, list: &PriceList, earlier: EarlierLists<'_>) -> Option<Notice> {
         let PriceList { report, settings, .. } = list;
-        // A link may give a new file every hour, in which the supplier has not corrected the rows.
-        let are_rows_known = list.is_from_link() && last.is_some_and(|last| last.had_bad_rows_of(report));
-        let has_new_doubt = report.reading.as_ref().is_some_and(|it| it.has_new_doubt(last.map(|last| &last.reading)));
-        let description = match list.state {
-            ListState::Held if !list.doubts.is_empty() => "differs from the last list, and waits for you".to_owned(),
-            ListState::Held => "lacks most items, and waits for you".to_owned(),
-            ListState::Refused => "cannot be read".to_owned(),
-            ListState::Outdated => "is older than the stored list".to_owned(),
-            ListState::Stored if report.bad_rows > 0 && !are_rows_known => {
-                format!("has {} that cannot be read", many(report.bad_rows, "row"))
-            }
-            ListState::Stored if has_new_doubt || !report.differences.is_empty() => {
-                "is stored, but needs a look".to_owned()
-            }
-            _ => return None,
+        let description = match earlier.news(list)? {
+            ListNews::Differs => "differs from the last list, and waits for you".to_owned(),
+            ListNews::LacksMostItems => "lacks most items, and waits for you".to_owned(),
+            ListNews::Refused => "cannot be read".to_owned(),
+            ListNews::Outdated => "is older than the stored list".to_owned(),
+            ListNews::BadRows => format!("has {} that cannot be read", many(report.bad_rows, "row")),
+            ListNews::NeedsLook => "is stored, but needs a look".to_owned(),
         };
         let mut paragraphs = vec![describe_list_state(list)];
         paragraphs.extend(list.evidence());
         if list.state == ListState::Stored && report.bad_rows > 0 {
             paragraphs.push("These rows were left out. Their items stay as they were.".to_owned());
-            paragraphs.extend(report.problems.iter().take(ROWS_MAX).map(ToString::to_string));
+            paragraphs.extend(earlier.new_problems_first(list).into_iter().take(ROWS_MAX).map(ToString::to_string));
             let unlisted = report.bad_rows.saturating_sub(ROWS_MAX as u64);
             paragraphs.extend((unlisted > 0).then(|| format!("And {}.", many(unlisted, "more row"))));
         }

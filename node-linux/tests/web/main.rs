@@ -6,6 +6,7 @@ mod fields;
 mod formats;
 mod held_lists;
 mod large_files;
+mod list_mails;
 mod offers;
 mod own_items;
 mod records;

@@ -5,13 +5,13 @@ use std::time::Duration;
 use symphony_model::{
     alert::Channel,
     feed::{
-        FeedSettings,
+        FeedSettings, ListState,
         link::{LinkState, ListLink},
     },
     notice::Presence,
     records::Token,
 };
-use symphony_store::Store;
+use symphony_store::{FetchedFile, Store};
 
 use super::{alerts::text, open_as_leader, promises};
 
@@ -22,6 +22,7 @@ promises! {
         overdue_checks_have_one_notice_until_none_is_overdue,
         overdue_checks_that_release_0_2_4_has_reported_have_no_further_notice,
         a_notice_with_an_unknown_key_is_never_withdrawn,
+        a_list_of_changes_follows_the_earlier_version_of_its_file,
     ],
 }
 
@@ -91,4 +92,22 @@ async fn a_notice_with_an_unknown_key_is_never_withdrawn(url: String) {
         store.note_overdue_checks(&token, presence, 1, &text("Overdue").into()).await.unwrap();
     }
     assert_eq!(claim(&store, &token).await, keys);
+}
+
+async fn a_list_of_changes_follows_the_earlier_version_of_its_file(url: String) {
+    let (store, token) = open(&url).await;
+    for (changes_only, expected) in [(true, ["", "/a", "/a"]), (false, ["", "/a", "/b"])] {
+        let feed = FeedSettings { name: changes_only.to_string(), changes_only, ..FeedSettings::default() };
+        let mut preceding = Vec::new();
+        for (modified_at_ms, path) in (1..).zip(["/a", "/b", "/a"]) {
+            let file = FetchedFile { path: path.into(), sha256: String::new(), modified_at_ms, stored_at_ms: 1 };
+            store.add_price_list(&token, &feed, &file).await.unwrap();
+            let mut list = store.next_price_list().await.unwrap().unwrap().list;
+            preceding.push(store.preceding_list(&list).await.unwrap().map(|list| list.path).unwrap_or_default());
+
+            list.state = ListState::Held;
+            store.set_list_aside(&token, &mut list, None).await.unwrap();
+        }
+        assert_eq!(preceding, expected);
+    }
 }

@@ -40,6 +40,11 @@ const OF_FILE: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE sha256 = $1 ORDER BY id DESC LIMIT 10";
 
+/// Returns the latest list of the feed `$1` before the list `$2` that has been read. One with the path `$3` comes first.
+const PRECEDING: &str = "
+    SELECT id FROM price_lists WHERE feed = $1 AND id < $2 AND state NOT IN ('waiting', 'accepted')
+    ORDER BY path = $3 DESC, id DESC LIMIT 1";
+
 const HELD_OR_REFUSED: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE state IN ('held', 'refused') ORDER BY id DESC LIMIT 50";
@@ -113,6 +118,15 @@ impl Store {
     /// Returns a list by its id.
     pub async fn price_list(&self, id: i64) -> Result<Option<PriceList>, DatabaseError> {
         self.read(BY_ID, &[&id]).await?.first()
+    }
+
+    /// Returns the list that [precedes](symphony_model::feed::EarlierLists::preceding) another one.
+    pub async fn preceding_list(&self, list: &PriceList) -> Result<Option<PriceList>, DatabaseError> {
+        // A whole list replaces the one before, whatever the name of its file. No file has an empty path.
+        let preferred_path = if list.settings.changes_only { list.path.as_str() } else { "" };
+        let id = self.read(PRECEDING, &[&list.settings.name, &list.id, &preferred_path]).await?.value()?;
+        let Some(id) = id else { return Ok(None) };
+        self.price_list(id).await
     }
 
     /// Returns the latest lists with this content, the latest first.

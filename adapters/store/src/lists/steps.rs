@@ -105,8 +105,7 @@ impl Store {
 
     /// Records that a list is held, refused or outdated, and adds the `mail` about that.
     ///
-    /// A link may give another file with the same fault every time. Only the first of these causes a mail, and only the
-    /// last waits for an operator.
+    /// A link may give another file with the same fault every time. Only the last of these waits for an operator.
     pub async fn set_list_aside(
         &self,
         token: &Token,
@@ -114,8 +113,9 @@ impl Store {
         mail: Option<Notice>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
-        let is_repeated = list.is_from_link() && versions::replace_repeated(&mut write, list).await?;
-        let mail = mail.filter(|_| !is_repeated);
+        if list.is_from_link() {
+            versions::replace_repeated(&mut write, list).await?;
+        }
         if list.state == ListState::Refused {
             start(&mut write, list).await?;
             finish(&mut write, list, mail).await?;

@@ -80,14 +80,14 @@ pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), Databas
     Ok(())
 }
 
-/// Returns whether the list before this one has the same state. That one is outdated, unless it has changes of its own.
-pub(crate) async fn replace_repeated(write: &mut Write, list: &PriceList) -> Result<bool, DatabaseError> {
+/// Marks the list before this one as outdated if it has the same state, unless it has changes of its own.
+pub(crate) async fn replace_repeated(write: &mut Write, list: &PriceList) -> Result<(), DatabaseError> {
     let lists = list_all(&mut write.session, &list.settings.name).await?;
     let before = lists.iter().find(|other| other.id < list.id).filter(|before| before.state == list.state);
     if let Some(before) = before.filter(|before| !before.changes_only) {
         write.session.run(OUTDATE, &[&before.id, &before.state.name()]).await?;
     }
-    Ok(before.is_some())
+    Ok(())
 }
 
 /// Returns id and state of those lists of a feed that `rule` chooses.

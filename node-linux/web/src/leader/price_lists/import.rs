@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     change::FormerList,
-    feed::{FeedMemory, LastList, ListFields, ListReport, ListState, ListVerdict, PriceList, judge},
+    feed::{EarlierLists, FeedMemory, LastList, ListFields, ListReport, ListState, ListVerdict, PriceList, judge},
     records::Token,
 };
 use symphony_protocols::task;
@@ -33,7 +33,8 @@ pub(super) async fn import(
     NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
     let (last, memory) = compare::last_list(database, token, &list.settings.name).await?;
-    let mut import = Import { database, alerting, definitions, has_scraped_items, token, last };
+    let preceding = database.preceding_list(&list).await?.map(Box::new);
+    let mut import = Import { database, alerting, definitions, has_scraped_items, token, last, preceding };
     let is_begun = list.state == ListState::Storing;
     if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
@@ -91,9 +92,15 @@ struct Import<'a> {
     token: &'a Token,
     /// The list that the feed has stored before this one.
     last: Option<LastList>,
+    /// See [`EarlierLists::preceding`].
+    preceding: Option<Box<PriceList>>,
 }
 
 impl Import<'_> {
+    fn earlier(&self) -> EarlierLists<'_> {
+        EarlierLists { last: self.last.as_ref(), preceding: self.preceding.as_deref() }
+    }
+
     async fn read(
         &self,
         list: &PriceList,
@@ -131,7 +138,7 @@ impl Import<'_> {
 
     async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
         list.state = state;
-        let mail = self.alerting.notices().price_list(&list, self.last.as_ref());
+        let mail = self.alerting.notices().price_list(&list, self.earlier());
         self.database.set_list_aside(self.token, &mut list, mail).await?;
         log(&list);
         Ok(())
@@ -145,7 +152,7 @@ impl Import<'_> {
         mut missing: Missing,
         former: Option<&FormerList>,
     ) -> Result<(), DatabaseError> {
-        let Self { database, alerting, definitions, has_scraped_items, token, last } = self;
+        let Self { database, alerting, definitions, has_scraped_items, token, last, .. } = self;
         // A step may end among the items of blocks side by side, which share rows. Storing one again changes nothing.
         let after = u32::try_from(list.stored_row).unwrap_or(u32::MAX).saturating_sub(2);
         let (mut steps, read) = Steps::new(checked, after);
@@ -158,7 +165,7 @@ impl Import<'_> {
                 let step = ListStep { rows, gone, end, former, reader_since_ms };
                 let begun = Instant::now();
                 let defined = definitions.current().await?;
-                let mail = |list: &PriceList| alerting.notices().price_list(list, last.as_ref());
+                let mail = |list: &PriceList| alerting.notices().price_list(list, self.earlier());
                 database.store_list_step(token, &mut list, step, &defined.rules, fields.as_ref(), mail).await?;
                 steps
                     .pace(begun.elapsed(), has_scraped_items.swap(false, Ordering::Relaxed), database.is_sqlite())
