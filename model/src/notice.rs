@@ -11,12 +11,18 @@
 //! | link | its count of failures |
 //! | overdue | a preference |
 //! | list | the feed's earlier lists |
+//!
+//! A new file is no problem. [`FileDigest`] decides about its mail.
 
 mod key;
+mod new_files;
 #[cfg(test)]
 mod tests;
 
-pub use self::key::{KeyName, NoticeKey, Phase, Receiver, Subject, UnknownKey};
+pub use self::{
+    key::{KeyName, NoticeKey, Phase, Receiver, Subject, UnknownKey},
+    new_files::{FileDigest, FileMail, NewFiles},
+};
 
 /// The kind of a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

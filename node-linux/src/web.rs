@@ -34,6 +34,7 @@ impl From<WebState> for live::WebState {
         let mut config = Config { retention: retention.into(), ..Config::default() };
         // Programs that serve the routes by themselves get a mail for every file.
         config.mail.reports = true;
+        config.mail.files = symphony_config::FileMails::Each;
         Self::new(config, "", database.into(), leadership.0, bearer, health, symphony_manager::openapi)
     }
 }

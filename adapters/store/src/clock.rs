@@ -9,6 +9,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
+use crate::files::digest;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
@@ -77,6 +78,7 @@ impl Store {
                 for statement in MOVE_DEADLINES {
                     write.session.run(statement, &[&now_ms, &step.size_ms()]).await?;
                 }
+                digest::move_deadlines(&mut write, step.size_ms()).await?;
             }
             if let Some(step) = step {
                 write.session.run(MOVE_INVITATIONS, &[&now_ms, &step.size_ms()]).await?;

@@ -152,6 +152,7 @@ mod watchlist {
 mod files {
     mod content;
     pub(crate) mod dead;
+    pub(crate) mod digest;
     mod ledger;
     mod list;
 }

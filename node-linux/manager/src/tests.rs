@@ -205,6 +205,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let (leadership, _) = leadership::start(promotion, watch::channel(None).1, status, stop.clone());
     let mut config = Config::default();
     config.mail.reports = true;
+    config.mail.files = symphony_config::FileMails::Each;
     let state = WebState::new(config, &url, database, leadership, testing::bearer(), Health::new(), openapi);
     let stop = stop.clone();
     tokio::spawn(async move {

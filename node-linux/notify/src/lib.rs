@@ -1,7 +1,7 @@
 //! Words notifications, and sends those that go over HTTP.
 //!
-//! - `notices`, `list_notices`, `product_notices`: the wording of alerts, summaries and problems. `line` describes one
-//!   change, `verdict` says whether its price is good, and `draft` lays a notice out.
+//! - `notices`, `list_notices`, `file_notices`, `product_notices`: the wording of alerts, summaries and problems. `line`
+//!   describes one change, `verdict` says whether its price is good, and `draft` lays a notice out.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
 //! - `sample`, `dry_run`: try a channel or a rule.
@@ -11,6 +11,7 @@
 mod draft;
 pub mod dry_run;
 mod escape;
+mod file_notices;
 mod line;
 mod list_notices;
 mod notices;

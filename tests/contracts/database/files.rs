@@ -1,12 +1,21 @@
 //! Files: one row per content, and one ledger entry per path and modification time.
 
 use symphony_adapters::database::{Database, NewFile, Outcome};
+use symphony_model::{alert::Envelope, clock::ClockStep, notice::NewFiles, records::Token};
+use symphony_store::Store;
 
-use super::{assert_invalid, open_as_leader, promises};
+use super::{
+    alerts::text,
+    assert_invalid, leader,
+    notices::{self, claim},
+    open_as_leader, promises,
+};
 
 promises! {
     quick: [
         a_file_is_stored_with_one_mail,
+        later_files_share_one_mail_that_survives_its_leader,
+        files_that_two_sessions_store_at_once_are_all_counted,
         the_same_content_elsewhere_is_a_duplicate_that_the_ledger_knows,
         content_that_does_not_match_its_hash_is_invalid,
         two_sessions_with_one_file_store_it_once,
@@ -48,6 +57,60 @@ async fn a_file_is_stored_with_one_mail(url: String) {
     let mails = database.claim_mails(&token, 10, std::time::Duration::from_secs(60)).await.unwrap();
     let mail = mails.iter().find(|mail| mail.mail.key == format!("file-{}", file.sha256)).unwrap();
     assert_eq!(mail.mail.subject, "New file items .csv");
+}
+
+async fn store_for_digest(store: &Store, token: &Token, path: &str) {
+    store.store_file_for_digest(token, &file(path, path.as_bytes()), text(path)).await.unwrap();
+}
+
+/// Moves all deadlines a day closer, as the leader does when it learns of a step back of the clock.
+async fn pass_a_day(store: &Store, token: &Token) {
+    let now_ms = store.now_ms().await.unwrap();
+    let step = ClockStep { from_ms: now_ms + 24 * 3_600_000, to_ms: now_ms };
+    store.save_clock_reading(token, now_ms, Some(step)).await.unwrap();
+}
+
+/// Closes the digest if it is due, and returns the subjects of all new mails.
+async fn mails_after_closing(store: &Store, token: &Token) -> Vec<String> {
+    let word =
+        |files: &NewFiles| Some((text(format!("{} from {}", files.count, files.first_paths[0])), Envelope::default()));
+    store.close_file_digest(token, word).await.unwrap();
+    claim(store, token).await
+}
+
+async fn later_files_share_one_mail_that_survives_its_leader(url: String) {
+    let (store, token) = notices::open(&url).await;
+    for path in ["/a", "/b", "/b", "/c"] {
+        store_for_digest(&store, &token, path).await;
+    }
+    assert_eq!(mails_after_closing(&store, &token).await, ["/a"]);
+
+    let database = Database::open(&url).await.unwrap();
+    let next = leader(2, 2);
+    database.promote(&next).await.unwrap();
+    let store = Store::from(database);
+    claim(&store, &next.token).await;
+    store_for_digest(&store, &next.token, "/d").await;
+
+    pass_a_day(&store, &next.token).await;
+    assert_eq!(mails_after_closing(&store, &next.token).await, ["3 from /b"]);
+    store_for_digest(&store, &next.token, "/e").await;
+    assert_eq!(mails_after_closing(&store, &next.token).await, ["/e"], "a quiet day has passed");
+}
+
+async fn files_that_two_sessions_store_at_once_are_all_counted(url: String) {
+    let (one, token) = notices::open(&url).await;
+    let two = Store::from(Database::open(&url).await.unwrap());
+    for path in ["/first", "/second"] {
+        store_for_digest(&one, &token, path).await;
+    }
+    for round in 0..5 {
+        let paths = [format!("/a{round}"), format!("/b{round}")];
+        tokio::join!(store_for_digest(&one, &token, &paths[0]), store_for_digest(&two, &token, &paths[1]));
+    }
+
+    pass_a_day(&one, &token).await;
+    assert_eq!(mails_after_closing(&one, &token).await, ["/first", "11 from /second"]);
 }
 
 async fn the_same_content_elsewhere_is_a_duplicate_that_the_ledger_knows(url: String) {

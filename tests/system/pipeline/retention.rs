@@ -69,7 +69,7 @@ async fn everything_gets_old(case: Case) {
     let more = format!(
         "[ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"any\"\nfolder = \".\"\n\n\
          [mail]\nurl = \"file:mails\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
-         reports = true\n",
+         reports = true\nfiles = \"each\"\n",
         ftp.address(),
         Vsftpd::USER
     );

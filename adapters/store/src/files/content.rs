@@ -3,11 +3,12 @@
 use sha2::{Digest, Sha256};
 use symphony_model::{
     alert::Envelope,
+    notice::FileMail,
     records::{FileState, MailText, NewFile, Outcome, StoredFile, Token},
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::files::ledger;
+use crate::files::{digest, ledger};
 use crate::mails::outbox;
 use crate::query::value;
 use crate::store::Store;
@@ -30,6 +31,14 @@ const BY_VERSION: &str = "
     WHERE sha256 IN (SELECT sha256 FROM file_ledger WHERE path = $1 AND size = $2 AND modified_at_ms = $3)
     ORDER BY stored_at_ms DESC LIMIT 1";
 
+/// What a new content adds to the outbox.
+enum Mailing {
+    Never,
+    Always(MailText),
+    /// The mail after a quiet day, and otherwise a line in the shared mail.
+    Daily(MailText),
+}
+
 impl Store {
     /// Stores a file and its ledger entry. If the content is new, the same transaction adds `mail` to the outbox.
     pub async fn store_file(
@@ -38,24 +47,18 @@ impl Store {
         file: &NewFile,
         mail: Option<MailText>,
     ) -> Result<Outcome, DatabaseError> {
-        value::check_path(&file.path)?;
-        let sha256 = sha256(&file.content).await;
-        if sha256 != file.sha256 {
-            return Err(DatabaseError::Invalid(format!("the content's SHA-256 is {sha256}, not {}", file.sha256)));
-        }
-        let mut write = self.write(token).await?;
-        let outcome = insert(&mut write, file).await?;
-        if let (Outcome::Stored, Some(mail)) = (outcome, mail) {
-            outbox::insert(&mut write, &mail.with_key(format!("file-{sha256}")), &Envelope::default()).await?;
-        }
-        ledger::insert(&mut write, file).await?;
-        // A file that was given up has been stored after all.
-        write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await?;
-        if outcome == Outcome::Stored {
-            self.database.note_new_data();
-        }
-        self.new_file.notify_one();
-        Ok(outcome)
+        self.store_content(token, file, mail.map_or(Mailing::Never, Mailing::Always)).await
+    }
+
+    /// Works like [`Store::store_file`], but adds `mail` only after a day without such a file. Otherwise the file waits for
+    /// [`Store::close_file_digest`].
+    pub async fn store_file_for_digest(
+        &self,
+        token: &Token,
+        file: &NewFile,
+        mail: MailText,
+    ) -> Result<Outcome, DatabaseError> {
+        self.store_content(token, file, Mailing::Daily(mail)).await
     }
 
     /// Waits until this handle or a clone has stored a file since the last call. Only one task may wait.
@@ -82,6 +85,27 @@ impl Store {
             self.read("SELECT substr(content, $2, $3) FROM files WHERE sha256 = $1", &[&sha256, &from, &len]).await?;
         Ok(part.bytes()?.unwrap_or_default())
     }
+
+    async fn store_content(&self, token: &Token, file: &NewFile, mailing: Mailing) -> Result<Outcome, DatabaseError> {
+        value::check_path(&file.path)?;
+        let sha256 = sha256(&file.content).await;
+        if sha256 != file.sha256 {
+            return Err(DatabaseError::Invalid(format!("the content's SHA-256 is {sha256}, not {}", file.sha256)));
+        }
+        let mut write = self.write(token).await?;
+        let outcome = insert(&mut write, file).await?;
+        if outcome == Outcome::Stored {
+            announce(&mut write, file, mailing).await?;
+        }
+        ledger::insert(&mut write, file).await?;
+        // A file that was given up has been stored after all.
+        write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await?;
+        if outcome == Outcome::Stored {
+            self.database.note_new_data();
+        }
+        self.new_file.notify_one();
+        Ok(outcome)
+    }
 }
 
 async fn insert(write: &mut Write, file: &NewFile) -> Result<Outcome, DatabaseError> {
@@ -104,6 +128,18 @@ async fn insert(write: &mut Write, file: &NewFile) -> Result<Outcome, DatabaseEr
         session.run(APPEND, &[sha256, &part]).await?;
     }
     Ok(Outcome::Stored)
+}
+
+async fn announce(write: &mut Write, file: &NewFile, mailing: Mailing) -> Result<(), DatabaseError> {
+    let mail = match mailing {
+        Mailing::Never => return Ok(()),
+        Mailing::Always(mail) => mail,
+        Mailing::Daily(mail) => match digest::add(write, &file.path).await? {
+            FileMail::Own => mail,
+            FileMail::Shared => return Ok(()),
+        },
+    };
+    outbox::insert(write, &mail.with_key(format!("file-{}", file.sha256)), &Envelope::default()).await.map(drop)
 }
 
 async fn sha256(content: &[u8]) -> String {

@@ -12,6 +12,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
+use symphony_config::{FileMails, Mail};
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
     feed::link::feed_of_path,
@@ -84,15 +85,13 @@ async fn store(
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
-    // The mails about a price list tell what it has changed.
     let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
-    let sends_mail = if is_report(&file.path) {
-        web.config.mail.reports
-    } else {
-        defined.feeds.for_path(&file.path).is_none() && feed_of_path(&file.path).is_none()
+    let is_list = defined.feeds.for_path(&file.path).is_some() || feed_of_path(&file.path).is_some();
+    let outcome = match mails_about(&file.path, is_list, &web.config.mail) {
+        FileMails::Daily => web.database.store_file_for_digest(&fence, &file, wording::new_file(&file)).await,
+        FileMails::Each => web.database.store_file(&fence, &file, Some(wording::new_file(&file))).await,
+        FileMails::Off => web.database.store_file(&fence, &file, None).await,
     };
-    let mail = sends_mail.then(|| wording::new_file(&file));
-    let outcome = web.database.store_file(&fence, &file, mail).await;
     if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
         return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::write_failed(&web, &fence, error)));
     }
@@ -107,6 +106,16 @@ async fn store(
             Err(Problem::content(StatusCode::UNPROCESSABLE_ENTITY, "this key was used before for another file"))
         }
     }
+}
+
+/// Returns how a new file is mailed.
+fn mails_about(path: &str, is_list: bool, settings: &Mail) -> FileMails {
+    if is_report(path) {
+        let is_mailed = settings.reports && settings.files != FileMails::Off;
+        return if is_mailed { FileMails::Each } else { FileMails::Off };
+    }
+    // The mails about a price list tell what it has changed.
+    if is_list { FileMails::Off } else { settings.files }
 }
 
 /// Which page of files.
@@ -221,6 +230,19 @@ fn disposition(path: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reports_are_mailed_one_by_one_on_request_and_lists_never() {
+        use FileMails::{Daily, Each, Off};
+        let mails = |path, is_list, reports| {
+            [Daily, Each, Off].map(|files| mails_about(path, is_list, &Mail { files, reports, ..Mail::default() }))
+        };
+        let report = "/shop-20270115T080000Z-0a1b2c3d.csv";
+        assert_eq!(mails("/camera.jpg", false, false), [Daily, Each, Off]);
+        assert_eq!(mails(report, false, true), [Each, Each, Off]);
+        assert_eq!(mails(report, false, false), [Off; 3]);
+        assert_eq!(mails("/prices.csv", true, true), [Off; 3]);
+    }
 
     #[test]
     fn a_file_name_cannot_break_out_of_its_header() {

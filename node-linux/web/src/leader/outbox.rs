@@ -1,9 +1,10 @@
-//! Turns ended runs and waiting alerts into rows of the outbox, on the leader. Managers send them.
+//! Turns ended runs, waiting alerts and new files into rows of the outbox, on the leader. Managers send them.
 
 mod pace;
 
 use std::time::Duration;
 
+use symphony_config::FileMails;
 use symphony_model::{alert::Channel, records::Token};
 use symphony_pipeline::preferences::MailServer;
 use symphony_store::{Bundle, DatabaseError, Products};
@@ -34,11 +35,12 @@ pub(crate) async fn run(web: WebState) {
         // One of these steps may keep failing, which must not hold up the others.
         let summaries = Box::pin(close_summaries(&web, &token)).await;
         let released = Box::pin(release_held(&web, &token)).await;
+        let files = Box::pin(close_file_digest(&web, &token)).await;
         let has_more = Box::pin(bundle_alerts(&web, &token, &mut pace)).await;
         if matches!(summaries, Ok(true)) || matches!(has_more, Ok(true)) {
             task.run_again_now();
         }
-        task.finish(&token, summaries.and(released).and(has_more).map(drop));
+        task.finish(&token, summaries.and(released).and(files).and(has_more).map(drop));
     }
 }
 
@@ -63,6 +65,13 @@ async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, Database
         database.close_summary(token, summary, mail).await?;
     }
     Ok(!summaries.is_empty())
+}
+
+/// Writes the mail that new files share, if it is due.
+async fn close_file_digest(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
+    // Files may still wait from before a change of the setting.
+    let is_wanted = web.config.mail.files != FileMails::Off;
+    web.database.close_file_digest(token, |files| is_wanted.then(|| web.alerting.notices().new_files(files))).await
 }
 
 /// Releases the alerts and questions whose round or first run has ended.
