@@ -93,6 +93,7 @@ fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_ser
         ),
         (false, None) => ("No manager is sending.", "Check the manager under Pipeline."),
     };
+    let detail = if is_mail && !lacks_server { ProblemDetail::MailServerError } else { ProblemDetail::Error };
     ProblemEntry {
         kind: ProblemKind::Notices,
         title: many(total, if is_mail { "unsent mail" } else { "unsent message" }),
@@ -101,6 +102,6 @@ fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_ser
         page: if is_mail { "/app/settings#mail" } else { "/app/settings#channels" }.to_owned(),
         count: 1,
         since_ms: None,
-        detail: error.map(ProblemDetail::Error),
+        detail: error.map(detail),
     }
 }

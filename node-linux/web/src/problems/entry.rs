@@ -50,10 +50,19 @@ pub(crate) struct ProblemEntry {
     pub(crate) detail: Option<ProblemDetail>,
 }
 
+impl ProblemEntry {
+    /// Returns whether the cause is a mail server that fails.
+    pub(super) fn is_of_mail_server(&self) -> bool {
+        matches!(self.detail, Some(ProblemDetail::MailServerError(_)))
+    }
+}
+
 /// What only a user who is logged in gets on the Problems page.
 #[derive(Clone, Debug)]
 pub(crate) enum ProblemDetail {
-    /// The error of a server, which may quote an address.
+    /// The error of a mail server that is set, and fails. It may quote an address.
+    MailServerError(String),
+    /// Any other error that may quote an address, such as that of a channel.
     Error(String),
     /// The buttons that decide about a price list.
     List { id: i64, state: ListState, evidence: Vec<String> },

@@ -36,10 +36,9 @@ pub(crate) fn faults_beside_stages(web: &WebState) -> Vec<ProblemEntry> {
 
 /// Leaves one entry for a failing mail server. That of its unsent mails takes the place of the fault, and gets its start.
 pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [ProblemEntry]) {
-    let is_of_server = |entry: &ProblemEntry| entry.cause == MAIL_SERVER_FAILS;
-    let Some(unsent) = stored.iter_mut().find(|entry| is_of_server(entry)) else { return };
-    unsent.since_ms = faults.iter().find(|fault| is_of_server(fault)).and_then(|fault| fault.since_ms);
-    faults.retain(|fault| !is_of_server(fault));
+    let Some(unsent) = stored.iter_mut().find(|entry| entry.is_of_mail_server()) else { return };
+    unsent.since_ms = faults.iter().find(|fault| fault.is_of_mail_server()).and_then(|fault| fault.since_ms);
+    faults.retain(|fault| !fault.is_of_mail_server());
 }
 
 fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> ProblemEntry {
@@ -63,6 +62,6 @@ fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> Proble
     }
 
     // The error of a mail server may quote an address.
-    let detail = Some(ProblemDetail::Error(entry.cause.clone()));
+    let detail = Some(ProblemDetail::MailServerError(entry.cause.clone()));
     ProblemEntry { cause: MAIL_SERVER_FAILS.to_owned(), detail, ..entry }
 }

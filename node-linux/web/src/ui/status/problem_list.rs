@@ -69,7 +69,9 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
             div {
                 @for entry in group { a href=(entry.page) { (entry.title) } }
                 p.alarm { (value::prose(&value::capitalized(&first.cause))) }
-                @if let Some((ProblemDetail::Error(error), _)) = detail { p.muted { (value::capitalized(error)) } }
+                @if let Some((ProblemDetail::MailServerError(error) | ProblemDetail::Error(error), _)) = detail {
+                    p.muted { (value::capitalized(error)) }
+                }
                 @if let Some((ProblemDetail::List { evidence, .. }, _)) = detail { (price_list::evidence(evidence)) }
                 p { (value::prose(&first.remedy)) }
                 @if let Some(since_ms) = first.since_ms { p.muted { "Since " (time::full(since_ms)) } }
