@@ -8,7 +8,7 @@
 //! - `database`: the wait for the database at the start.
 //! - `wording`: the texts of mails about leaders and files.
 //! - `ftp`: the role `ftp`.
-//! - `cached`, `gauge`, `heavy_reads`, `origin`, `paging`, `problem`: helpers for handlers and metrics.
+//! - `cached`, `gauge`, `heavy_reads`, `origin`, `paging`, `problem`, `prose`: helpers for handlers and metrics.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
@@ -29,6 +29,7 @@ pub mod paging;
 pub mod preferences;
 pub mod previews;
 pub mod problem;
+pub mod prose;
 pub mod stages;
 pub mod wording;
 

@@ -7,6 +7,7 @@ use symphony_model::{
     price::UNKNOWN_CURRENCY,
     text::with_separators,
 };
+pub(crate) use symphony_pipeline::prose::{capitalized, prose};
 use url::Url;
 
 /// Longest text in a list, in characters.
@@ -94,24 +95,6 @@ pub(crate) fn size(bytes: u64) -> String {
 /// Returns a number with its digits in groups of three.
 pub(crate) fn count(number: u64) -> String {
     with_separators(&number.to_string())
-}
-
-/// Returns a text with a capital first letter.
-pub(crate) fn capitalized(text: &str) -> String {
-    if text.starts_with("http") {
-        return text.to_owned();
-    }
-    let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
-}
-
-/// Returns a text in which the parts between backticks are code.
-pub(crate) fn prose(text: &str) -> Markup {
-    html! {
-        @for (index, part) in text.split('`').enumerate() {
-            @if index % 2 == 0 { (part) } @else { code { (part) } }
-        }
-    }
 }
 
 fn plain(value: &Value) -> String {
