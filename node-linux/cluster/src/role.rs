@@ -1,6 +1,6 @@
 //! Roles `node` and `exec`: take part in the election, and run the hook, the check and the program.
 
-use std::time::Duration;
+use std::{convert::identity, time::Duration};
 
 use symphony_client::WebClient;
 use symphony_config::{CheckScope, Config};
@@ -37,7 +37,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     let mut prepared = election::prepare(&config.node).await?.founding_if(may_found);
     prepared.has_exclusive_leases = true;
 
-    let started = RunningNode::start(prepared, config, None, &tls, &health, listener, &shutdown).await?;
+    let started = RunningNode::start(prepared, config, None, &tls, &health, listener, identity, &shutdown).await?;
     let Some((node, listener)) = started else { return Ok(()) };
     let mut node = node.with_release_time(if hook.is_some() { HOOK_TIME_MAX } else { Duration::ZERO });
     let monitor = node.monitor.clone();

@@ -7,7 +7,7 @@ use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_protocols::{
     driver::Driver,
-    http::{Bearer, Health, Listener, operations},
+    http::{Bearer, Health, Listener},
     task,
     tls::{Expiry, Tls},
 };
@@ -56,7 +56,9 @@ impl RunningNode {
     /// Starts the election. While the node waits to join its cluster, `listener` answers that the role is not ready.
     /// Returns none if `shutdown` came first.
     ///
-    /// `url` is the base URL of `listener`, if it differs from the address of the node.
+    /// `url` is the base URL of `listener`, if it differs from the address of the node. `protect` adds the role's
+    /// layers to the routes that are served during the wait.
+    #[expect(clippy::too_many_arguments, reason = "both roles have each of them at hand, and no struct for them")]
     pub async fn start(
         mut prepared: Prepared,
         config: &Config,
@@ -64,6 +66,7 @@ impl RunningNode {
         tls: &Tls,
         health: &Health,
         listener: Listener,
+        protect: impl FnOnce(Router) -> Router,
         shutdown: &CancellationToken,
     ) -> Result<Option<(Self, Listener)>, NodeError> {
         task::spawn(orphans::reap());
@@ -82,8 +85,8 @@ impl RunningNode {
         let asks_members = prepared.asks_members();
         let launch = Box::pin(election::launch(prepared, &book, &config.api, tls));
         let launched = if asks_members {
-            let routes = operations(health).merge(election::probes::router(election::probes::NotJoined));
-            listen::serve_routes_meanwhile(launch, routes, listener, shutdown).await?
+            let routes = listen::starting_routes(election::probes::router(election::probes::NotJoined), health);
+            listen::serve_meanwhile(launch, protect(routes), listener, shutdown).await?
         } else {
             Some((launch.await, listener))
         };

@@ -2,10 +2,19 @@
 //!
 //! The routes know two proofs: `api.token`, and the cookie of a session. The gate exchanges the token of a program for
 //! the first. It drops a cookie whose login has ended. With `api.private`, it also refuses requests without a proof.
+//!
+//! - `password`, `session`: the login.
+//! - `disclosure`: what an answer may show without a proof.
+//! - `outage_page`: the page that a browser gets instead of a server error.
+//! - `base_path`: the links below the path of a reverse proxy.
 
 mod base_path;
+pub mod disclosure;
+mod outage_page;
 pub mod password;
 pub mod session;
+#[cfg(test)]
+mod tests;
 
 use std::{io, net::SocketAddr, time::Duration};
 
@@ -18,11 +27,16 @@ use axum::{
 };
 use symphony_config::Config;
 use symphony_notify::encoded;
-use symphony_protocols::http::{Bearer, Listener, Problem};
+use symphony_protocols::http::{Bearer, Health, Listener, Problem};
 use symphony_store::{CredentialKind, DatabaseError, Store};
 use tokio::time::timeout;
 
-use self::session::{COOKIE_PREFIX, Session};
+pub use self::outage_page::accepts_html;
+use self::{
+    disclosure::Reader,
+    outage_page::OutagePages,
+    session::{COOKIE_PREFIX, Session},
+};
 use crate::{heavy_reads, problem::read_failed};
 
 /// The start of a program's token.
@@ -58,16 +72,27 @@ const OWNER_PATHS: [&str; 2] = ["/v1/tokens", "/v1/password"];
 
 #[derive(Clone)]
 struct Gate {
-    database: Store,
+    /// None while the role starts.
+    database: Option<Store>,
     bearer: Bearer,
     is_private: bool,
 }
 
 /// Puts the routes of a server behind the gate.
-pub fn protect(router: Router, config: &Config, database: Store, bearer: Bearer) -> Router {
-    let gate = Gate { database, bearer, is_private: config.api.private };
+pub fn protect(router: Router, config: &Config, database: Store, bearer: Bearer, health: &Health) -> Router {
+    let gate = Gate { database: Some(database), bearer: bearer.clone(), is_private: config.api.private };
     let router = router.layer(middleware::from_fn(heavy_reads::one_at_a_time));
-    base_path::serve_below(router.layer(middleware::from_fn_with_state(gate, admit)), config.base_path())
+    let router = router.layer(middleware::from_fn_with_state(gate, admit));
+    for_browsers(router, config, bearer, health)
+}
+
+/// Puts the routes of a role that starts behind the gate, which treats the database as unavailable.
+///
+/// The fallback stays open. It tells only that the role starts, and other processes rely on its status.
+pub fn protect_start(router: Router, config: &Config, bearer: Bearer, health: &Health) -> Router {
+    let gate = Gate { database: None, bearer: bearer.clone(), is_private: config.api.private };
+    let router = router.route_layer(middleware::from_fn_with_state(gate, admit));
+    for_browsers(router, config, bearer, health)
 }
 
 /// Lets the listener of such routes answer under any host name, if they are private.
@@ -94,34 +119,55 @@ pub fn random_secret() -> io::Result<String> {
     Ok(hex::encode(bytes))
 }
 
+/// Adds the outage page, and the base path of all links.
+fn for_browsers(router: Router, config: &Config, bearer: Bearer, health: &Health) -> Router {
+    let pages = OutagePages { health: health.clone(), bearer, is_private: config.api.private };
+    let router = router.layer(middleware::from_fn_with_state(pages, outage_page::replace_server_errors));
+    base_path::serve_below(router, config.base_path())
+}
+
 async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Result<Response, Problem> {
     let path = request.uri().path().to_owned();
     gate.exchange_token(&path, request.headers_mut()).await?;
-    let tells_of_outage = request.method().is_safe() && OUTAGE_PATHS.contains(&path.as_str());
-    let check_login = async |headers: &mut HeaderMap| match tells_of_outage {
-        true => Ok(gate.check_login_or_signature(headers).await),
-        false => gate.check_login(headers).await,
-    };
-    if gate.is_private {
-        let is_logged_in = check_login(request.headers_mut()).await.map_err(|error| read_failed(&error))?;
-        if !is_logged_in && !gate.bearer.admits(request.headers()) && !OPEN_PATHS.contains(&path.as_str()) {
-            return Ok(refuse(&request));
-        }
-    } else if Session::all(&gate.bearer, request.headers()).any(|session| session.is_revocable) {
-        // Without the database, the request goes on without its cookie: everybody may read.
-        let _ = check_login(request.headers_mut()).await;
+    let reader = gate.identify(&mut request).await.map_err(|error| read_failed(&error))?;
+    if reader == Reader::Stranger && !OPEN_PATHS.contains(&path.as_str()) {
+        return Ok(refuse(&request));
     }
-    Ok(next.run(request).await)
+
+    let mut response = reader.redact(&path, next.run(request).await).await;
+    // The outage page shows its cause only to some readers.
+    response.extensions_mut().insert(reader);
+    Ok(response)
 }
 
 impl Gate {
+    /// Drops the cookies whose logins have ended, and returns who sends the request.
+    async fn identify(&self, request: &mut Request) -> Result<Reader, DatabaseError> {
+        let path = request.uri().path();
+        let tells_of_outage = request.method().is_safe() && OUTAGE_PATHS.contains(&path);
+        let works_without_database = tells_of_outage || OPEN_PATHS.contains(&path);
+
+        let headers = request.headers_mut();
+        if self.is_private || Session::all(&self.bearer, headers).any(|session| session.is_revocable) {
+            if works_without_database {
+                self.check_login_or_signature(headers).await;
+            } else if let Err(error) = self.check_login(headers).await
+                // On a public server, the request goes on without its cookie: everybody may read.
+                && self.is_private
+            {
+                return Err(error);
+            }
+        }
+        Ok(Reader::new(has_proof(&self.bearer, headers), self.is_private))
+    }
+
     /// Replaces the valid token of a program by `api.token`.
     async fn exchange_token(&self, path: &str, headers: &mut HeaderMap) -> Result<(), Problem> {
         let given = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.rsplit(' ').next());
         let Some(token) = given.filter(|token| token.starts_with(TOKEN_PREFIX) && !self.bearer.is_token(token)) else {
             return Ok(());
         };
-        let is_valid = self.database.is_credential(CredentialKind::Token, token).await;
+        let is_valid = self.is_credential(CredentialKind::Token, token).await;
         if is_valid.map_err(|error| read_failed(&error))? {
             if OWNER_PATHS.iter().any(|start| path.starts_with(start)) {
                 return Err(Problem::new(StatusCode::FORBIDDEN).with_detail("this request needs api.token itself"));
@@ -131,38 +177,50 @@ impl Gate {
         Ok(())
     }
 
-    /// Leaves only a cookie whose login the database knows. Returns whether there is one.
-    async fn check_login(&self, headers: &mut HeaderMap) -> Result<bool, DatabaseError> {
+    /// Leaves only a cookie whose login the database knows.
+    async fn check_login(&self, headers: &mut HeaderMap) -> Result<(), DatabaseError> {
         let cookies: Vec<_> = Session::all(&self.bearer, headers).map(|session| session.cookie_value()).collect();
         headers.remove(header::COOKIE);
         for value in cookies {
-            if self.database.is_credential(CredentialKind::Login, &value).await?
+            if self.is_credential(CredentialKind::Login, &value).await?
                 && let Ok(cookie) = HeaderValue::try_from(format!("{COOKIE_PREFIX}{value}"))
             {
                 headers.insert(header::COOKIE, cookie);
-                return Ok(true);
+                break;
             }
         }
-        Ok(false)
+        Ok(())
     }
 
     /// As [`Self::check_login`]. If the database cannot tell whether a login was ended, an authentic cookie counts.
-    async fn check_login_or_signature(&self, headers: &mut HeaderMap) -> bool {
+    async fn check_login_or_signature(&self, headers: &mut HeaderMap) {
         let mut checked = headers.clone();
-        match timeout(OUTAGE_WAIT, self.check_login(&mut checked)).await {
-            Ok(Ok(is_logged_in)) => {
-                *headers = checked;
-                is_logged_in
-            }
-            Ok(Err(_)) | Err(_) => Session::from_headers(&self.bearer, headers).is_some(),
+        if let Ok(Ok(())) = timeout(OUTAGE_WAIT, self.check_login(&mut checked)).await {
+            *headers = checked;
+        }
+    }
+
+    async fn is_credential(&self, kind: CredentialKind, secret: &str) -> Result<bool, DatabaseError> {
+        match &self.database {
+            Some(database) => database.is_credential(kind, secret).await,
+            None => Err(DatabaseError::Unavailable("this process is still starting".to_owned())),
         }
     }
 }
 
+/// Returns whether a request has `api.token` or an authentic cookie.
+fn has_proof(bearer: &Bearer, headers: &HeaderMap) -> bool {
+    bearer.admits(headers) || Session::from_headers(bearer, headers).is_some()
+}
+
+/// Returns whether a path is for people.
+fn is_page(path: &str) -> bool {
+    matches!(path, "/" | "/app") || path.starts_with("/app/")
+}
+
 /// Leads a browser to the login, and tells a program what it lacks.
 fn refuse(request: &Request) -> Response {
-    let path = request.uri().path();
-    if matches!(path, "/" | "/app") || path.starts_with("/app/") {
+    if is_page(request.uri().path()) {
         return to_login(request.method(), request.uri());
     }
     metrics::counter!("symphony_unauthorized_requests_total").increment(1);

@@ -3,26 +3,26 @@
 use std::time::Duration;
 
 use axum::Router;
-use symphony_config as config;
+use symphony_config::Config;
 use symphony_protocols::{
     backoff::Backoff,
-    http::{Health, Listener, operations},
+    http::{Health, Listener},
     tls::Tls,
 };
 use symphony_service::listen;
 use symphony_store::{DatabaseError, Store};
 use tokio_util::sync::CancellationToken;
 
-use crate::{PipelineError, faults::DATABASE};
+use crate::{PipelineError, access, faults::DATABASE};
 
 /// Backoff between attempts to open the database.
 const RETRY_MIN: Duration = Duration::from_millis(200);
 const RETRY_MAX: Duration = Duration::from_secs(5);
 
 /// Opens the database, and retries while it is unavailable. In the meantime, `listener` answers that the role is not
-/// ready, and serves `routes`. Returns none if `shutdown` came first.
+/// ready, and serves `routes` behind the gate. Returns none if `shutdown` came first.
 pub async fn open_database(
-    settings: &config::Database,
+    config: &Config,
     tls: &Tls,
     health: &Health,
     routes: Router,
@@ -33,7 +33,7 @@ pub async fn open_database(
     let open = async {
         let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         loop {
-            match Store::open(settings.url.expose(), Some(tls)).await {
+            match Store::open(config.database.url.expose(), Some(tls)).await {
                 Err(error @ DatabaseError::Unavailable(_)) => {
                     tracing::warn!(%error, "waiting for the database");
                     dependency.down(error.to_string());
@@ -43,9 +43,14 @@ pub async fn open_database(
             tokio::time::sleep(backoff.next_wait()).await;
         }
     };
-    let routes = operations(health).merge(routes);
-    let Some((opened, listener)) = listen::serve_routes_meanwhile(open, routes, listener, shutdown).await? else {
+
+    let routes = access::protect_start(listen::starting_routes(routes, health), config, config.api.bearer()?, health);
+    let listener = access::with_host_policy(listener, config);
+    let Some((opened, listener)) = listen::serve_meanwhile(open, routes, listener, shutdown).await? else {
         return Ok(None);
     };
-    Ok(Some((opened?, listener)))
+    let database = opened?;
+    // A web node may now wait for its cluster. The last error of the database would then pass for the cause.
+    dependency.up();
+    Ok(Some((database, listener)))
 }

@@ -52,7 +52,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     let own_url = config.local_url(listen::address(&front)?);
     let public_url = config.web.public_url.as_deref().map_or(own_url, |url| url.trim_end_matches('/').to_owned());
 
-    let opened = open_database(&config.database, &tls, &Health::new(), axum::Router::new(), front, &shutdown).await?;
+    let opened = open_database(&config, &tls, &Health::new(), axum::Router::new(), front, &shutdown).await?;
     let Some((database, front)) = opened else { return Ok(()) };
     let database_lock = database::lock(&database).await?;
     let paused = database::claim(&database, &config, folder).await?;

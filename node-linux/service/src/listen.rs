@@ -2,11 +2,11 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
-use axum::http::Uri;
+use axum::{Router, http::Uri};
 use symphony_config::Config;
 use symphony_protocols::{
     dual_stack,
-    http::{Health, Listener, Problem, operations, serve},
+    http::{Health, Listener, Problem, health::DependencyStatus, operations, serve},
     task,
     tls::Tls,
 };
@@ -58,28 +58,23 @@ pub fn with_hosts(listener: Listener, config: &Config) -> Listener {
     listener.with_hosts(config.hosts()).with_token(config.api.bearer().ok())
 }
 
-/// Serves health and metrics until `work` is done, and returns its result. Other requests get 503. Returns none if
-/// `shutdown` came first.
-pub async fn serve_meanwhile<T>(
-    work: impl Future<Output = T>,
-    health: &Health,
-    listener: Listener,
-    shutdown: &CancellationToken,
-) -> Result<Option<(T, Listener)>, ServiceError> {
-    serve_routes_meanwhile(work, operations(health), listener, shutdown).await
+/// Adds health and metrics to the routes of a role that starts. Other requests get 503.
+pub fn starting_routes(routes: Router, health: &Health) -> Router {
+    let awaited = health.clone();
+    operations(health).merge(routes).fallback(move |uri: Uri| async move { answer_while_starting(&uri, &awaited) })
 }
 
-/// Like [`serve_meanwhile`], with any routes.
-pub async fn serve_routes_meanwhile<T>(
+/// Serves `routes` until `work` is done, and returns its result. Returns none if `shutdown` came first.
+pub async fn serve_meanwhile<T>(
     work: impl Future<Output = T>,
-    routes: axum::Router,
+    routes: Router,
     listener: Listener,
     shutdown: &CancellationToken,
 ) -> Result<Option<(T, Listener)>, ServiceError> {
     // Both listeners share a socket, so no connection is refused when the role's own server takes over.
     let (listener, preliminary) = listener.split().map_err(ServiceError::system("share a socket"))?;
     let done = CancellationToken::new();
-    let server = task::spawn(serve(preliminary, routes.fallback(answer_while_waiting), done.clone()));
+    let server = task::spawn(serve(preliminary, routes, done.clone()));
     let result = shutdown.run_until_cancelled(work).await;
     done.cancel();
     // A role that goes on does not wait for slow clients. Their connections end in the background.
@@ -103,18 +98,23 @@ pub async fn finish(server: JoinHandle<io::Result<()>>) -> Result<(), ServiceErr
     server.await.map_err(ServiceError::Part)?.map_err(ServiceError::system("serve HTTP"))
 }
 
-async fn answer_while_waiting(uri: Uri) -> Problem {
-    const DETAIL: &str = "this process is still starting; /readyz says what it waits for";
+/// Names the dependencies that are down, but not their errors: everybody gets this answer, even from a private server.
+fn answer_while_starting(uri: &Uri, health: &Health) -> Problem {
+    let dependencies = health.report().dependencies.into_iter();
+    let down = dependencies.filter(|dependency| dependency.status == DependencyStatus::Down);
+    let awaited: String = down.map(|dependency| format!(", and waits for its {}", dependency.name)).collect();
+    let detail = format!("this process is still starting{awaited}; /readyz has the details");
+
     // Released nodes that join a cluster know a starting member by 404 on these routes.
     if uri.path() == "/v1/members" || uri.path().starts_with("/v1/members/") {
-        return Problem::not_found(DETAIL);
+        return Problem::not_found(detail);
     }
-    Problem::unavailable(DETAIL, RETRY_AFTER)
+    Problem::unavailable(detail, RETRY_AFTER)
 }
 
 #[cfg(test)]
 mod tests {
-    use axum::{Router, routing::get};
+    use axum::routing::get;
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
         net::TcpStream,
@@ -137,7 +137,7 @@ mod tests {
         let mut client = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
         client.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.unwrap();
 
-        serve_routes_meanwhile(work, routes, socket.into(), &shutdown).await.unwrap().unwrap();
+        serve_meanwhile(work, routes, socket.into(), &shutdown).await.unwrap().unwrap();
         start.cancel();
 
         let mut response = String::new();

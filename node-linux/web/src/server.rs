@@ -45,7 +45,7 @@ pub async fn serve(
         task::spawn(general_settings::run(web.clone())),
     ];
     let routes = router(web.clone()).merge(others).layer(middleware::from_fn_with_state(web.clone(), ui::in_own_zone));
-    let routes = access::protect(routes, &web.config, web.database.clone(), web.bearer.clone());
+    let routes = access::protect(routes, &web.config, web.database.clone(), web.bearer.clone(), &web.health);
     let serve =
         |listener| http::serve(access::with_host_policy(listener, &web.config), routes.clone(), shutdown.clone());
     let servers: Vec<_> = listeners.into_iter().map(serve).collect();

@@ -71,7 +71,7 @@ const HEAD_SIZE_MAX: usize = 64 * 1024;
 /// Most header fields in a request.
 const HEADERS_MAX: usize = 64;
 /// Longest time for a handler to respond.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest wait for running requests when the server stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time that a stopping server allows from the start of a connection to its first request. It is short, because browsers

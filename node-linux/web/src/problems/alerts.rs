@@ -4,13 +4,11 @@ use std::{collections::HashSet, time::Duration};
 
 use symphony_model::definition::{Definition, Kind, State};
 use symphony_notify::{encoded, many};
-use symphony_pipeline::preferences::MailServer;
+use symphony_pipeline::{access::disclosure::MAIL_SERVER_FAILS, preferences::MailServer};
 use symphony_store::{DatabaseError, Store, StuckNotices};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
 use crate::{WebState, definitions::Defined};
-
-pub(super) const MAIL_SERVER_FAILS: &str = "The mail server cannot be reached, or answers with an error.";
 
 /// Time after which an alert that nobody has tried to send is stuck. An idle manager looks every ten seconds.
 const UNTRIED_MAX: Duration = Duration::from_secs(60);

@@ -1,14 +1,12 @@
 //! The lasting faults of the cluster, as entries of the list of problems.
 
 use symphony_pipeline::{
+    access::disclosure::Reader,
     faults::{Fault, Subject},
     stages::DATABASE_ADVICE,
 };
 
-use super::{
-    alerts::MAIL_SERVER_FAILS,
-    entry::{ProblemDetail, ProblemEntry, ProblemKind},
-};
+use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
 use crate::{WebState, background::database_health};
 
 /// Returns the faults of members, servers and certificates. `database_error` is why this node cannot read the others.
@@ -57,11 +55,9 @@ fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> Proble
         since_ms: Some(since_ms),
         detail: None,
     };
-    if subject != Subject::Mails {
-        return entry;
-    }
 
-    // The error of a mail server may quote an address.
-    let detail = Some(ProblemDetail::MailServerError(entry.cause.clone()));
-    ProblemEntry { cause: MAIL_SERVER_FAILS.to_owned(), detail, ..entry }
+    // Everybody who may read gets the same entry. The Problems page adds its detail after a login.
+    let Some(substitute) = Reader::Visitor.substitute(subject) else { return entry };
+    let detail = if subject == Subject::Mails { ProblemDetail::MailServerError } else { ProblemDetail::Error };
+    ProblemEntry { cause: substitute.to_owned(), detail: Some(detail(entry.cause)), ..entry }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::{Router, extract::State, http::HeaderMap, routing::get};
 use maud::{Markup, html};
-use symphony_pipeline::origin::origin;
+use symphony_pipeline::{access::disclosure::Reader, origin::origin};
 use symphony_protocols::http::events::Feed;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -87,7 +87,10 @@ impl LivePage {
         let content = match self {
             Self::Cluster => cluster::content(console).await,
             Self::Pipeline => {
-                pipeline::content(&console.managers.pipeline().await, &problems::faults_beside_stages(&console.web))
+                let mut report = console.managers.pipeline().await;
+                // All readers get the same events.
+                Reader::least_trusted(console.web.config.api.private).redact_pipeline(&mut report);
+                pipeline::content(&report, &problems::faults_beside_stages(&console.web))
             }
         };
         html! { div #live { (content) } }
