@@ -101,7 +101,7 @@ pub async fn run(
     let proxy = Proxy::with_tls(&tls, listener.scheme()).map_err(ManagerError::from)?;
     let pages = LivePages::new(&config, KnownLeader::new(), proxy, &bearer).router_while_starting();
     let opened = tokio::select! {
-        opened = open_database(&config.database, &tls, &health, pages, listener, &shutdown) => opened?,
+        opened = open_database(&config, &tls, &health, pages, listener, &shutdown) => opened?,
         never = faults::watch_start(&config, &health, reporter, mailer.as_ref()) => match never {},
     };
     let Some((database, listener)) = opened else { return Ok(()) };

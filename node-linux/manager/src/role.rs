@@ -359,7 +359,7 @@ impl Startup {
             .merge(faults::router(fault_log))
             .merge(forwarder.router(&leader_api().paths))
             .merge(live.router(&self.stop));
-        Ok(access::protect(router, config, database.clone(), bearer.clone()))
+        Ok(access::protect(router, config, database.clone(), bearer.clone(), health))
     }
 
     /// Returns the routes that need the API token even for reading.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
 use symphony_config::{self as config, Config};
-use symphony_pipeline::{PipelineError, open_database};
+use symphony_pipeline::{PipelineError, access, open_database};
 use symphony_protocols::{
     broker::Broker,
     driver::{Commander, Status},
@@ -89,11 +89,13 @@ impl WebNode {
         let proxy = Proxy::with_tls(tls, listener.scheme()).map_err(NodeError::from)?;
         let (opened, front) = match setup {
             Setup::Standalone(database, front) => (Some((*database, listener)), Some(front)),
-            _ => (open_database(&config.database, tls, &health, Router::new(), listener, shutdown).await?, None),
+            _ => (open_database(config, tls, &health, Router::new(), listener, shutdown).await?, None),
         };
         let Some((database, listener)) = opened else { return Ok(None) };
         shared_database::warn_of_separate_files(&database, &config.node);
-        let started = RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, shutdown);
+        let protect = |routes| access::protect_start(routes, config, bearer.clone(), &health);
+        let started =
+            RunningNode::start(prepared, config, config.web.url.as_deref(), tls, &health, listener, protect, shutdown);
         let Some((node, listener)) = started.await? else { return Ok(None) };
         let database = database.for_cluster(&config.node.cluster, node.origin());
         let (raise, raises) = mpsc::channel(1);
