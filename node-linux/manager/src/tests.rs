@@ -3,6 +3,7 @@
 mod flow;
 mod given_up;
 mod leader;
+mod outage;
 mod side_tasks;
 mod traffic;
 

@@ -12,15 +12,16 @@ use axum::{
 };
 use symphony_config as config;
 use symphony_model::{api::TERM_HEADER, records::Leader};
+use symphony_pipeline::access::accepts_html;
 use symphony_protocols::http::{
-    Problem, Proxy, ProxyError,
+    ClientError, Problem, Proxy, ProxyError,
     target::{TargetError, target},
 };
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::{
     leader::no_leader,
-    live::{self, LivePages, PROBLEMS_PAGE},
+    live::{self, LOGIN_PAGE, LivePages, PROBLEMS_PAGE},
 };
 use crate::{
     known_leader::{KnownLeader, SUPERSEDED},
@@ -29,8 +30,10 @@ use crate::{
 
 /// `Retry-After` while no leader is known.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// Longest wait of the Problems page for the leader to be ready.
+/// Longest wait of the Problems page and the login for the leader to be ready.
 const LEADER_WAIT: Duration = Duration::from_secs(2);
+/// Time between two checks whether the leader is alive, while a browser waits for it.
+const ALIVE_CHECK_EVERY: Duration = Duration::from_secs(2);
 
 /// Leads users to the leader.
 #[derive(Clone)]
@@ -53,20 +56,51 @@ impl Forwarder {
             .route("/app", get(|| async { redirect("/app/") }))
             .route("/app/", any(send_to_leader))
             .route(PROBLEMS_PAGE, any(problems_page))
+            .route(LOGIN_PAGE, any(login_page))
             .route("/app/{*path}", any(send_to_leader))
             .with_state(self)
             .merge(api)
+    }
+
+    async fn has_ready_leader(&self) -> bool {
+        timeout(LEADER_WAIT, self.check.has_ready_leader()).await == Ok(true)
+    }
+
+    /// Returns why a node does not answer at all. One that answers serves the pages, even if it does not lead any more.
+    async fn why_silent(&self, leader: &Leader) -> Option<String> {
+        match self.check.client.leader(&leader.url).await {
+            Err(ClientError::Unavailable(reason)) => Some(reason),
+            _ => None,
+        }
+    }
+
+    /// Waits until a node stops answering, and returns why. A slow page is no such case, but a frozen process is.
+    async fn until_silent(&self, leader: &Leader) -> String {
+        loop {
+            sleep(ALIVE_CHECK_EVERY).await;
+            if let Some(reason) = self.why_silent(leader).await {
+                return reason;
+            }
+        }
     }
 }
 
 /// The page is needed most when there is no leader, or the known one is gone.
 async fn problems_page(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
     let is_read = request.method() == Method::GET;
-    if !is_read || timeout(LEADER_WAIT, forwarder.check.has_ready_leader()).await == Ok(true) {
+    if !is_read || forwarder.has_ready_leader().await {
         return send_to_leader(State(forwarder), request).await;
     }
     let (head, _) = request.into_parts();
     live::page(State(forwarder.any_node), head.uri, head.headers).await
+}
+
+/// In a private cluster, the way to the Problems page leads through the login.
+async fn login_page(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
+    if forwarder.has_ready_leader().await {
+        return send_to_leader(State(forwarder), request).await;
+    }
+    live::login(State(forwarder.any_node), request).await
 }
 
 async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
@@ -75,7 +109,16 @@ async fn send_to_leader(State(forwarder): State<Forwarder>, request: Request) ->
         no_leader()
     })?;
     match forwarder.mode {
-        config::RouteMode::Redirect => Ok(redirect(&target(&leader.url, request.uri()).map_err(not_understood)?)),
+        config::RouteMode::Redirect => {
+            let location = target(&leader.url, request.uri()).map_err(not_understood)?;
+            // At a dead leader, a browser would show an error of its own, and never come back here.
+            if accepts_html(request.headers())
+                && let Some(reason) = forwarder.why_silent(&leader).await
+            {
+                return Err(not_forwarded(&forwarder.known_leader, ProxyError::Unreachable(reason)));
+            }
+            Ok(redirect(&location))
+        }
         config::RouteMode::Proxy => {
             let wants_any_leader = is_of_publisher(&request);
             let response = forward(&forwarder, leader, request).await;
@@ -102,11 +145,16 @@ fn is_of_publisher(request: &Request) -> bool {
 async fn forward(forwarder: &Forwarder, mut leader: Leader, request: Request) -> Result<Response, ProxyError> {
     let (head, mut body) = request.into_parts();
     let is_repeatable = head.method.is_safe() && body.is_end_stream();
+    let is_of_browser = accepts_html(&head.headers);
     loop {
         let request = Request::from_parts(head.clone(), std::mem::replace(&mut body, Body::empty()));
         tokio::select! {
             response = forwarder.proxy.forward(&leader.url, request) => return response,
             () = forwarder.known_leader.superseded(&leader) => {}
+            // A frozen leader may get no successor, and nobody waits a minute for a page.
+            reason = forwarder.until_silent(&leader), if is_of_browser => {
+                return Err(ProxyError::Timeout(reason));
+            }
         }
         let next = forwarder.known_leader.current().filter(|_| is_repeatable);
         leader = next.ok_or_else(|| ProxyError::Unreachable(SUPERSEDED.into()))?;

@@ -9,9 +9,9 @@ use axum::{
     Router,
     body::Body,
     extract::{Request, State},
-    http::{HeaderMap, Uri, header},
+    http::{HeaderMap, StatusCode, Uri, header},
     response::Response,
-    routing::get,
+    routing::{any, get},
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use symphony_config::Config;
@@ -31,6 +31,10 @@ const PAGES: [&str; 6] =
     ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg", "/app/manifest.json"];
 /// Any node serves this page while no leader is ready.
 pub(super) const PROBLEMS_PAGE: &str = "/app/problems";
+/// The same holds for the login, without which a private cluster shows no problems.
+pub(super) const LOGIN_PAGE: &str = "/app/login";
+/// Every node that has started serves this to everybody, from its memory.
+const PROBE_PATH: &str = "/app/icon.svg";
 const EVENTS: [&str; 2] = ["/app/cluster/events", "/app/pipeline/events"];
 
 /// Wait for one node before the next one is asked as well.
@@ -52,6 +56,12 @@ pub(crate) struct LivePages {
     relay_bearer: Option<Bearer>,
 }
 
+/// A response, and the base URL of the node that has sent it.
+struct NodeResponse {
+    node: String,
+    response: Response,
+}
+
 impl LivePages {
     pub(crate) fn new(config: &Config, known_leader: KnownLeader, proxy: Proxy, bearer: &Bearer) -> Self {
         let relay_bearer = config.api.private.then(|| bearer.clone());
@@ -69,18 +79,20 @@ impl LivePages {
         router.with_state(self)
     }
 
-    /// Returns the routes of a manager that waits for its database. The web nodes check the login.
+    /// Returns the routes of a manager that waits for its database.
     pub(crate) fn router_while_starting(self) -> Router {
         let paths = PAGES.into_iter().chain([PROBLEMS_PAGE]);
-        paths.fold(Router::new(), |router, path| router.route(path, get(page))).with_state(self)
+        let pages = paths.fold(Router::new(), |router, path| router.route(path, get(page)));
+        pages.route(LOGIN_PAGE, any(login)).with_state(self)
     }
 
     fn nodes(&self) -> Vec<String> {
         self.known_leader.nodes(&self.web)
     }
 
-    /// Returns the first successful response of any node.
-    async fn get(&self, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
+    /// Returns the first successful response of any node. Without one, returns that of a node which is unavailable,
+    /// because it tells why. A node that waits for its database answers like that.
+    async fn get(&self, uri: &Uri, headers: &HeaderMap) -> Option<NodeResponse> {
         let mut responses = FuturesUnordered::new();
         for (place, node) in (0_u32..).zip(self.nodes()) {
             responses.push(async move {
@@ -88,16 +100,21 @@ impl LivePages {
                 let mut request = Request::new(Body::empty());
                 *request.uri_mut() = uri.clone();
                 *request.headers_mut() = headers.clone();
-                timeout(TIMEOUT, self.proxy.forward(&node, request)).await
+                let response = timeout(TIMEOUT, self.proxy.forward(&node, request)).await.ok()?.ok()?;
+                Some(NodeResponse { node, response })
             });
         }
-        while let Some(response) = responses.next().await {
-            match response {
-                Ok(Ok(response)) if response.status().is_success() => return Some(response),
-                _ => self.known_leader.request_search(),
+
+        let mut unavailable = None;
+        while let Some(answer) = responses.next().await {
+            match answer.as_ref().map(|answer| answer.response.status()) {
+                Some(status) if status.is_success() => return answer,
+                Some(StatusCode::SERVICE_UNAVAILABLE) => unavailable = unavailable.or(answer),
+                _ => {}
             }
+            self.known_leader.request_search();
         }
-        None
+        unavailable
     }
 
     /// Passes events on until dropped. Moves to each new leader, because the old one may be frozen or cut off.
@@ -108,7 +125,9 @@ impl LivePages {
         let mut backoff = Backoff::new(RECONNECT_MIN, RECONNECT_MAX);
         loop {
             let relay = async {
-                if let Some(response) = self.get(&uri, &headers).await {
+                if let Some(NodeResponse { response, .. }) = self.get(&uri, &headers).await
+                    && response.status().is_success()
+                {
                     backoff.reset();
                     stream.relay(response.into_body()).await;
                 }
@@ -131,7 +150,18 @@ pub(super) async fn page(
 ) -> Result<Response, Problem> {
     // The body is not forwarded.
     headers.remove(header::CONTENT_LENGTH);
-    pages.get(&uri, &headers).await.ok_or_else(|| unavailable("no web node answers: start one, or check manager.web"))
+    let answer = pages.get(&uri, &headers).await.ok_or_else(no_web_node)?;
+    Ok(answer.response)
+}
+
+/// Forwards the login page or its form to one node that runs. Each node that got a wrong password would count it.
+pub(super) async fn login(State(pages): State<LivePages>, request: Request) -> Result<Response, Problem> {
+    let probed = pages.get(&Uri::from_static(PROBE_PATH), &HeaderMap::new()).await.ok_or_else(no_web_node)?;
+    pages.proxy.forward(&probed.node, request).await.map_err(|_| no_web_node())
+}
+
+fn no_web_node() -> Problem {
+    unavailable("no web node answers: start one, or check manager.web")
 }
 
 /// Adds a reader. Pages that a web node has served may read the events, and pages of other sites may not.
