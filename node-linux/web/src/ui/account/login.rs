@@ -24,7 +24,7 @@ use symphony_pipeline::{
     problem::read_failed,
 };
 use symphony_protocols::http::Problem;
-use symphony_store::CredentialKind;
+use symphony_store::{CredentialKind, DatabaseError};
 
 use crate::{
     WebState,
@@ -41,6 +41,8 @@ use crate::{
 /// Lifetime of a session on a public server, and on a private one.
 const LIFETIME: Duration = Duration::from_secs(8 * 3600);
 const PRIVATE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
+/// Lifetime of a session that the database could not note. Nothing can revoke it.
+const OUTAGE_LIFETIME: Duration = Duration::from_secs(3600);
 
 const FORGOTTEN: &str = "On the server, `symphony password` prints a link that sets a new password.";
 const CLUSTER_HINT: &str = "To choose a password, run `symphony password` on a manager, and open the link that it prints. With \
@@ -203,16 +205,28 @@ async fn begin(console: &Console, headers: &HeaderMap, proof: Proof, next: &str)
     // A private server asks the database about every cookie, so these need no mark.
     let is_revocable = proof == Proof::Password && !web.config.api.private;
     let value = Session::begin(&web.bearer, lifetime, is_revocable).cookie_value();
-    if web.config.api.private || is_revocable {
-        web.database.add_login(&value, lifetime).await.map_err(|error| read_failed(&error))?;
+    let needs_note = web.config.api.private || is_revocable;
+    let noted = if needs_note { web.database.add_login(&value, lifetime).await } else { Ok(()) };
+    match noted {
+        Ok(()) => Ok(set_cookie(console, headers, &value, lifetime, next)),
+        // The owner needs the cause of the outage. This cookie opens only the pages that tell it, until the database is back.
+        Err(DatabaseError::Unavailable(_)) if proof == Proof::ApiToken => {
+            let value = Session::begin(&web.bearer, OUTAGE_LIFETIME, false).cookie_value();
+            Ok(set_cookie(console, headers, &value, OUTAGE_LIFETIME, "/app/problems"))
+        }
+        Err(error) => Err(read_failed(&error)),
     }
-    Ok(set_cookie(console, headers, &value, lifetime, next))
 }
 
 async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
     let main = html! {
         div.heading { h1 { "Log in" } }
         @if let Some(reason) = refusal { p.banner.bad role="alert" { (reason) } }
+        @if !*console.web.reaches_database.borrow() {
+            p.banner.bad #no-database {
+                "Symphony is waiting for its database. Until that is back, only " code { "api.token" } " logs in."
+            }
+        }
         (form(console, Some(next)))
         // The cookie of a public server does not come with a request from a shop's page, but with one from this link.
         @if !console.web.config.api.private && next.starts_with("/app/add?") {

@@ -3,6 +3,8 @@
 //! A form changes nothing by itself. It becomes the request that a program would send, and this node or its leader
 //! answers that.
 
+use std::time::Duration;
+
 use axum::{
     Form,
     body::{Body, Bytes, to_bytes},
@@ -22,7 +24,10 @@ use symphony_pipeline::{
     previews::{SampleRequest, SentSample},
 };
 use symphony_protocols::http::Problem;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::{
+    sync::{Semaphore, SemaphorePermit},
+    time::sleep,
+};
 use tower_service::Service as _;
 
 use super::{
@@ -30,6 +35,7 @@ use super::{
     form::{self, FormData},
 };
 use crate::{
+    WebState,
     api::files::CONTENT_SIZE_MAX,
     ui::{
         frame::{
@@ -46,6 +52,9 @@ const TEXT_SIZE_MAX: usize = 16 << 10;
 
 /// Most text fields in a form with a file. Ours have fewer than ten.
 const FORM_FIELDS_MAX: usize = 100;
+
+/// Time for a leader to finish a request after it has lost the leadership.
+const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// Forms with a file that are in memory at once.
 static FILES: Semaphore = Semaphore::const_new(1);
@@ -254,7 +263,10 @@ impl Operator {
         let mut request = request.map_err(|error| Problem::bad_request(error.to_string()))?;
         let leadership = web.leadership.current();
         let response = match leadership.leader_url.filter(|_| leadership.leader != Some(leadership.me)) {
-            Some(url) => managers.proxy.forward(&url, request).await.map_err(|error| unreachable(&error))?,
+            Some(url) => tokio::select! {
+                response = managers.proxy.forward(&url, request) => response.map_err(|error| unreachable(&error))?,
+                () = leader_lost(web, leadership.leader) => return Err(unreachable(&"it does not lead any more")),
+            },
             None => {
                 *request.extensions_mut() = self.extensions.clone();
                 let Ok(response) = api.clone().call(request).await;
@@ -282,6 +294,14 @@ pub(crate) fn definition_path(kind: Kind, name: &str) -> String {
 
 pub(crate) fn status(problem: &Problem) -> StatusCode {
     StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY)
+}
+
+/// Waits until `leader` has lost the leadership, and has had time to finish a request. A frozen one never answers.
+async fn leader_lost(web: &WebState, leader: Option<u16>) {
+    let mut election = web.leadership.election.clone();
+    // If the election has ended, this node stops as well.
+    let _ = election.wait_for(|status| status.leader.map(|node| node.0) != leader).await;
+    sleep(LEADER_GRACE_PERIOD).await;
 }
 
 fn json_body(value: &impl Serialize) -> Result<Body, Problem> {

@@ -46,13 +46,17 @@ impl Page {
             .into_response()
     }
 
-    /// Builds an error page with a link to the start page.
+    /// Builds an error page with a link to the start page. After a server error, the link leads to the Problems page.
     pub(crate) fn error(frame: &Frame, status: StatusCode, title: &str, advice: &str) -> Self {
         let body = html! {
             div.notice {
                 h1 { (title) }
                 p { (advice) }
-                p { a.button href="/app/" { "Start page" } }
+                @if status.is_server_error() {
+                    p { a.button href="/app/problems" { "Open the Problems page" } }
+                } @else {
+                    p { a.button href="/app/" { "Start page" } }
+                }
             }
         };
         Self { status, ..Self::ok(layout::page(frame, title, &body)) }

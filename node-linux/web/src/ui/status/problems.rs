@@ -158,7 +158,9 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         None => numbers_and_login(console).await,
     };
     let entries = problems::read(&console.web).await;
-    let is_all_well = entries.is_empty() && is_queue_clear(console).await;
+    // A missing leader becomes an entry only when it has lasted, but the outage page leads here at once.
+    let lacks_leader = !console.web.is_standalone && console.web.leadership.current().leader.is_none();
+    let is_all_well = entries.is_empty() && !lacks_leader && is_queue_clear(console).await;
     let main = html! {
         div.heading {
             h1 { "Problems" }
@@ -167,6 +169,9 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
             }
         }
         (banner)
+        @if lacks_leader {
+            p.banner.bad #no-leader { "No node leads at this moment. " a href="/app/cluster" { "The Cluster page" } " says why." }
+        }
         @if is_all_well { p.banner.good #no-problems { "Nothing needs your attention." } }
         (problem_list::sections(&entries, session.as_ref()))
         (content)
