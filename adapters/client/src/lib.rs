@@ -203,6 +203,13 @@ impl WebClient {
         read(send(self.client.get(join(base_url, "/readyz")).timeout(LEADER_TIMEOUT)).await?).await
     }
 
+    /// Works like [`Self::health`], and sends the token. Without that, a private server does not show its errors.
+    #[doc(hidden)]
+    pub async fn health_with_token(&self, base_url: &str) -> Result<Report, ClientError> {
+        let request = self.authorized(self.client.get(join(base_url, "/readyz"))).timeout(LEADER_TIMEOUT);
+        read(send(request).await?).await
+    }
+
     /// Returns the report of a web node, manager or scraper on the pipeline: `GET /v1/pipeline`.
     pub async fn pipeline(&self, base_url: &str) -> Result<PipelineReport, ClientError> {
         let request = self.authorized(self.client.get(join(base_url, "/v1/pipeline"))).timeout(PIPELINE_TIMEOUT);

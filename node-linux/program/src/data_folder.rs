@@ -27,6 +27,8 @@ pub(crate) const TOKEN_FILE: &str = "api.token";
 pub(crate) const URLS_FILE: &str = "node-urls";
 /// The base URL of the manager.
 pub(crate) const MANAGER_FILE: &str = "manager-url";
+/// The base URL that `serve` has printed.
+pub(crate) const PUBLIC_URL_FILE: &str = "serve-url";
 /// The state of the node of `serve`. It marks the folder as one that `dev` must leave alone.
 pub(crate) const SERVE_STATE_FILE: &str = "serve.state";
 /// Marks a folder that has had a database.

@@ -34,9 +34,6 @@ use crate::{
     output,
 };
 
-/// File in the data folder with the URL that was printed, for `symphony password`.
-pub(crate) const PUBLIC_URL_FILE: &str = "serve-url";
-
 /// Time between two checks whether the node accepts writes yet.
 const START_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -65,7 +62,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     let watch = data_folder::Watch::start(folder, [&config.database.url, &config.broker.url])?;
 
     let listeners = InnerListeners::bind(&mut config, folder).await?;
-    data_folder::write(folder, PUBLIC_URL_FILE, &public_url)?;
+    data_folder::write(folder, data_folder::PUBLIC_URL_FILE, &public_url)?;
 
     let setup = Setup::Standalone(Box::new(database.clone()), front);
     let Some(node) = WebNode::start(&config, &tls, listeners.node, setup, &shutdown).await? else { return Ok(()) };

@@ -18,10 +18,10 @@ use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 
 use crate::{
-    data_folder::{self, DATABASE_FILE, FolderError, loss, sqlite_file},
+    data_folder::{self, DATABASE_FILE, FolderError, PUBLIC_URL_FILE, loss, sqlite_file},
     options::{DataOptions, setting},
     output,
-    serve::{self, PUBLIC_URL_FILE, database::MOVED_FILE},
+    serve::{self, database::MOVED_FILE},
 };
 
 #[derive(Debug, Subcommand)]

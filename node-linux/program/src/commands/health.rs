@@ -3,14 +3,18 @@
 use std::{net::SocketAddr, process::ExitCode, time::Duration};
 
 use clap::{Args, ValueEnum as _};
+use reqwest::header::AUTHORIZATION;
 use rustls::ClientConfig;
 use symphony_config::{Config, Role, Sources};
-use symphony_protocols::tls::{self, Tls, TlsError};
+use symphony_protocols::{
+    http::Bearer,
+    tls::{self, Tls, TlsError},
+};
 use thiserror::Error;
 use tokio::runtime;
 use url::Url;
 
-use crate::{options::Options, output};
+use crate::{data_folder::running::Running, options::Options, output};
 
 /// Most bytes of an answer that are shown.
 const RESPONSE_SIZE_MAX: usize = 4096;
@@ -65,10 +69,11 @@ pub(crate) fn run(options: &HealthOptions, sources: &Sources) -> ExitCode {
             .map(|address| format!("{}/readyz", config.local_url(address)))
             .ok_or(HealthError::NoAddress),
     };
+    let bearer = bearer_for(&options.target, &config);
     let result = url.and_then(|url| {
         let tls = config.tls.client()?;
         let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(ask(&url, options, &tls)).map(|()| url)
+        runtime.block_on(ask(&url, bearer, options, &tls)).map(|()| url)
     });
     match result {
         Ok(url) => output::print(&format!("ready: {url}\n")),
@@ -79,7 +84,13 @@ pub(crate) fn run(options: &HealthOptions, sources: &Sources) -> ExitCode {
     }
 }
 
-async fn ask(url: &str, options: &HealthOptions, tls: &Tls) -> Result<(), HealthError> {
+/// Returns the token for the roles that show some errors only with it. A URL may name any server, and gets none.
+fn bearer_for(target: &HealthTarget, config: &Config) -> Option<Bearer> {
+    let HealthTarget::Role(role @ (Role::Web | Role::Manager)) = target else { return None };
+    Running::bearer_for(&config.local_url(address(config, *role)?), Running::find(config), config)
+}
+
+async fn ask(url: &str, bearer: Option<Bearer>, options: &HealthOptions, tls: &Tls) -> Result<(), HealthError> {
     let no_answer = |error: reqwest::Error| HealthError::NoAnswer(tls::describe(&error));
     let client = reqwest::Client::builder()
         .timeout(options.timeout)
@@ -88,7 +99,8 @@ async fn ask(url: &str, options: &HealthOptions, tls: &Tls) -> Result<(), Health
         .redirect(reqwest::redirect::Policy::none())
         .build()
         .map_err(no_answer)?;
-    let mut response = client.get(url).send().await.map_err(no_answer)?;
+    let headers = bearer.iter().map(|bearer| (AUTHORIZATION, bearer.header())).collect();
+    let mut response = client.get(url).headers(headers).send().await.map_err(no_answer)?;
     let status = response.status();
     if status.is_success() {
         return Ok(());

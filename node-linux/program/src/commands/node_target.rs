@@ -70,6 +70,15 @@ impl NodeTarget {
         })
     }
 
+    /// Returns the base URLs that the options or the configuration name for web nodes.
+    pub(super) fn web_urls(&self, config: &Config) -> Vec<String> {
+        if let Some(url) = &self.url {
+            return vec![url.base(usual_scheme(config), config.web.listen.port())];
+        }
+        let members: Vec<_> = config.node.members.iter().filter_map(|member| member.url.clone()).collect();
+        if members.is_empty() { vec![config.local_url(config.web.listen)] } else { members }
+    }
+
     /// Returns a client and the node's URL. The future is boxed, so that its code is generated once for all commands.
     pub(super) fn connect<'a>(
         &'a self,

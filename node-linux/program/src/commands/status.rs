@@ -1,5 +1,7 @@
 //! `symphony status`: leader, members, pipeline and problems on one screen.
 
+mod start;
+
 use std::{
     fmt::Write as _,
     io::{self, Write as _},
@@ -14,12 +16,12 @@ use symphony_cluster::{
     job::{CheckState, ProgramState},
     operate::{ClusterReport, MemberReport, MemberState, format_span},
 };
-use symphony_config::Sources;
+use symphony_config::{Config, Sources};
 use symphony_model::pipeline::{PipelineReport, StageName, StageState};
 use symphony_protocols::{http::ClientError, unix_time::now_ms};
 
 use super::{
-    manager::{RequestError, explain, format_time, print_response},
+    manager::{RequestError, explain, format_time, print_response, with_config},
     node_target::{NodeTarget, first_reachable},
     table::{self, BAD, Cell, GOOD, IS_TERMINAL, WARNING},
 };
@@ -81,21 +83,31 @@ struct ProblemEntry {
 }
 
 pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> ExitCode {
-    node.session(sources, async |client, url| {
-        // The token goes to other members only if they need it.
-        let open = client.without_token().get_json::<IgnoredAny>(url, "/v1/node", TIMEOUT).await;
-        let client = &client.clone().private_if(matches!(open, Err(ClientError::Refused { status: 401, .. })));
-        let report = fetch(client, url).await.map_err(RequestError::at(url))?;
-        if is_watching {
-            return watch(client, url, report, node.json).await;
+    with_config(sources, async |config| match show(node, is_watching, config).await {
+        // A node that waits for its database has no report on the cluster yet, but it knows the cause.
+        Err(error @ (RequestError::NoNode(_) | RequestError::Client { error: ClientError::Unavailable(_), .. })) => {
+            let cause = start::missing_database(&node.web_urls(config), config).await?;
+            Err(cause.map_or(error, RequestError::Refused))
         }
-        let printed = print_response(node.json, &report, text)?;
-        let has_leader = report.cluster.leader.as_ref().is_some_and(|leader| leader.accepts_writes != Some(false));
-        Ok(match (has_leader, report.cluster.has_job_problem()) {
-            (false, _) => ExitCode::from(EXIT_NO_LEADER),
-            (true, true) => ExitCode::from(EXIT_NO_JOB),
-            (true, false) => printed,
-        })
+        result => result,
+    })
+}
+
+async fn show(node: &NodeTarget, is_watching: bool, config: &Config) -> Result<ExitCode, RequestError> {
+    let (client, url) = &node.connect(config).await?;
+    // The token goes to other members only if they need it.
+    let open = client.without_token().get_json::<IgnoredAny>(url, "/v1/node", TIMEOUT).await;
+    let client = &client.clone().private_if(matches!(open, Err(ClientError::Refused { status: 401, .. })));
+    let report = fetch(client, url).await.map_err(RequestError::at(url))?;
+    if is_watching {
+        return watch(client, url, report, node.json).await;
+    }
+    let printed = print_response(node.json, &report, text)?;
+    let has_leader = report.cluster.leader.as_ref().is_some_and(|leader| leader.accepts_writes != Some(false));
+    Ok(match (has_leader, report.cluster.has_job_problem()) {
+        (false, _) => ExitCode::from(EXIT_NO_LEADER),
+        (true, true) => ExitCode::from(EXIT_NO_JOB),
+        (true, false) => printed,
     })
 }
 

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use symphony_config::Config;
 use symphony_protocols::http::Bearer;
 
-use super::{DEFAULT, MANAGER_FILE, TOKEN_FILE, URLS_FILE};
+use super::{DEFAULT, MANAGER_FILE, PUBLIC_URL_FILE, TOKEN_FILE, URLS_FILE};
 
 /// The latest process in the working directory, as its data folder tells.
 pub(crate) struct Running {
@@ -13,6 +13,8 @@ pub(crate) struct Running {
     pub(crate) nodes: Vec<String>,
     /// Base URL of its manager.
     pub(crate) manager: Option<String>,
+    /// Base URL at which users reach `serve`.
+    front: Option<String>,
     bearer: Bearer,
 }
 
@@ -26,13 +28,14 @@ impl Running {
         Some(Self {
             nodes: read(URLS_FILE)?.lines().map(str::to_owned).collect(),
             manager: read(MANAGER_FILE).map(|url| url.trim().to_owned()),
+            front: read(PUBLIC_URL_FILE).map(|url| url.trim().to_owned()),
             bearer: Bearer::new(&read(TOKEN_FILE)?).ok()?,
         })
     }
 
     /// Returns the token for requests to `url`. The token in the folder goes to nobody else.
     pub(crate) fn bearer_for(url: &str, dev: Option<Self>, config: &Config) -> Option<Bearer> {
-        let dev = dev.filter(|dev| dev.nodes.iter().chain(&dev.manager).any(|own| own == url));
+        let dev = dev.filter(|dev| dev.nodes.iter().chain(&dev.manager).chain(&dev.front).any(|own| own == url));
         dev.map(|dev| dev.bearer).or_else(|| config.api.bearer().ok())
     }
 }

@@ -73,9 +73,14 @@ async fn a_damaged_database_shows() {
     damage(&folder.path().join(DATABASE)).await;
 
     let serve = Serve::start(folder.path(), &[]);
-    until_unready(&serve.url, "damaged").await;
+    until_unready(&serve.owner, &serve.url, "damaged").await;
     let page = serve.owner.get(&format!("{}/app/problems", serve.url)).await.text().await.unwrap();
     assert!(page.contains(r#"id="damage""#), "{page}");
+
+    // The server is private, so the command needs the token from the folder.
+    let listen = format!("web.listen={}", serve.url.trim_start_matches("http://"));
+    let report = run(folder.path(), &["health", "serve", "--set", &listen]).unwrap_err();
+    assert!(report.contains("damaged"), "{report}");
 }
 
 async fn it_answers_503_while_it_waits() {
@@ -83,7 +88,7 @@ async fn it_answers_503_while_it_waits() {
     let address = format!("127.0.0.1:{}", free_port());
     let database = format!("--set=database.url=postgres://symphony@127.0.0.1:{}/symphony", free_port());
     let _serve = Symphony::start(PROGRAM, folder.path(), "serve", ["serve", "--listen", &address, &database], &[]);
-    until_unready(&format!("http://{address}"), "database").await;
+    until_unready(&Visitor::new(), &format!("http://{address}"), "database").await;
 
     for (path, status) in [("/v1/items/00bb05", 503), ("/app/", 503), ("/leader", 503), ("/v1/members", 404)] {
         assert_eq!(Visitor::new().get(&format!("http://{address}{path}")).await.status(), status, "{path}");
@@ -98,7 +103,7 @@ async fn a_cluster_takes_over_when_it_has_stopped() {
     let cluster = Cluster::of_web_nodes(PROGRAM, 1, &database, "");
     let _node = cluster.start_node(1);
     let node = cluster.urls()[&1].clone();
-    until_unready(&node, "serve/").await;
+    until_unready(&Visitor::new(), &node, "serve/").await;
 
     serve.stop();
     let leader = format!("{node}/leader");
@@ -106,9 +111,9 @@ async fn a_cluster_takes_over_when_it_has_stopped() {
 }
 
 /// Waits until a node is not ready, for a reason with this word.
-async fn until_unready(url: &str, word: &str) {
+async fn until_unready(visitor: &Visitor, url: &str, word: &str) {
     until(word, async || {
-        let answer = Visitor::new().try_get(&format!("{url}/readyz")).await.filter(|answer| answer.status() == 503)?;
+        let answer = visitor.try_get(&format!("{url}/readyz")).await.filter(|answer| answer.status() == 503)?;
         answer.text().await.ok().filter(|report| report.contains(word))
     })
     .await;

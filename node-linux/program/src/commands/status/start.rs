@@ -1,0 +1,22 @@
+//! The status of web nodes that have not started yet, because they wait for the database.
+
+use futures_util::future::join_all;
+use symphony_client::WebClient;
+use symphony_config::Config;
+use symphony_pipeline::{faults::DATABASE, stages::DATABASE_ADVICE};
+
+use crate::{commands::manager::RequestError, data_folder::running::Running, output::one_line};
+
+/// Returns the error of each node that waits for the database, and the remedy. Returns none if no node does.
+pub(super) async fn missing_database(urls: &[String], config: &Config) -> Result<Option<String>, RequestError> {
+    let tls = config.tls.client()?;
+    let ask = async |url: &String| {
+        let client = WebClient::with_tls(&tls, Running::bearer_for(url, Running::find(config), config)).ok()?;
+        let error = client.health_with_token(url).await.ok()?.error_of(DATABASE)?;
+        Some(format!("  {url}: {}\n", one_line(&error)))
+    };
+    let errors: String = join_all(urls.iter().map(ask)).await.into_iter().flatten().collect();
+
+    let text = format!("no node is ready; these wait for the database:\n{errors}{DATABASE_ADVICE}");
+    Ok((!errors.is_empty()).then_some(text))
+}
