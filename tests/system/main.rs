@@ -21,6 +21,7 @@ mod pipeline {
     pub(crate) mod journal;
     pub(crate) mod lost_states;
     pub(crate) mod order;
+    pub(crate) mod outages;
     pub(crate) mod outbox;
     pub(crate) mod readiness;
     pub(crate) mod releases;
@@ -94,6 +95,7 @@ fn main() -> ExitCode {
         pipeline::lost_states::trials(),
         pipeline::order::trials(),
         pipeline::outbox::trials(),
+        pipeline::outages::trials(),
         pipeline::readiness::trials(),
         pipeline::releases::trials(),
         pipeline::restore::trials(),
