@@ -297,6 +297,7 @@ services:
       SYMPHONY_MAIL__TO: '["${MAIL_TO:-operator@localhost}"]'
       SYMPHONY_MANAGER__WEB: '["https://web1:8080","https://web2:8080","https://web3:8080"]'
       SYMPHONY_MANAGER__FTP_EVERY: ${FTP_EVERY:-}
+      SYMPHONY_MONITOR__URL: ${MONITOR_URL:-}
       # `symphony backup` and `symphony restore` need room for a copy of the database, and /tmp counts as memory.
       TMPDIR: /var/lib/symphony
     volumes: [manager:/var/lib/symphony, secrets-manager:/run/symphony:ro, *outside-ca]

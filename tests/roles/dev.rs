@@ -100,7 +100,7 @@ async fn stop_the_leader_in_mid_flow() -> bool {
     let products = 900;
     let shop = HeldShop::start(products).await;
     fs::write(folder.path().join("symphony.toml"), cluster::sites(shop::site(&shop.url))).unwrap();
-    let mut dev = Dev::start(folder.path(), "dev", &["--set=scraper.every=1h"]).await;
+    let mut dev = Dev::start(folder.path(), "dev", &["--set=scraper.every=1h", "--set=mail.leaders=each"]).await;
     let visitor = Visitor::new();
     assert_eq!(visitor.products(&shop.url).await, products);
 

@@ -20,6 +20,7 @@ mod pipeline {
     pub(crate) mod frozen;
     pub(crate) mod journal;
     pub(crate) mod lost_states;
+    pub(crate) mod notices;
     pub(crate) mod order;
     pub(crate) mod outages;
     pub(crate) mod outbox;
@@ -93,6 +94,7 @@ fn main() -> ExitCode {
         pipeline::frozen::trials(),
         pipeline::journal::trials(),
         pipeline::lost_states::trials(),
+        pipeline::notices::trials(),
         pipeline::order::trials(),
         pipeline::outbox::trials(),
         pipeline::outages::trials(),

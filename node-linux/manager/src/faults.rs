@@ -1,67 +1,123 @@
-//! Watches the cluster for lasting faults, and mails them. [`symphony_pipeline::faults`] has the overview.
+//! Watches the cluster for lasting faults, and reports them. [`symphony_pipeline::faults`] has the overview.
 //!
 //! - `observer`: asks all sources, and updates the log.
 //! - `letters`: sorts the dead letters by cause.
 //! - `seconds`: finds items whose time counts seconds.
-//! - `reporter`: sends the mails that are due.
+//! - `route_errors`: the faults of the ways by which notices leave.
+//! - `reporter`: sends the notices that are due. `delivery` brings them to each receiver.
+//! - `memory`: keeps the destinations and the reported faults through a restart, in the database and in `state_file`.
 
+mod delivery;
 mod letters;
+mod memory;
 mod observer;
 mod reporter;
+mod route_errors;
 mod seconds;
+mod state_file;
 
-use std::convert::Infallible;
+use std::{path::PathBuf, sync::Arc};
 
 use axum::{Json, Router};
+use futures_util::FutureExt as _;
+use symphony_client::WebClient;
 use symphony_config::Config;
-use symphony_model::pipeline::{Stage, StageName};
 use symphony_pipeline::{
-    faults::{DATABASE, FAULTS_PATH, Fault, FaultList, FaultLog, Observation, observe_every},
-    stages::DATABASE_ADVICE,
+    ManagerError,
+    faults::{FAULTS_PATH, FaultList, FaultLog},
 };
-use symphony_protocols::{http::Health, smtp::Mailer, unix_time::now_ms};
+use symphony_protocols::{
+    http::{Bearer, ClientError, Health},
+    smtp::Mailer,
+    tls::Tls,
+};
 use symphony_service::{Routes, openapi::Operation};
-use tokio::{sync::watch, time::sleep};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
+use self::{delivery::Delivery, memory::Memory, observer::Observer, reporter::Reporter};
 pub(crate) use self::{
-    observer::Observer,
-    reporter::{MailedStore, Reporter},
+    observer::Sources,
+    route_errors::{Route, RouteErrors},
 };
+use crate::{destinations::Destinations, role::Tasks};
 
 /// The log that the tasks share.
-pub(crate) type SharedLog = watch::Sender<FaultLog>;
+type SharedLog = watch::Sender<FaultLog>;
 
-/// Returns an empty log.
-pub(crate) fn new_log(config: &Config) -> SharedLog {
-    watch::Sender::new(FaultLog::new(config.mail.fault_after))
+/// What the watch needs. None of it depends on the database.
+pub(crate) struct FaultSettings<'a> {
+    pub(crate) config: &'a Config,
+    pub(crate) tls: &'a Tls,
+    pub(crate) bearer: &'a Bearer,
+    pub(crate) health: &'a Health,
+    /// The server of `[mail]`.
+    pub(crate) mailer: Option<Mailer>,
+    /// A manager that is started with an open database needs none.
+    pub(crate) state_file: Option<PathBuf>,
+}
+
+/// The tasks that observe and report faults. They start before the database is open, because it may never answer.
+#[derive(Clone)]
+pub(crate) struct FaultWatch {
+    log: SharedLog,
+    /// None until the manager has started its other tasks.
+    sources: watch::Sender<Option<Arc<Sources>>>,
+    pub(crate) destinations: Destinations,
+    pub(crate) route_errors: RouteErrors,
+    /// Why a mail about a fault has not left.
+    pub(crate) mail_error: watch::Sender<Option<String>>,
+}
+
+impl FaultWatch {
+    /// Adds the tasks, which run until `stop`.
+    pub(crate) fn start(
+        FaultSettings { config, tls, bearer, health, mailer, state_file }: FaultSettings<'_>,
+        tasks: &mut Tasks,
+        stop: &CancellationToken,
+    ) -> Result<Self, ManagerError> {
+        let client = WebClient::with_tls(tls, Some(bearer.clone()))?;
+        let outside_tls = tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
+        let watch = Self {
+            log: watch::Sender::new(FaultLog::new(config.mail.fault_after)),
+            sources: watch::Sender::default(),
+            destinations: Destinations {
+                configured: mailer.map(Arc::new),
+                outside_tls,
+                stored: watch::Sender::default(),
+            },
+            route_errors: RouteErrors::default(),
+            mail_error: watch::Sender::default(),
+        };
+
+        let observer = Observer::new(watch.clone(), config, health.clone(), client.clone(), tls.expiries());
+        tasks.spawn(observer.run(stop.clone()).map(Ok));
+
+        let memory = Memory::new(watch.clone(), state_file);
+        let delivery = Delivery::new(watch.clone(), tls.clone());
+        let reporter = Reporter::new(watch.log.clone(), memory, delivery, config, client);
+        tasks.spawn(reporter.run(stop.clone()).map(Ok));
+        Ok(watch)
+    }
+
+    /// Lets the watch see the rest of the manager.
+    pub(crate) fn attach(&self, sources: Sources) {
+        self.sources.send_replace(Some(Arc::new(sources)));
+    }
+
+    /// Returns the route of [`operation`].
+    pub(crate) fn router(&self) -> Router {
+        let log = self.log.clone();
+        let list = move || async move { Json(FaultList { faults: log.borrow().shown() }) };
+        Routes::new().route(operation(), list).into_router()
+    }
+
+    fn sources(&self) -> Option<Arc<Sources>> {
+        self.sources.borrow().clone()
+    }
 }
 
 /// Returns `GET /v1/faults`.
 pub(crate) fn operation() -> Operation {
     Operation::get::<FaultList>(FAULTS_PATH, "List the lasting faults of members, servers, certificates and messages")
-}
-
-pub(crate) fn router(log: SharedLog) -> Router {
-    let list = move || async move { Json(FaultList { faults: log.borrow().shown() }) };
-    Routes::new().route(operation(), list).into_router()
-}
-
-/// Mails the fault of a database that the manager has not reached since its start. Runs until dropped.
-pub(crate) async fn watch_start(
-    config: &Config,
-    health: &Health,
-    mut reporter: Reporter,
-    mailer: Option<&Mailer>,
-) -> Infallible {
-    let step = observe_every(config.mail.fault_after);
-    loop {
-        sleep(step).await;
-        let error = health.error_of(DATABASE).unwrap_or_default();
-        let stage = Stage::new(StageName::Database).failed(error, DATABASE_ADVICE);
-        let observation =
-            Observation { faults: Vec::from_iter(Fault::from_stage(&stage, now_ms())), unknown: Vec::new() };
-
-        reporter.log.send_modify(|log| log.update(observation, step, now_ms()));
-        reporter.send_due(mailer).await;
-    }
 }

@@ -4,11 +4,12 @@
 //! - `consumer`: moves items from the queue to the leader. `dead_letters` keeps the messages that cannot be stored, and
 //!   `audit` finds those that the queue has lost.
 //! - `files`, `links`: fetch files from the FTP server, and price lists from URLs.
-//! - `mails`, `mail_server`, `webhooks`: send the rows of the outbox.
+//! - `destinations`: where notices go. `mails`, `mail_server`, `webhooks`: send the rows of the outbox.
 //! - `relay`: passes the scrapers' requests for work on to the leader.
 //! - `api`: the HTTP routes. `compat` has their responses for earlier releases.
 //! - `known_leader`, `leader_search`, `write_check`: which node leads, and whether it can store anything.
-//! - `faults`: finds the lasting faults of the cluster, and mails them.
+//! - `faults`: finds the lasting faults of the cluster, and reports them. `check_in`, `monitor`: signs of life, for the
+//!   leader and for a monitor elsewhere.
 //! - `health`, `retention`: check the dependencies, and delete old data.
 //! - `backlog`, `message`, `metric_help`: helpers.
 //!
@@ -17,9 +18,11 @@
 mod api;
 mod audit;
 mod backlog;
+mod check_in;
 pub mod compat;
 mod consumer;
 mod dead_letters;
+mod destinations;
 mod faults;
 mod files;
 mod health;
@@ -30,6 +33,7 @@ mod mail_server;
 mod mails;
 mod message;
 pub mod metric_help;
+mod monitor;
 mod relay;
 mod retention;
 mod role;
@@ -40,7 +44,6 @@ mod tests;
 mod webhooks;
 mod write_check;
 
-use symphony_client::WebClient;
 use symphony_config::{self as config, Config};
 use symphony_pipeline::{ManagerError, PipelineError, changes, items, leader_api::LeaderApi, open_database};
 use symphony_protocols::{
@@ -61,8 +64,9 @@ pub use self::{
 };
 use self::{
     api::{dead, leader, live::LivePages, trace},
-    faults::Reporter,
+    faults::FaultSettings,
     known_leader::KnownLeader,
+    role::Running,
 };
 
 /// Returns the OpenAPI document of a manager that passes these routes on.
@@ -95,16 +99,15 @@ pub async fn run(
     let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
 
     // The operator must hear of a database that never answers, and see the pages meanwhile.
-    let fault_log = faults::new_log(&config);
-    let client = WebClient::with_tls(&tls, Some(bearer.clone())).map_err(ManagerError::from)?;
-    let reporter = Reporter::new(fault_log.clone(), &config, client);
+    let state_file = Some(config.manager.state.clone());
+    let settings = FaultSettings { config: &config, tls: &tls, bearer: &bearer, health: &health, mailer, state_file };
+    let running = Running::watching_faults(settings)?;
     let proxy = Proxy::with_tls(&tls, listener.scheme()).map_err(ManagerError::from)?;
     let pages = LivePages::new(&config, KnownLeader::new(), proxy, &bearer).router_while_starting();
-    let opened = tokio::select! {
-        opened = open_database(&config, &tls, &health, pages, listener, &shutdown) => opened?,
-        never = faults::watch_start(&config, &health, reporter, mailer.as_ref()) => match never {},
-    };
+    let routes = pages.merge(running.faults.router());
+    let opened = open_database(&config, &tls, &health, routes, listener, &shutdown).await?;
     let Some((database, listener)) = opened else { return Ok(()) };
+
     let manager = ManagerRole {
         config,
         fetches_files: true,
@@ -112,12 +115,13 @@ pub async fn run(
         leader_api,
         broker: broker.clone(),
         database: database.clone(),
-        mailer,
+        // The watch of the faults has it.
+        mailer: None,
         bearer,
         tls,
         health,
     };
-    let result = manager.run_with_log(fault_log, listener, shutdown).await;
+    let result = manager.join(running, listener, shutdown).await;
     broker.close().await;
     database.close().await;
     Ok(result?)

@@ -6,15 +6,10 @@ use axum::{Json, Router};
 use futures_util::FutureExt as _;
 use symphony_client::WebClient;
 use symphony_config::{Config, Ftp};
-use symphony_pipeline::{
-    ManagerError, access, changes,
-    faults::{Subject, observe_every},
-    items,
-    leader_api::LeaderApi,
-};
+use symphony_pipeline::{ManagerError, access, changes, faults::Subject, items, leader_api::LeaderApi};
 use symphony_protocols::{
     broker::Broker,
-    http::{Bearer, ClientError, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
+    http::{Bearer, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
     smtp::Mailer,
     tls::Tls,
 };
@@ -28,11 +23,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     audit::Audit,
+    check_in::CheckIns,
     dead_letters::{Collector, DeadLetters, LetterStore},
-    faults::{self, MailedStore, Observer, Reporter, SharedLog},
+    faults::{FaultSettings, FaultWatch, Sources},
     files::Files,
     links::Links,
     mail_server::MailServers,
+    monitor::Monitor,
     relay::Relay,
     retention,
     webhooks::Webhooks,
@@ -85,22 +82,25 @@ impl ManagerRole {
     ///
     /// # Errors
     /// [`ManagerError`]. An unavailable dependency is not an error.
-    pub async fn run(self, listener: Listener, shutdown: CancellationToken) -> Result<(), ManagerError> {
-        let fault_log = faults::new_log(&self.config);
-        self.run_with_log(fault_log, listener, shutdown).await
+    pub async fn run(mut self, listener: Listener, shutdown: CancellationToken) -> Result<(), ManagerError> {
+        let mailer = self.mailer.take();
+        let Self { config, tls, bearer, health, .. } = &self;
+        let running =
+            Running::watching_faults(FaultSettings { config, tls, bearer, health, mailer, state_file: None })?;
+        self.join(running, listener, shutdown).await
     }
 
-    /// As [`Self::run`], with the faults of the wait for the database.
-    pub(crate) async fn run_with_log(
+    /// As [`Self::run`], beside the tasks that are running already.
+    pub(crate) async fn join(
         self,
-        fault_log: SharedLog,
+        mut running: Running,
         listener: Listener,
         shutdown: CancellationToken,
     ) -> Result<(), ManagerError> {
-        // Stop the tasks on `shutdown`, and also if one of them fails.
-        let stop = CancellationToken::new();
         let health = self.health.clone();
-        let mut tasks = self.start(fault_log, listener, &stop)?;
+        self.start(&mut running, listener, &shutdown)?;
+
+        let Running { mut tasks, stop, .. } = running;
         let result = tokio::select! {
             biased;
             () = shutdown.cancelled() => Ok(()),
@@ -116,16 +116,15 @@ impl ManagerRole {
         result
     }
 
-    /// Starts every task. They run until `stop`.
+    /// Starts every other task.
     fn start(
-        mut self,
-        fault_log: SharedLog,
+        self,
+        running: &mut Running,
         listener: Listener,
-        stop: &CancellationToken,
-    ) -> Result<Tasks, ManagerError> {
+        shutdown: &CancellationToken,
+    ) -> Result<(), ManagerError> {
+        let Running { tasks, stop, faults } = running;
         let client = WebClient::with_tls(&self.tls, Some(self.bearer.clone()))?;
-        let outside_tls =
-            self.tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
         let known_leader = KnownLeader::new();
         let check = WriteCheck {
             client: client.clone(),
@@ -134,36 +133,52 @@ impl ManagerRole {
         };
         let (letters, requests) = LetterStore::new(Arc::clone(&self.broker), self.database.clone());
         let collector = Collector { store: letters.clone(), check: check.clone(), requests };
-        let mailer = self.mailer.take().map(Arc::new);
-        let startup = Startup { role: self, client, outside_tls, known_leader, letters, stop: stop.clone() };
+        let startup = Startup { role: self, client, faults: faults.clone(), known_leader, letters, stop: stop.clone() };
 
-        let mut tasks = Tasks::new();
         tasks.spawn(collector.run(stop.clone()).map(Ok));
-        startup.start_leader_search(&mut tasks);
-        let reporter = Reporter::new(fault_log.clone(), &startup.role.config, startup.client.clone());
-        let mut report = startup.start_queue(&mut tasks, check.clone(), reporter.error.subscribe());
-        let new_mail = startup.start_downloads(&mut tasks, &mut report);
+        startup.start_leader_search(tasks);
+        let mut report = startup.start_queue(tasks, check.clone());
+        let new_mail = startup.start_downloads(tasks, &mut report);
         let report = Arc::new(report);
-        startup.start_outbox(&mut tasks, mailer.clone(), new_mail, reporter);
-        startup.start_maintenance(&mut tasks, mailer);
-        startup.start_observer(&mut tasks, fault_log.clone(), Arc::clone(&report));
+        startup.start_outbox(tasks, new_mail);
+        startup.start_maintenance(tasks);
+        startup.start_check_ins(tasks, listener.local_addr()?.port(), shutdown);
+        startup.start_monitor(tasks, Arc::clone(&report), check.clone());
+        faults.attach(Sources { pipeline: Arc::clone(&report), unwatched: startup.unwatched_subjects() });
 
-        let router = startup.router(report, fault_log, check, &listener)?;
+        let router = startup.router(report, check, &listener)?;
         let listener = access::with_host_policy(listener, &startup.role.config);
         let stop = stop.clone();
         tasks.spawn(async move { Ok(serve(listener, router, stop).await?) });
-        Ok(tasks)
+        Ok(())
     }
 }
 
-type Tasks = JoinSet<Result<(), ManagerError>>;
+pub(crate) type Tasks = JoinSet<Result<(), ManagerError>>;
+
+/// The tasks of a manager.
+pub(crate) struct Running {
+    tasks: Tasks,
+    /// Stops the tasks: at the shutdown, and also if one of them fails.
+    stop: CancellationToken,
+    pub(crate) faults: FaultWatch,
+}
+
+impl Running {
+    /// Starts the tasks that need no database.
+    pub(crate) fn watching_faults(settings: FaultSettings<'_>) -> Result<Self, ManagerError> {
+        let mut tasks = Tasks::new();
+        let stop = CancellationToken::new();
+        let faults = FaultWatch::start(settings, &mut tasks, &stop)?;
+        Ok(Self { tasks, stop, faults })
+    }
+}
 
 /// The handles that the tasks share, while they are being started.
 struct Startup {
     role: ManagerRole,
     client: WebClient,
-    /// Also trusts the public authorities, for the mail server of the Settings page.
-    outside_tls: Tls,
+    faults: FaultWatch,
     known_leader: KnownLeader,
     letters: LetterStore,
     stop: CancellationToken,
@@ -182,12 +197,7 @@ impl Startup {
     }
 
     /// Starts the tasks that read the queue. Returns the sources of the report on the pipeline, which watch them.
-    fn start_queue(
-        &self,
-        tasks: &mut Tasks,
-        check: WriteCheck,
-        fault_mail_error: watch::Receiver<Option<String>>,
-    ) -> PipelineSources {
+    fn start_queue(&self, tasks: &mut Tasks, check: WriteCheck) -> PipelineSources {
         let ManagerRole { config, broker, database, health, .. } = &self.role;
         let settings = &config.manager;
 
@@ -231,7 +241,7 @@ impl Startup {
             items: consumer.backlog.clone(),
             files: None,
             cluster: watch::Sender::default(),
-            fault_mail_error,
+            fault_mail_error: self.faults.mail_error.subscribe(),
         };
 
         tasks.spawn(consumer.run(self.stop.clone()).map(Ok));
@@ -269,20 +279,17 @@ impl Startup {
     }
 
     /// Starts sending mails and webhooks.
-    fn start_outbox(&self, tasks: &mut Tasks, mailer: Option<Arc<Mailer>>, new_mail: Arc<Notify>, reporter: Reporter) {
+    fn start_outbox(&self, tasks: &mut Tasks, new_mail: Arc<Notify>) {
         let ManagerRole { database, tls, health, .. } = &self.role;
-        let chosen = watch::Sender::new(mailer.clone());
-        let mailed = MailedStore { database: database.clone(), known_leader: self.known_leader.clone() };
-        tasks.spawn(reporter.run(mailed, chosen.subscribe(), self.stop.clone()).map(Ok));
+        let destinations = self.faults.destinations.clone();
+        tasks.spawn(destinations.clone().follow(database.clone(), self.stop.clone()).map(Ok));
 
         let mails = MailServers {
-            configured: mailer,
+            destinations,
             database: database.clone(),
-            outside_tls: self.outside_tls.clone(),
             known_leader: self.known_leader.clone(),
             health: health.clone(),
             wake: new_mail,
-            chosen,
         };
         tasks.spawn(mails.run(self.stop.clone()).map(Ok));
 
@@ -291,8 +298,9 @@ impl Startup {
     }
 
     /// Starts retention and the health checks.
-    fn start_maintenance(&self, tasks: &mut Tasks, mailer: Option<Arc<Mailer>>) {
+    fn start_maintenance(&self, tasks: &mut Tasks) {
         let ManagerRole { config, broker, database, health, .. } = &self.role;
+        let mailer = self.faults.destinations.configured.clone();
         let retention =
             retention::run(self.letters.clone(), mailer, database.clone(), config.retention.clone(), self.stop.clone());
         tasks.spawn(retention.map(Ok));
@@ -306,9 +314,26 @@ impl Startup {
         tasks.spawn(health::run(checked, self.letters.clone(), self.stop.clone()).map(Ok));
     }
 
-    /// Starts looking for lasting faults.
-    fn start_observer(&self, tasks: &mut Tasks, log: SharedLog, pipeline: Arc<PipelineSources>) {
-        let ManagerRole { config, broker, tls, .. } = &self.role;
+    /// Starts reporting to the leader, unless this manager is a part of a process that has all roles.
+    fn start_check_ins(&self, tasks: &mut Tasks, port: u16, shutdown: &CancellationToken) {
+        if self.role.fetchers.is_some_and(|fetchers| !fetchers.is_beside_scraper) {
+            let check_ins = CheckIns { port, client: self.client.clone(), known_leader: self.known_leader.clone() };
+            tasks.spawn(check_ins.run(self.stop.clone(), shutdown.clone()).map(Ok));
+        }
+    }
+
+    /// Starts requesting `monitor.url`, if that is set.
+    fn start_monitor(&self, tasks: &mut Tasks, pipeline: Arc<PipelineSources>, check: WriteCheck) {
+        let ManagerRole { config, tls, .. } = &self.role;
+        let Some(url) = config.monitor.url.clone() else { return };
+        let errors = self.faults.route_errors.clone();
+        let monitor = Monitor { url, every: config.monitor.every, tls: tls.clone(), pipeline, check, errors };
+        tasks.spawn(monitor.run(self.stop.clone()).map(Ok));
+    }
+
+    /// Returns the subjects whose failure is no fault in this setup.
+    fn unwatched_subjects(&self) -> Vec<Subject> {
+        let ManagerRole { config, broker, fetchers, .. } = &self.role;
         let mut unwatched = Vec::new();
         // Nobody has set an FTP server up.
         if config.ftp == Ftp::default() {
@@ -318,24 +343,17 @@ impl Startup {
         if broker.server().is_none() {
             unwatched.push(Subject::Mails);
         }
-
-        let observer = Observer {
-            log,
-            every: observe_every(config.mail.fault_after),
-            pipeline,
-            web: config.manager.web.clone(),
-            client: self.client.clone().private_if(config.api.private).for_reading(),
-            expiries: tls.expiries(),
-            unwatched,
-        };
-        tasks.spawn(observer.run(self.stop.clone()).map(Ok));
+        // The only node of `symphony serve` ends with its process, and no other takes over.
+        if fetchers.is_some_and(|fetchers| fetchers.is_beside_scraper) && config.manager.web.len() <= 1 {
+            unwatched.push(Subject::Failovers);
+        }
+        unwatched
     }
 
     /// Returns all routes of the manager, behind the access gate.
     fn router(
         &self,
         report: Arc<PipelineSources>,
-        fault_log: SharedLog,
         check: WriteCheck,
         listener: &Listener,
     ) -> Result<Router, ManagerError> {
@@ -356,7 +374,7 @@ impl Startup {
             .merge(require_token(self.private_router()?, bearer.clone()))
             .merge(reads.into_router().with_state(database.clone()))
             .merge(report.router())
-            .merge(faults::router(fault_log))
+            .merge(self.faults.router())
             .merge(forwarder.router(&leader_api().paths))
             .merge(live.router(&self.stop));
         Ok(access::protect(router, config, database.clone(), bearer.clone(), health))
@@ -382,7 +400,7 @@ impl Startup {
             scrapers: ScraperPreviews::new(scrapers, tls, bearer)?,
             config: config.clone(),
             tls: tls.clone(),
-            outside_tls: self.outside_tls.clone(),
+            outside_tls: self.faults.destinations.outside_tls.clone(),
             database: database.clone(),
             client: self.client.clone(),
             known_leader: self.known_leader.clone(),

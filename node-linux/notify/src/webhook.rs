@@ -59,6 +59,12 @@ impl WebhookClient {
         timeout(TIMEOUT, post).await.unwrap_or_else(late)
     }
 
+    /// Requests the URL of a monitor, which takes that as a sign of life.
+    pub async fn call_monitor(&self, url: &str) -> Result<(), WebhookError> {
+        let receiver = Receiver { service: None, secrets: &secret_parts(url) };
+        receiver.send(self.client.get(url).timeout(TIMEOUT), String::new()).await.map(drop)
+    }
+
     async fn notify(
         &self,
         receiver: Receiver<'_>,

@@ -1,15 +1,24 @@
 //! Lasting faults of the cluster: of a member, a server, a certificate, or a publisher's messages.
 //!
-//! A manager observes the health checks and alarms every few seconds, keeps a [`FaultLog`], and sends the mails. Web nodes
-//! fetch its faults for their pages and their status. None of this needs the database.
+//! Each source only says whether its fault is there. A [`FaultLog`] decides about the notice, the reminder and the end.
 //!
-//! - `log`: decides when a fault has lasted, when it has ended, and which mail is due.
-//! - `members`: finds the faults in the report on the cluster.
-//! - `claims`: lets one of several managers send each mail. `wording` has its text.
+//! A manager observes the sources every few seconds, and sends the notices itself, because the database may be the fault.
+//! Web nodes fetch its faults for their pages. The faults of managers and replicas are the leader's to find, and their
+//! notices wait in the outbox.
+//!
+//! - `findings`, `members`, `failovers`, `replicas`: say which faults are there.
+//! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
+//! - `claims`: lets one of several managers send each notice. `wording` has its text.
 
 mod claims;
+mod failovers;
+mod findings;
 mod log;
 mod members;
+mod repeats;
+pub mod replicas;
+#[cfg(test)]
+mod stories;
 pub mod wording;
 
 use std::time::Duration;
@@ -20,9 +29,12 @@ use symphony_model::pipeline::{Stage, StageName, StageState};
 
 pub use self::{
     claims::MailClaims,
+    failovers::LeaderHistory,
+    findings::Findings,
     log::{Event, FaultLog, MailedFault, News},
     members::ClusterHealth,
 };
+use crate::stages::DATABASE_ADVICE;
 
 /// The route of a manager's [`FaultList`].
 pub const FAULTS_PATH: &str = "/v1/faults";
@@ -64,8 +76,16 @@ pub enum Subject {
     Files,
     /// The mail server.
     Mails,
+    /// Another way by which the owner learns of faults: a channel, the monitor, or the state file of a manager.
+    Channel,
+    /// Leaders that keep failing.
+    Failovers,
     /// A member of the election.
     Member,
+    /// One of several managers. Only the leader sees this fault.
+    ManagerReplica,
+    /// One of several scrapers. Only the leader sees this fault.
+    ScraperReplica,
     /// The certificates of Symphony's processes.
     Certificate,
     /// The dead letters of one cause.
@@ -146,6 +166,19 @@ pub struct Observation {
     pub unknown: Vec<Subject>,
 }
 
+impl Subject {
+    /// Returns whether it is one of several managers or scrapers.
+    #[must_use]
+    pub fn is_replica(self) -> bool {
+        matches!(self, Self::ManagerReplica | Self::ScraperReplica)
+    }
+
+    /// Returns whether no restart or failover causes such a fault, so that waiting would not end it.
+    fn is_certain(self) -> bool {
+        matches!(self, Self::Failovers | Self::Certificate | Self::Letters | Self::Publisher)
+    }
+}
+
 impl Fault {
     /// Returns a fault that is seen at `now_ms`.
     #[must_use]
@@ -192,6 +225,31 @@ impl Fault {
 }
 
 impl Observation {
+    /// Returns the observation of a manager that has not opened the database yet, and can judge nothing else.
+    #[must_use]
+    pub fn without_database(error: &str, now_ms: i64) -> Self {
+        use Subject::{
+            Certificate, Failovers, Files, Leader, Letters, Mails, Member, Other, Publisher, Queue, Scraper,
+        };
+        let stage = Stage::new(StageName::Database).failed(error, DATABASE_ADVICE);
+        Self {
+            faults: Vec::from_iter(Fault::from_stage(&stage, now_ms)),
+            unknown: vec![
+                Leader,
+                Queue,
+                Scraper,
+                Files,
+                Mails,
+                Failovers,
+                Member,
+                Certificate,
+                Letters,
+                Publisher,
+                Other,
+            ],
+        }
+    }
+
     /// Returns whether a fault of this subject is there.
     #[must_use]
     pub fn has(&self, subject: Subject) -> bool {

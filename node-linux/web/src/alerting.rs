@@ -22,7 +22,12 @@ impl Alerting {
     }
 
     pub(crate) fn notices(&self) -> Notices {
+        Notices::new(&self.pages())
+    }
+
+    /// Returns the base URL of the pages.
+    pub(crate) fn pages(&self) -> String {
         let general = self.general.borrow();
-        Notices::new(self.public_url.as_ref().or(general.public_url.as_ref()).unwrap_or(&self.usual_url))
+        self.public_url.as_ref().or(general.public_url.as_ref()).unwrap_or(&self.usual_url).clone()
     }
 }

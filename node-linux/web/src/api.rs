@@ -8,7 +8,7 @@ pub(crate) mod channels;
 pub(crate) mod comparison;
 pub(crate) mod definitions;
 mod failure;
-mod fault_mails;
+pub(crate) mod fault_mails;
 pub(crate) mod files;
 pub(crate) mod held_lists;
 pub(crate) mod imports;
@@ -16,6 +16,7 @@ pub(crate) mod item_moves;
 mod item_removal;
 mod items;
 pub(crate) mod previews;
+pub(crate) mod replicas;
 mod runs;
 pub(crate) mod settings;
 mod status;
@@ -93,6 +94,8 @@ fn groups() -> Vec<Group> {
         Group::new("Imports, previews and settings", configuration).private().forwarded(),
         Group::new("Watches and held lists", watches::routes().merge(held_lists::routes())).private().forwarded(),
         Group::new("Scrapers", work::routes()),
+        Group::new("Replicas", replicas::check_in_routes()),
+        Group::new("Replicas", replicas::routes()).forwarded(),
         Group::new("Files", files::routes()).forwarded(),
         Group::new("Cluster", Routes::new().also_document(operate::operations())),
         Group::new("Members", Routes::new().also_document(election::members::operations())),

@@ -27,6 +27,7 @@ mod managers;
 pub mod metric_help;
 mod node;
 mod problems;
+mod replicas;
 mod runs;
 mod schedule;
 mod server;

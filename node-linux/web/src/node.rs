@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config::{self as config, Config};
+use symphony_config::{self as config, Config, LeaderMails};
 use symphony_pipeline::{PipelineError, access, open_database};
 use symphony_protocols::{
     broker::Broker,
@@ -20,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     api,
-    background::{database_health, faults, handover, shared_database, watchdog},
+    background::{database_health, failovers, faults, handover, shared_database, watchdog},
     error::WebError,
     leadership::{self, PromotionConfig},
     managers::{self, Managers},
@@ -89,7 +88,10 @@ impl WebNode {
         let proxy = Proxy::with_tls(tls, listener.scheme()).map_err(NodeError::from)?;
         let (opened, front) = match setup {
             Setup::Standalone(database, front) => (Some((*database, listener)), Some(front)),
-            _ => (open_database(config, tls, &health, Router::new(), listener, shutdown).await?, None),
+            _ => {
+                let routes = api::fault_mails::router_while_starting(bearer.clone());
+                (open_database(config, tls, &health, routes, listener, shutdown).await?, None)
+            }
         };
         let Some((database, listener)) = opened else { return Ok(None) };
         shared_database::warn_of_separate_files(&database, &config.node);
@@ -106,7 +108,7 @@ impl WebNode {
             client: node.client().clone(),
             raise,
             health: health.clone(),
-            sends_mail: front.is_none(),
+            sends_mail: front.is_none() && config.mail.leaders == LeaderMails::Each,
         };
         let config = config.clone();
         Ok(Some(Self {
@@ -192,8 +194,10 @@ impl WebNode {
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
         let faults = faults::watch(state.clone(), managers.clone(), cluster.clone());
+        let failovers = failovers::report(state.clone(), cluster.clone());
         let handover = handover::run(state.clone(), cluster.clone());
-        let checks = stop.run_until_cancelled(Box::pin(async { tokio::join!(comparison, faults, handover) }));
+        let checks =
+            stop.run_until_cancelled(Box::pin(async { tokio::join!(comparison, faults, failovers, handover) }));
         let frames = Frames { web: state.clone() };
         let previews = managers::preview_routes().into_router().with_state(managers.clone());
         let previews = require_token(previews, state.bearer.clone());

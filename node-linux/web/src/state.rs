@@ -28,6 +28,7 @@ use crate::{
     alerting::Alerting,
     definitions::Defined,
     problems::{MetNeeds, RecentProblems},
+    replicas::Replicas,
     schedule::Scheduler,
     watchlist::view_cache::ViewCache,
 };
@@ -70,6 +71,7 @@ pub struct WebState {
     /// The lasting faults of the cluster, the gravest first.
     pub(crate) faults: watch::Sender<Vec<Fault>>,
     pub(crate) mail_claims: MailClaims,
+    pub(crate) replicas: Replicas,
     /// Receives the result of each check whether this node could write as the leader, apart from the space on the disk.
     pub(crate) reaches_database: watch::Sender<bool>,
     pub(crate) met_needs: MetNeeds,
@@ -116,6 +118,7 @@ impl WebState {
             recent_problems: RecentProblems::default(),
             faults: watch::Sender::default(),
             mail_claims: MailClaims::default(),
+            replicas: Replicas::default(),
             reaches_database: watch::Sender::new(true),
             met_needs: MetNeeds::default(),
             lists_read: ListsRead::default(),

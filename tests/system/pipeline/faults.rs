@@ -165,8 +165,7 @@ impl Installation {
         let queue = format!("sqlite:{}", folder.path().join("queue.db").display());
         let mailbox = Mailbox::start().await;
         let mail = format!(
-            "[mail]\nurl = \"smtp://127.0.0.1:{}\"\nto = [\"operator@example.org\"]\nfault_after = \"3s\"\n\n\
-             [ftp]\naddress = \"127.0.0.1:1\"\n",
+            "[mail]\nurl = \"smtp://127.0.0.1:{}\"\nto = [\"operator@example.org\"]\nfault_after = \"3s\"\n",
             mailbox.port
         );
         let cluster = Cluster::new(PROGRAM, nodes, &queue, database, &mail, shop::site("http://127.0.0.1:1"));

@@ -188,7 +188,7 @@ impl Servers {
         let more = format!(
             "[shop]\nlisten = \"{shop}\"\nproducts = {PRODUCTS}\nprice_change_every = \"1d\"\n\n\
              [ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"any\"\nfolder = \"data\"\n\n\
-             [mail]\nurl = \"smtp://{}?tls=none\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
+             [mail]\nleaders = \"each\"\nurl = \"smtp://{}?tls=none\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
              reports = true\n",
             self.ftp.address(),
             Vsftpd::USER,

@@ -8,7 +8,8 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::files::{digest, ledger};
+use crate::files::digest;
+use crate::files::ledger;
 use crate::mails::outbox;
 use crate::query::value;
 use crate::store::Store;

@@ -6,114 +6,145 @@ use std::{
 };
 
 use futures_util::future::join_all;
+use serde::de::DeserializeOwned;
 use symphony_client::WebClient;
+use symphony_config::Config;
 use symphony_pipeline::{
-    faults::{ClusterHealth, Fault, Observation, Subject},
+    faults::{ClusterHealth, DATABASE, Findings, LeaderHistory, Observation, Subject, observe_every},
     stages::{SOURCE_TIMEOUT, within},
 };
-use symphony_protocols::{tls::Expiry, unix_time::now_ms};
+use symphony_protocols::{http::Health, tls::Expiry, unix_time::now_ms};
 use symphony_service::listen::CERTIFICATE;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{SharedLog, letters::LetterCauses, seconds::SecondsSearch};
+use super::{FaultWatch, letters::LetterCauses, seconds::SecondsSearch};
 use crate::api::pipeline::PipelineSources;
 
 /// Longest wait for the report on the cluster. A node waits up to four seconds for a leader that is silent.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// The sources of the faults.
-pub(crate) struct Observer {
-    pub(crate) log: SharedLog,
-    /// Time between two observations.
-    pub(crate) every: Duration,
+/// The sources that a manager has once its database is open.
+pub(crate) struct Sources {
     pub(crate) pipeline: Arc<PipelineSources>,
-    /// Base URLs of the web nodes.
-    pub(crate) web: Vec<String>,
-    /// Sends the token only to private web nodes.
-    pub(crate) client: WebClient,
-    /// This manager's certificates.
-    pub(crate) expiries: Vec<Expiry>,
-    /// The stages whose failure is no fault.
+    /// The subjects whose failure is no fault.
     pub(crate) unwatched: Vec<Subject>,
 }
 
+/// Observes at regular times.
+pub(super) struct Observer {
+    watch: FaultWatch,
+    /// `mail.fault_after`.
+    fault_after: Duration,
+    /// Has the error of a database that is not open yet.
+    health: Health,
+    /// Base URLs of the web nodes.
+    web: Vec<String>,
+    /// Sends the token only to private web nodes.
+    client: WebClient,
+    /// This manager's certificates.
+    expiries: Vec<Expiry>,
+}
+
+/// The results that are too costly to find in each round.
+struct Recent {
+    letters: LetterCauses,
+    seconds: SecondsSearch,
+    history: LeaderHistory,
+    /// The term in which `history` was fetched.
+    history_term: Option<u64>,
+}
+
 impl Observer {
+    pub(super) fn new(
+        watch: FaultWatch,
+        config: &Config,
+        health: Health,
+        client: WebClient,
+        expiries: Vec<Expiry>,
+    ) -> Self {
+        let client = client.private_if(config.api.private).for_reading();
+        Self { watch, fault_after: config.mail.fault_after, health, web: config.manager.web.clone(), client, expiries }
+    }
+
     /// Runs until `shutdown`.
-    pub(crate) async fn run(self, shutdown: CancellationToken) {
+    pub(super) async fn run(self, shutdown: CancellationToken) {
         let work = async {
-            let mut letters = LetterCauses::default();
-            let mut seconds = SecondsSearch::new(self.pipeline.seconds_seen.clone());
+            let mut recent = None;
             let mut observed_at = Instant::now();
             loop {
-                sleep(self.every).await;
-                self.pipeline.database.rest().await;
-                let observation = self.observe(&mut letters, &mut seconds).await;
+                sleep(observe_every(self.fault_after)).await;
+                let mut observation = match self.watch.sources() {
+                    Some(sources) => self.observe(&sources, recent.get_or_insert_with(|| Recent::new(&sources))).await,
+                    None => {
+                        Observation::without_database(&self.health.error_of(DATABASE).unwrap_or_default(), now_ms())
+                    }
+                };
+                observation.faults.extend(self.watch.route_errors.faults(now_ms()));
 
                 let step = observed_at.elapsed();
                 observed_at += step;
-                self.log.send_modify(|log| log.update(observation, step, now_ms()));
+                self.watch.log.send_modify(|log| log.update(observation, step, now_ms()));
             }
         };
         shutdown.run_until_cancelled(Box::pin(work)).await;
     }
 
-    async fn observe(&self, letters: &mut LetterCauses, seconds: &mut SecondsSearch) -> Observation {
-        let cluster = self.ask_cluster().await;
-        self.pipeline.cluster.send_replace(cluster.clone());
-        let (stages, letters, mut certificates) =
-            tokio::join!(self.pipeline.diagnose(), letters.faults(&self.pipeline.letters), self.certificate_alarms());
+    async fn observe(&self, Sources { pipeline, unwatched }: &Sources, recent: &mut Recent) -> Observation {
+        pipeline.database.rest().await;
+        let cluster: Option<ClusterHealth> = self.ask_web_nodes(pipeline, "/v1/cluster").await;
+        pipeline.cluster.send_replace(cluster.clone());
 
-        let now_ms = now_ms();
-        let mut seen = Observation::default();
-        seen.faults.extend(stages.iter().filter_map(|stage| Fault::from_stage(stage, now_ms)));
-        seen.faults.retain(|fault| !self.unwatched.contains(&fault.subject));
-        if seen.has(Subject::Database) {
-            // A leader needs the database.
-            seen.set_aside(Subject::Leader);
-            seen.set_aside(Subject::Publisher);
-        } else {
-            seen.faults.extend(seconds.fault(&self.pipeline.database).await);
-        }
-        if seen.has(Subject::Queue) || seen.has(Subject::Files) {
-            // A scraper needs both servers.
-            seen.set_aside(Subject::Scraper);
+        let term = cluster.as_ref().and_then(ClusterHealth::leader_term);
+        if term.is_some()
+            && term != recent.history_term
+            && let Some(history) = self.ask_web_nodes(pipeline, "/v1/cluster/history").await
+        {
+            recent.history = history;
+            recent.history_term = term;
         }
 
-        match letters {
-            Some(faults) => seen.faults.extend(faults),
-            None => seen.set_aside(Subject::Letters),
-        }
-        match &cluster {
-            Some(cluster) => {
-                seen.faults.extend(cluster.member_faults(seen.has(Subject::Database), now_ms));
-                certificates.extend(cluster.certificate_alarms());
-            }
-            None => seen.unknown.extend([Subject::Member, Subject::Certificate]),
-        }
-        seen.faults.extend(Fault::from_certificates(certificates, now_ms));
-        seen
+        let (stages, letters, certificates, seconds) = tokio::join!(
+            pipeline.diagnose(),
+            recent.letters.faults(&pipeline.letters),
+            self.certificate_alarms(pipeline),
+            recent.seconds.fault(&pipeline.database),
+        );
+        let failovers = recent.history.fault(self.fault_after, now_ms());
+        let others = seconds.into_iter().chain(failovers).collect();
+        Findings { stages, cluster, letters, certificates, others }.judge(unwatched, now_ms())
     }
 
-    /// Returns the report of the leader, or of the first other node that answers.
-    async fn ask_cluster(&self) -> Option<ClusterHealth> {
-        for url in self.pipeline.known_leader.nodes(&self.web) {
-            match self.client.get_json(&url, "/v1/cluster", CLUSTER_TIMEOUT).await {
-                Ok(cluster) => return Some(cluster),
-                Err(error) => tracing::debug!(url, %error, "no report on the cluster"),
+    /// Returns the response of the leader, or of the first other node that answers.
+    async fn ask_web_nodes<T: DeserializeOwned>(&self, pipeline: &PipelineSources, path: &str) -> Option<T> {
+        for url in pipeline.known_leader.nodes(&self.web) {
+            match self.client.get_json(&url, path, CLUSTER_TIMEOUT).await {
+                Ok(response) => return Some(response),
+                Err(error) => tracing::debug!(url, path, %error, "no report on the cluster"),
             }
         }
         None
     }
 
     /// Returns the alarms about the certificates of this manager and of the scrapers.
-    async fn certificate_alarms(&self) -> Vec<String> {
+    async fn certificate_alarms(&self, pipeline: &PipelineSources) -> Vec<String> {
         let ask = async |url: &String| {
             let report = within(SOURCE_TIMEOUT, self.client.health(url)).await.ok()?;
             report.error_of(CERTIFICATE)
         };
-        let of_scrapers = join_all(self.pipeline.scrapers.iter().map(ask)).await;
+        let of_scrapers = join_all(pipeline.scrapers.iter().map(ask)).await;
         let own = self.expiries.iter().filter_map(|expiry| expiry.alarm(SystemTime::now()));
         own.chain(of_scrapers.into_iter().flatten()).collect()
+    }
+}
+
+impl Recent {
+    fn new(sources: &Sources) -> Self {
+        Self {
+            letters: LetterCauses::default(),
+            seconds: SecondsSearch::new(sources.pipeline.seconds_seen.clone()),
+            history: LeaderHistory::default(),
+            history_term: None,
+        }
     }
 }

@@ -64,15 +64,18 @@ impl Reader {
             Self::Stranger => Some(NEEDS_LOGIN),
             Self::Visitor => match subject {
                 Subject::Mails => Some(MAIL_SERVER_FAILS),
-                // The errors of a later release may quote anything.
-                Subject::Other => Some(NEEDS_LOGIN),
+                // The errors of a channel or of a later release may quote anything.
+                Subject::Channel | Subject::Other => Some(NEEDS_LOGIN),
                 Subject::Database
                 | Subject::Leader
                 | Subject::Queue
                 | Subject::Manager
                 | Subject::Scraper
                 | Subject::Files
+                | Subject::Failovers
                 | Subject::Member
+                | Subject::ManagerReplica
+                | Subject::ScraperReplica
                 | Subject::Certificate
                 | Subject::Letters
                 | Subject::Publisher => None,

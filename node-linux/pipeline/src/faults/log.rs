@@ -1,17 +1,25 @@
-//! Decides when a fault has lasted, when it has ended, and which mail is due. The caller passes the time in.
+//! Decides when a fault has lasted, when it has ended, and which notice is due. The caller passes the time in.
 //!
 //! With the default of `mail.fault_after`:
 //!
 //! ```text
-//! first seen ── 15 s ── shown ── 90 s ── mail ── 1 day ── reminder ── 7 days ── reminder …
-//! last seen ── no longer shown ── 30 s ── mail about the end
+//! first seen ── 15 s ── shown ── 90 s ── notice ── 1 day ── reminder ── 7 days ── reminder …
+//! last seen ── no longer shown ── 30 s ── notice of the end
 //! ```
+//!
+//! Faults that have shared a notice also share its end. A fault that keeps returning counts as lasting, however short
+//! each failure is.
+
+mod entry;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use serde::{Deserialize, Serialize};
-
-use super::{Fault, Observation, Subject};
+use self::entry::Entry;
+pub use self::entry::MailedFault;
+use super::{
+    Fault, MailClaim, MailGrant, Observation, Subject,
+    repeats::{RepeatRule, Repeats},
+};
 
 /// A fault is shown after this fraction of `mail.fault_after`, so that a failover is no problem.
 const SHOWN_DIVISOR: u32 = 6;
@@ -19,15 +27,14 @@ const SHOWN_DIVISOR: u32 = 6;
 const ENDED_DIVISOR: u32 = 3;
 /// A server that is away at the start gets this many times as long. RabbitMQ can need three minutes on a busy machine.
 const START_FACTOR: u32 = 3;
+/// Number of short failures from which they are one problem. An owner may well restart a part three or four times.
+const FAILURES_MIN: u32 = 5;
+/// Short failures belong together if at most this many times `mail.fault_after` lies between them.
+const PAUSE_FACTOR: u32 = 10;
 /// Longest time that one observation stands for. A machine that has slept knows nothing about that time.
 const STEP_MAX: Duration = Duration::from_secs(30);
 
-const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-/// Time from the first mail to the first reminder, and between later reminders.
-const FIRST_REMINDER_MS: i64 = DAY_MS;
-const LATER_REMINDERS_MS: i64 = 7 * DAY_MS;
-
-/// The faults that are there, and those whose end is not mailed yet.
+/// The faults that are there, and those whose end is not reported yet.
 #[derive(Clone, Debug)]
 pub struct FaultLog {
     /// `mail.fault_after`.
@@ -35,12 +42,14 @@ pub struct FaultLog {
     /// Time that the observations so far stand for.
     age: Duration,
     entries: BTreeMap<String, Entry>,
+    /// The recent failures of each fault. They outlive its entry.
+    series: BTreeMap<String, Series>,
 }
 
-/// Something to mail about a fault.
+/// Something to report about a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct News {
-    /// The fault as it was last seen.
+    /// The fault as it was last seen. At its end, it has the cause of its first notice.
     pub fault: Fault,
     /// What has happened.
     pub event: Event,
@@ -49,9 +58,9 @@ pub struct News {
 /// What has happened to a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// It has lasted for `mail.fault_after`.
+    /// It has lasted for `mail.fault_after`, or keeps returning.
     Lasted,
-    /// It is still there, long after the last mail.
+    /// It is still there, long after the last notice.
     Continues,
     /// It has ended.
     Ended {
@@ -60,44 +69,20 @@ pub enum Event {
     },
 }
 
-/// A fault that was mailed. The database keeps these, so that a restart repeats no mail.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MailedFault {
-    fault: Fault,
-    mail: LatestMail,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct LatestMail {
-    at_ms: i64,
-    is_reminder: bool,
-}
-
-#[derive(Clone, Debug)]
-struct Entry {
-    fault: Fault,
-    /// Sum of the times in which it was seen.
-    failed_for: Duration,
-    /// The value of `failed_for` from which it is shown.
-    shown_after: Duration,
-    /// The value of `failed_for` from which it is mailed.
-    mailed_after: Duration,
-    /// None while the fault is there.
-    absence: Option<Absence>,
-    mail: Option<LatestMail>,
-}
-
 #[derive(Clone, Copy, Debug)]
-struct Absence {
+struct Series {
+    repeats: Repeats,
+    /// The start of the first failure.
     since_ms: i64,
-    length: Duration,
+    /// The log's age when the fault was last seen.
+    seen_at: Duration,
 }
 
 impl FaultLog {
     /// Returns an empty log, for the setting `mail.fault_after`.
     #[must_use]
     pub fn new(fault_after: Duration) -> Self {
-        Self { fault_after, age: Duration::ZERO, entries: BTreeMap::new() }
+        Self { fault_after, age: Duration::ZERO, entries: BTreeMap::new(), series: BTreeMap::new() }
     }
 
     /// Takes an observation that was made `step` after the one before.
@@ -113,15 +98,13 @@ impl FaultLog {
             }
         }
         for fault in faults {
-            match self.entries.get_mut(&fault.id) {
-                Some(entry) => entry.note_presence(fault, step),
-                None => self.add(fault, None),
-            }
+            self.note_presence(fault, step);
         }
 
-        // A fault that was too short for a mail needs none about its end.
-        let ended_after = self.ended_after();
-        self.entries.retain(|_, entry| entry.ended_at_ms(ended_after).is_none() || entry.has_lasted());
+        // A fault that was too short for a notice needs none about its end.
+        self.entries.retain(|_, entry| !entry.has_ended() || entry.has_lasted());
+        let age = self.age;
+        self.series.retain(|_, series| !series.repeats.is_over_after(age - series.seen_at));
     }
 
     /// Returns the faults that pages show, the gravest first.
@@ -133,136 +116,150 @@ impl FaultLog {
         faults
     }
 
-    /// Returns the content of the next mail, the gravest first. It is empty if no mail is due.
+    /// Returns the content of the next notice, the gravest first. It is empty if no notice is due.
     #[must_use]
     pub fn due(&self, now_ms: i64) -> Vec<News> {
         let news_within = |margin: Duration| {
-            let news = self.entries.values().filter_map(|entry| {
-                let event = entry.event(margin, self.ended_after(), now_ms)?;
-                Some(News { fault: entry.fault.clone(), event })
-            });
-            news.collect::<Vec<_>>()
+            let entries = self.entries.values().filter(|entry| !self.awaits_others(entry, now_ms));
+            entries.filter_map(|entry| entry.news(margin, now_ms)).collect::<Vec<_>>()
         };
         if news_within(Duration::ZERO).is_empty() {
             return Vec::new();
         }
 
-        // One failed machine causes several faults, which are seen some seconds apart. They share a mail.
-        let mut news = news_within(self.fault_after / SHOWN_DIVISOR);
-        news.sort_by_key(|news| (matches!(news.event, Event::Ended { .. }), news.fault.subject));
+        // One failed machine causes several faults, which are seen some seconds apart. They share a notice.
+        let mut news = news_within(self.short_time());
+        news.sort_by_key(|news| (news.is_end(), news.fault.subject));
         news
     }
 
-    /// Notes that a mail with these news has left.
+    /// Takes the answer to the claim of these news. Removes those that must wait, because another manager is trying to
+    /// send them, or still sees their fault.
+    pub fn hold_back(&mut self, news: &mut Vec<News>, grant: &MailGrant, now_ms: i64) {
+        for id in &grant.pending {
+            if let Some(entry) = self.entries.get_mut(id) {
+                entry.postpone_end(now_ms);
+            }
+        }
+
+        let pending: Vec<_> = grant.pending.iter().filter_map(|id| self.entries.get(id)).collect();
+        let shares_notice = |news: &News| {
+            let entry = self.entries.get(&news.fault.id);
+            entry.is_some_and(|entry| pending.iter().any(|other| other.shares_notice_with(entry)))
+        };
+        news.retain(|news| !(grant.pending.contains(&news.fault.id) || news.is_end() && shares_notice(news)));
+    }
+
+    /// Notes that a notice with these news has left.
     pub fn note_mail(&mut self, news: &[News], now_ms: i64) {
-        for News { fault, event } in news {
-            if matches!(event, Event::Ended { .. }) {
-                self.entries.remove(&fault.id);
-            } else if let Some(entry) = self.entries.get_mut(&fault.id) {
-                entry.mail = Some(LatestMail { at_ms: now_ms, is_reminder: *event == Event::Continues });
+        for news in news {
+            if news.is_end() {
+                self.entries.remove(&news.fault.id);
+            } else if let Some(entry) = self.entries.get_mut(&news.fault.id) {
+                entry.note_mail(news, now_ms);
             }
         }
     }
 
-    /// Moves the end of these faults to `now_ms`, because another manager may still see them.
-    pub fn postpone_ends(&mut self, ids: &[String], now_ms: i64) {
-        let entries = self.entries.values_mut().filter(|entry| ids.contains(&entry.fault.id));
-        for absence in entries.filter_map(|entry| entry.absence.as_mut()) {
-            absence.since_ms = now_ms;
-        }
-    }
-
-    /// Drops the faults that have ended. A process without a mail server calls this instead of [`Self::note_mail`].
+    /// Drops the faults that have ended. A process that sends no notices calls this instead of [`Self::note_mail`].
     pub fn forget_ended(&mut self) {
-        let ended_after = self.ended_after();
-        self.entries.retain(|_, entry| entry.ended_at_ms(ended_after).is_none());
+        self.entries.retain(|_, entry| !entry.has_ended());
     }
 
-    /// Returns the faults that were mailed, and whose end was not.
+    /// Returns the faults that were reported, and whose end was not.
     #[must_use]
     pub fn mailed(&self) -> Vec<MailedFault> {
-        let mailed = |entry: &Entry| Some(MailedFault { fault: entry.fault.clone(), mail: entry.mail? });
-        self.entries.values().filter_map(mailed).collect()
+        self.entries.values().filter_map(Entry::mailed).collect()
     }
 
-    /// Takes over what an earlier run has mailed.
+    /// Takes over what an earlier run has reported.
     pub fn restore(&mut self, mailed: Vec<MailedFault>) {
-        for MailedFault { fault, mail } in mailed {
-            match self.entries.get_mut(&fault.id) {
-                Some(entry) => {
-                    entry.fault.since_ms = fault.since_ms;
-                    entry.mail.get_or_insert(mail);
-                }
-                None => self.add(fault, Some(mail)),
-            }
+        for mailed in mailed {
+            let new = self.new_entry(mailed.fault.clone());
+            self.entries.entry(mailed.fault.id.clone()).or_insert(new).restore(mailed);
         }
     }
 
-    fn add(&mut self, fault: Fault, mail: Option<LatestMail>) {
-        let short_time = self.fault_after / SHOWN_DIVISOR;
+    fn note_presence(&mut self, fault: Fault, step: Duration) {
+        let has_begun = self.entries.get(&fault.id).is_none_or(Entry::is_absent);
+        let series = self.count_failure(&fault, has_begun);
+
+        let id = fault.id.clone();
+        match self.entries.get_mut(&id) {
+            Some(entry) => entry.note_presence(fault, step),
+            None => drop(self.entries.insert(id.clone(), self.new_entry(fault))),
+        }
+        if let Some(entry) = self.entries.get_mut(&id)
+            && let Some(Series { repeats, since_ms, .. }) = series
+            && let Some(quiet_time) = repeats.quiet_time()
+        {
+            entry.note_flapping(repeats.count(), since_ms, quiet_time);
+        }
+    }
+
+    /// Returns the series of a fault that is seen now; none if short failures of its subject mean nothing.
+    fn count_failure(&mut self, fault: &Fault, has_begun: bool) -> Option<Series> {
+        // A leader's absences are counted as failovers. A server that greylists refuses every first attempt.
+        if fault.subject.is_certain() || matches!(fault.subject, Subject::Leader | Subject::Mails | Subject::Channel) {
+            return None;
+        }
+        let pause_max = self.fault_after.saturating_mul(PAUSE_FACTOR);
+        let rule = RepeatRule { count_min: FAILURES_MIN, quiet_min: self.fault_after, pause_max };
+        let new = Series { repeats: Repeats::new(rule), since_ms: fault.since_ms, seen_at: self.age };
+
+        let series = self.series.entry(fault.id.clone()).or_insert(new);
+        if has_begun {
+            series.repeats.add(self.age - series.seen_at);
+        }
+        series.seen_at = self.age;
+        Some(*series)
+    }
+
+    fn new_entry(&self, fault: Fault) -> Entry {
+        let short_time = self.short_time();
         let is_at_start = self.age <= short_time;
-        // No restart or failover causes these, and they do not end by themselves.
-        let is_certain = matches!(fault.subject, Subject::Certificate | Subject::Letters | Subject::Publisher);
         let mailed_after = match fault.subject {
             // The wait collects the letters of a burst.
-            _ if is_certain => short_time,
-            // Under Compose, the scraper starts only after the queue.
-            Subject::Database | Subject::Queue | Subject::Scraper if is_at_start => {
+            subject if subject.is_certain() => short_time,
+            // Under Compose, the scraper starts only after the queue, and the manager after the web nodes.
+            Subject::Database | Subject::Queue | Subject::Scraper | Subject::Manager if is_at_start => {
                 self.fault_after.saturating_mul(START_FACTOR)
             }
             _ => self.fault_after,
         };
-        let shown_after = if is_certain { Duration::ZERO } else { short_time };
-        let entry = Entry { fault, failed_for: Duration::ZERO, shown_after, mailed_after, absence: None, mail };
-        self.entries.insert(entry.fault.id.clone(), entry);
+        let shown_after = if fault.subject.is_certain() { Duration::ZERO } else { short_time };
+        Entry::new(fault, shown_after, mailed_after, self.fault_after / ENDED_DIVISOR)
     }
 
-    fn ended_after(&self) -> Duration {
-        self.fault_after / ENDED_DIVISOR
+    /// Returns whether the end of a fault waits for others of its notice. It does not wait beyond their reminder.
+    fn awaits_others(&self, entry: &Entry, now_ms: i64) -> bool {
+        if !entry.has_ended() {
+            return false;
+        }
+        let others = self.entries.values().filter(|other| other.shares_notice_with(entry) && !other.has_ended());
+        let reminders: Vec<_> = others.map(|other| other.news(Duration::ZERO, now_ms)).collect();
+        !reminders.is_empty() && reminders.iter().all(Option::is_none)
+    }
+
+    fn short_time(&self) -> Duration {
+        self.fault_after / SHOWN_DIVISOR
     }
 }
 
-impl Entry {
-    fn note_presence(&mut self, fault: Fault, step: Duration) {
-        if self.absence.take().is_none() {
-            self.failed_for += step;
-        }
-        self.fault = Fault { since_ms: self.fault.since_ms, ..fault };
+impl News {
+    /// Returns whether the fault has ended.
+    #[must_use]
+    pub fn is_end(&self) -> bool {
+        matches!(self.event, Event::Ended { .. })
     }
+}
 
-    fn note_absence(&mut self, step: Duration, now_ms: i64) {
-        match &mut self.absence {
-            Some(absence) => absence.length += step,
-            None => self.absence = Some(Absence { since_ms: now_ms, length: Duration::ZERO }),
-        }
-    }
-
-    fn is_shown(&self) -> bool {
-        self.absence.is_none() && (self.mail.is_some() || self.failed_for >= self.shown_after)
-    }
-
-    /// Returns whether it was mailed, or should have been.
-    fn has_lasted(&self) -> bool {
-        self.mail.is_some() || self.failed_for >= self.mailed_after
-    }
-
-    fn ended_at_ms(&self, ended_after: Duration) -> Option<i64> {
-        self.absence.filter(|absence| absence.length >= ended_after).map(|absence| absence.since_ms)
-    }
-
-    /// Returns the event to mail. A first mail that would be due within `margin` counts.
-    fn event(&self, margin: Duration, ended_after: Duration, now_ms: i64) -> Option<Event> {
-        if self.absence.is_some() {
-            return self.ended_at_ms(ended_after).map(|at_ms| Event::Ended { at_ms });
-        }
-        let Some(mail) = self.mail else {
-            return (self.failed_for + margin >= self.mailed_after).then_some(Event::Lasted);
-        };
-
-        let pause_ms = if mail.is_reminder { LATER_REMINDERS_MS } else { FIRST_REMINDER_MS };
-        // The absolute value, so that a clock that was once years ahead does not end the reminders.
-        let since_mail_ms = now_ms.saturating_sub(mail.at_ms).saturating_abs();
-        (since_mail_ms >= pause_ms).then_some(Event::Continues)
+impl MailClaim {
+    /// Returns a manager's claim of these news.
+    #[must_use]
+    pub fn new(manager: &str, news: &[News], is_sent: bool) -> Self {
+        let ids = |is_end: bool| news.iter().filter(|it| it.is_end() == is_end).map(|it| it.fault.id.clone()).collect();
+        Self { manager: manager.to_owned(), lasting: ids(false), ended: ids(true), is_sent }
     }
 }
 

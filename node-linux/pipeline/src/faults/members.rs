@@ -18,6 +18,8 @@ const ALARM_REMEDY: &str = "Repair the node. Its log and `symphony status` have 
 /// The part of the response to `GET /v1/cluster` that tells of faults.
 #[derive(Clone, Debug, Deserialize)]
 pub struct ClusterHealth {
+    #[serde(default)]
+    term: u64,
     leader: Option<LeaderHealth>,
     members: Vec<MemberHealth>,
 }
@@ -58,6 +60,12 @@ enum MemberState {
 }
 
 impl ClusterHealth {
+    /// Returns the term of the leader, if there is one.
+    #[must_use]
+    pub fn leader_term(&self) -> Option<u64> {
+        self.leader.as_ref().map(|_| self.term)
+    }
+
     /// Returns whether the leader accepts writes, if that is known.
     #[must_use]
     pub fn accepts_writes(&self) -> Option<bool> {

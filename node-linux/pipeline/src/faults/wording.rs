@@ -1,8 +1,12 @@
-//! The text of a mail about faults.
+//! The text of a notice about faults or about a failover.
 
 use std::fmt::Write as _;
 
-use symphony_model::records::MailText;
+use symphony_model::{
+    alert::{Message, MessageLine, Notice},
+    records::MailText,
+    text::fnv,
+};
 use symphony_protocols::unix_time::now_ms;
 use time::{OffsetDateTime, macros::format_description};
 
@@ -11,19 +15,40 @@ use super::{Event, FirstLetter, News};
 /// Longest id of a message in a subject, in characters.
 const ID_LEN_MAX: usize = 80;
 
-/// Returns one mail for all news, with the first in its subject. Returns none without news.
-pub fn mail(news: &[News], public_url: Option<&str>) -> Option<MailText> {
+/// Returns one notice for all news, with the first in its subject. Returns none without news. `pages` is the base URL of
+/// the pages.
+#[must_use]
+pub fn notice(news: &[News], pages: Option<&str>) -> Option<Notice> {
     let (first, others) = news.split_first()?;
     let mut subject = headline(first);
     if !others.is_empty() {
         let _ = write!(subject, " (and {} more)", others.len());
     }
 
-    let mut body = news.iter().map(paragraph).collect::<Vec<_>>().join("\n");
-    if let Some(url) = public_url {
-        let _ = writeln!(body, "\nAll problems: {}/app/problems", url.trim_end_matches('/'));
+    let body = news.iter().map(paragraph).collect::<Vec<_>>().join("\n");
+    let page = pages.map(|url| format!("{}/app/problems", url.trim_end_matches('/')));
+    Some(from_mail(MailText { subject, body }, page))
+}
+
+/// Returns a notice with the text of a mail. `problems_page` is the URL of the Problems page.
+#[must_use]
+pub fn from_mail(mut text: MailText, problems_page: Option<String>) -> Notice {
+    // A message shows its title already.
+    let lines = text.body.lines().filter(|line| !line.is_empty() && *line != text.subject);
+    let lines = lines.map(|line| MessageLine { text: line.to_owned(), url: None }).collect();
+    let mut message = Message { title: text.subject.clone(), lines, unlisted: 0, page: problems_page.clone() };
+
+    if let Some(url) = problems_page {
+        let _ = writeln!(text.body, "\nAll problems: {url}");
+        message.lines.push(MessageLine { text: "All problems:".to_owned(), url: Some(url) });
     }
-    Some(MailText { subject, body })
+    Notice { text, html: None, message }
+}
+
+/// Returns a key that is the same for each attempt to send a notice. Its text names the start of each fault.
+#[must_use]
+pub fn key(notice: &Notice) -> String {
+    format!("fault-{:016x}", fnv(notice.text.body.as_bytes()))
 }
 
 fn headline(News { fault, event }: &News) -> String {
@@ -82,7 +107,7 @@ mod tests {
         let news =
             [News { fault: queue, event: Event::Lasted }, News { fault: node, event: Event::Ended { at_ms: 600_000 } }];
 
-        let mail = mail(&news, Some("https://example.org/")).unwrap();
+        let mail = notice(&news, Some("https://example.org/")).unwrap().text;
         assert_eq!(mail.subject, "Problem: Queue (and 1 more)");
         assert_eq!(
             mail.body,
@@ -97,7 +122,7 @@ mod tests {
         let first_letter = Some(FirstLetter { message_id: "a\r\nBcc: x".into(), reason: "why".into() });
         let fault = Fault { first_letter, ..Fault::new("letters-1", Subject::Letters, "Dead letters", "", "", 0) };
 
-        let mail = mail(&[News { fault, event: Event::Lasted }], None).unwrap();
+        let mail = notice(&[News { fault, event: Event::Lasted }], None).unwrap().text;
         assert_eq!(mail.subject, "Dead letter aBcc: x");
         assert!(mail.body.contains("Reason: why"));
     }

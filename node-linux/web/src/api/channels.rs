@@ -40,7 +40,7 @@ pub(crate) struct ChannelView {
 pub(crate) struct ChannelUses {
     /// Whether it gets the alerts of rules and watches that have no recipients of their own.
     pub(crate) alerts: bool,
-    /// Whether it is notified of sites, products and lists that cannot be read.
+    /// Whether it is notified of the cluster's faults, and of sites, products and lists that cannot be read.
     pub(crate) problems: bool,
     /// Whether the channel gets its notifications in place of a mail.
     pub(crate) instead_of_mail: bool,

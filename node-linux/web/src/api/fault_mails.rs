@@ -1,7 +1,8 @@
 //! `POST /v1/fault-mails`: lets one of several managers send each mail about a fault.
 
-use axum::{Json, extract::State};
-use symphony_pipeline::faults::{CLAIMS_PATH, MailClaim, MailGrant};
+use axum::{Json, Router, extract::State, routing::post};
+use symphony_pipeline::faults::{CLAIMS_PATH, MailClaim, MailClaims, MailGrant};
+use symphony_protocols::http::{Bearer, require_token};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -15,6 +16,13 @@ pub(super) fn routes() -> Routes<WebState> {
     let summary = "Claim the mail about faults, so that no other manager sends it";
     let operation = Operation::change::<MailGrant>(HttpMethod::Post, CLAIMS_PATH, summary).takes::<MailClaim>();
     Routes::new().route(operation, claim)
+}
+
+/// Returns the route of a node that waits for the database. The managers must agree on the notice about just that.
+pub(crate) fn router_while_starting(bearer: Bearer) -> Router {
+    let claims = MailClaims::default();
+    let claim = async move |JsonBody(claim): JsonBody<MailClaim>| Json(claims.grant(claim, &[], Instant::now()));
+    require_token(Router::new().route(CLAIMS_PATH, post(claim)), bearer)
 }
 
 async fn claim(State(web): State<WebState>, JsonBody(claim): JsonBody<MailClaim>) -> Json<MailGrant> {

@@ -12,6 +12,7 @@ use symphony_model::{
     records::Token,
     work::{BODY_SIZE_MAX, BaselineCursor, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
+use symphony_pipeline::faults::replicas::ReplicaRole;
 use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
@@ -67,11 +68,17 @@ async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<
             if !web.scheduler.declare(fence, &source, process, is_start).await? {
                 return Ok(WorkAnswer::Duplicate);
             }
+            web.replicas.hear(fence, ReplicaRole::Scraper, &source.id, Some(&source.label));
             let names: Vec<_> = source.entries.into_iter().map(|entry| entry.name).collect();
             known_sites(&*definitions.current().await?, names)
         }
         WorkRequest::Identify { names } => known_sites(&*definitions.current().await?, names),
         WorkRequest::Poll(poll) => {
+            if poll.is_leaving {
+                web.replicas.hear_goodbye(database, fence, ReplicaRole::Scraper, &poll.scraper).await;
+            } else {
+                web.replicas.hear(fence, ReplicaRole::Scraper, &poll.scraper, None);
+            }
             web.scheduler.poll(fence, &poll, &web.alerting).await?.map_or(WorkAnswer::Undeclared, WorkAnswer::Orders)
         }
         WorkRequest::Baseline { site, started_at_ms, after } => {

@@ -68,4 +68,6 @@ pub(crate) enum ProblemDetail {
     List { id: i64, state: ListState, evidence: Vec<String> },
     /// The buttons that decide about the moves of items between two sites.
     Moves { from: String, to: String },
+    /// The button that forgets lost managers and scrapers.
+    LostReplicas,
 }

@@ -25,10 +25,11 @@ pub(super) fn read(web: &WebState, database_error: Option<String>) -> Vec<Proble
     faults.into_iter().map(entry).collect()
 }
 
-/// Returns the faults of members and certificates, which are no stage of the pipeline.
+/// Returns the faults of members, replicas and certificates, which are no stage of the pipeline.
 pub(crate) fn faults_beside_stages(web: &WebState) -> Vec<ProblemEntry> {
     let faults = web.faults.borrow();
-    let beside = faults.iter().filter(|fault| matches!(fault.subject, Subject::Member | Subject::Certificate));
+    let is_beside = |subject| matches!(subject, Subject::Failovers | Subject::Member | Subject::Certificate);
+    let beside = faults.iter().filter(|fault| is_beside(fault.subject) || fault.subject.is_replica());
     beside.cloned().map(entry).collect()
 }
 
@@ -41,7 +42,8 @@ pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [Pr
 
 fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> ProblemEntry {
     let page = match subject {
-        Subject::Member | Subject::Leader | Subject::Certificate => "/app/cluster",
+        Subject::Member | Subject::Leader | Subject::Failovers | Subject::Certificate => "/app/cluster",
+        Subject::Channel => "/app/settings#channels",
         Subject::Publisher => "/app/items",
         _ => "/app/pipeline",
     };
@@ -53,7 +55,7 @@ fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> Proble
         page: page.to_owned(),
         count: 1,
         since_ms: Some(since_ms),
-        detail: None,
+        detail: subject.is_replica().then_some(ProblemDetail::LostReplicas),
     };
 
     // Everybody who may read gets the same entry. The Problems page adds its detail after a login.

@@ -32,8 +32,10 @@ impl Manager {
     fn observes(&mut self, faults: &[(&str, Subject)], unknown: &[Subject], seconds: i64) {
         for _ in 0..seconds / STEP_S {
             let now_ms = self.now_s * 1000;
-            let faults =
-                faults.iter().map(|(id, subject)| Fault::new(id, *subject, id, "why", "how", now_ms)).collect();
+            let faults = faults
+                .iter()
+                .map(|(id, subject)| Fault::new(id, *subject, id, &format!("as at {now_ms}"), "how", now_ms))
+                .collect();
             let step = Duration::from_secs(STEP_S.unsigned_abs());
             self.log.update(Observation { faults, unknown: unknown.to_vec() }, step, now_ms);
 
@@ -183,8 +185,84 @@ fn a_postponed_end_is_mailed_with_its_later_time() {
     manager.sees(&[QUEUE], 100);
     manager.can_mail = false;
     manager.sees(&[], 500);
-    manager.log.postpone_ends(&["queue".to_owned()], 600_000);
+    let mut news = manager.log.due(600_000);
+    manager.log.hold_back(&mut news, &MailGrant { sent: Vec::new(), pending: vec!["queue".to_owned()] }, 600_000);
+    assert_eq!(news, []);
+
     manager.can_mail = true;
     manager.sees(&[], STEP_S);
     assert_eq!(manager.mails().last(), Some(&(600, "queue from 0 to 600")));
+}
+
+#[test]
+fn one_notice_ends_all_faults_that_one_notice_has_begun() {
+    let mut manager = Manager::running();
+    manager.sees(&[NODE_1, NODE_2], 600);
+    manager.sees(&[NODE_2], 600);
+    assert_eq!(manager.shown(), [("node 2".to_owned(), 0)]);
+
+    manager.restart();
+    manager.sees(&[NODE_2], 600);
+    manager.sees(&[], 600);
+    assert_eq!(manager.mails().len(), 2, "{:?}", manager.mails);
+    assert!(
+        manager.mails[1].1.starts_with("node 1 from 0 to") && manager.mails[1].1.ends_with("node 2 from 0 to 1800")
+    );
+}
+
+#[test]
+fn an_end_waits_for_the_other_faults_of_its_notice_only_until_their_reminder() {
+    let mut manager = Manager::running();
+    manager.sees(&[NODE_1, NODE_2], 600);
+    manager.sees(&[NODE_2], 2 * DAY_S);
+    assert_eq!(manager.mails()[1..], [(DAY_S + 90, "node 2 continues, node 1 from 0 to 600")]);
+}
+
+#[test]
+fn the_end_has_the_cause_of_the_first_notice_also_after_a_restart() {
+    let mut manager = Manager::running();
+    manager.sees(&[QUEUE], 600);
+    manager.restart();
+    manager.sees(&[QUEUE], 600);
+    assert_eq!(manager.log.shown()[0].cause, "as at 1195000");
+
+    manager.can_mail = false;
+    manager.sees(&[], 600);
+    assert_eq!(manager.log.due(0)[0].fault.cause, "as at 90000");
+}
+
+#[test]
+fn a_member_that_keeps_failing_briefly_is_one_problem_until_it_stays() {
+    let mut manager = Manager::running();
+    for round in 0..20 {
+        manager.sees(&[NODE_1], 10);
+        manager.sees(&[], 190);
+        assert_eq!(manager.shown().is_empty(), round < 4, "round {round}");
+        if round == 10 {
+            manager.restart();
+        }
+    }
+    manager.sees(&[], HOUR_S);
+    assert_eq!(manager.mails(), [(800, "node 1 lasted"), (4395, "node 1 from 0 to 3810")]);
+}
+
+#[test]
+fn short_failures_with_long_pauses_are_no_problem() {
+    let mut manager = Manager::running();
+    for _ in 0..20 {
+        manager.sees(&[NODE_1], 60);
+        manager.sees(&[], HOUR_S);
+    }
+    assert_eq!(manager.mails(), []);
+}
+
+#[test]
+fn the_faults_that_release_0_2_4_has_mailed_are_not_mailed_again() {
+    let stored = r#"[{"fault":{"id":"queue","subject":"queue","title":"Queue","cause":"why","remedy":"how","since_ms":0,
+        "count":1},"mail":{"at_ms":90000,"is_reminder":false}}]"#;
+    let mut manager = Manager { now_s: 600, ..Manager::just_started() };
+    manager.log.restore(serde_json::from_str(stored).unwrap());
+    manager.sees(&[QUEUE], 600);
+    manager.sees(&[], 600);
+    assert_eq!(manager.mails(), [(1230, "queue from 0 to 1200")]);
 }

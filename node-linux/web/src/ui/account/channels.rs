@@ -24,7 +24,12 @@ pub(crate) const INPUTS: [Input; 5] = [
     Input::new("url", "URL of a new channel", Control::Secret, "Such as `ntfy://TOPIC`. It is not shown again."),
     Input::new("channel", "Its name", Control::Text, "Empty for that of its service."),
     Input::new("alerts", "Send it the alerts that name no recipient", Control::Checkbox, ""),
-    Input::new("problems", "Tell it of sites, products and lists that cannot be read", Control::Checkbox, ""),
+    Input::new(
+        "problems",
+        "Tell it of faults, and of sites, products and lists that cannot be read",
+        Control::Checkbox,
+        "",
+    ),
     Input::new("instead_of_mail", "Send no mails about these", Control::Checkbox, ""),
 ];
 

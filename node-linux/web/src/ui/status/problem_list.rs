@@ -76,6 +76,12 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
                 p { (value::prose(&first.remedy)) }
                 @if let Some(since_ms) = first.since_ms { p.muted { "Since " (time::full(since_ms)) } }
             }
+            @if let Some((ProblemDetail::LostReplicas, session)) = detail {
+                form method="post" action="/app/problems/replicas" {
+                    (session.csrf_field())
+                    button.small aria-label={ "Forget: " (first.title) } { "Forget" }
+                }
+            }
             @if let Some((ProblemDetail::Moves { from, to }, session)) = detail {
                 form method="post" action="/app/problems/moves" {
                     (session.csrf_field())

@@ -24,6 +24,7 @@ use crate::{
     api::{
         held_lists::{self, Decision},
         item_moves::MoveDecision,
+        replicas::LOST_REPLICAS_PATH,
     },
     problems,
     ui::{
@@ -327,6 +328,14 @@ pub(crate) async fn decide_moves(Submitted(operator, data): Submitted) -> Result
         intended: data.has("intended"),
     };
     match operator.send(Method::POST, "/v1/item-moves", &decision).await {
+        Ok(()) => Ok(Redirect::to("/app/problems")),
+        Err(problem) => Err(operator.failure(&problem).await),
+    }
+}
+
+/// `POST /app/problems/replicas`.
+pub(crate) async fn forget_replicas(Submitted(operator, _): Submitted) -> Result<Redirect, Page> {
+    match operator.request(Method::DELETE, LOST_REPLICAS_PATH).await {
         Ok(()) => Ok(Redirect::to("/app/problems")),
         Err(problem) => Err(operator.failure(&problem).await),
     }

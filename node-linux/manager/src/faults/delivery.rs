@@ -1,0 +1,197 @@
+//! Brings notices about faults to the mail server and to each channel. They bypass the outbox, because the database may
+//! be the fault.
+//!
+//! A notice has left when one receiver has it. It then waits in memory for the receivers that have failed, in its order.
+
+use std::{collections::VecDeque, time::Duration};
+
+use futures_util::future::join_all;
+use symphony_model::{
+    alert::{Channel, Destination, Notice},
+    records::MailText,
+};
+use symphony_notify::webhook::{WebhookClient, WebhookError};
+use symphony_pipeline::faults::wording;
+use symphony_protocols::{
+    backoff::Backoff,
+    smtp::{MailError, OutgoingMail},
+    tls::Tls,
+};
+use tokio::time::Instant;
+
+use super::{FaultWatch, Route};
+use crate::{destinations::StoredDestinations, mails};
+
+/// Backoff between attempts to reach a receiver.
+const RETRY_MIN: Duration = Duration::from_secs(5);
+const RETRY_MAX: Duration = Duration::from_secs(120);
+/// Most notices that wait for one receiver. Another receiver has got them, so the oldest may go.
+const WAITING_MAX: usize = 20;
+
+/// Sends to all receivers of problems.
+pub(super) struct Delivery {
+    sender: Sender,
+    lanes: Vec<Lane>,
+}
+
+struct Sender {
+    watch: FaultWatch,
+    stored: StoredDestinations,
+    tls: Tls,
+}
+
+/// The way to one receiver.
+struct Lane {
+    receiver: Channel,
+    /// The notices that only other receivers have got, the oldest first.
+    waiting: VecDeque<Notice>,
+    /// Set while the latest attempt has failed, and its notice is still to be sent.
+    failure: Option<Failure>,
+    backoff: Backoff,
+}
+
+struct Failure {
+    error: String,
+    retry_at: Instant,
+}
+
+impl Delivery {
+    pub(super) fn new(watch: FaultWatch, tls: Tls) -> Self {
+        Self { sender: Sender { watch, stored: StoredDestinations::default(), tls }, lanes: Vec::new() }
+    }
+
+    /// Sends to these destinations from now on. A receiver that stays keeps its waiting notices.
+    pub(super) fn set_destinations(&mut self, stored: StoredDestinations) {
+        let receivers = self.sender.watch.destinations.receivers(&stored);
+        self.lanes.retain(|lane| receivers.contains(&lane.receiver));
+        for receiver in receivers {
+            if self.lanes.iter().all(|lane| lane.receiver != receiver) {
+                self.lanes.push(Lane::new(receiver));
+            }
+        }
+
+        // The owner may just have corrected a mistake.
+        if self.sender.stored != stored {
+            self.lanes.iter_mut().for_each(Lane::end_failure);
+        }
+        self.sender.stored = stored;
+        self.report_errors();
+    }
+
+    pub(super) fn has_receivers(&self) -> bool {
+        !self.lanes.is_empty()
+    }
+
+    /// Returns whether no receiver may be tried now.
+    pub(super) fn is_paused(&self) -> bool {
+        self.lanes.iter().all(Lane::is_paused)
+    }
+
+    /// Sends the waiting notices, and then the `new` one. Returns whether any receiver has got that.
+    pub(super) async fn send(&mut self, new: Option<&Notice>) -> bool {
+        let sender = &self.sender;
+        let results = join_all(self.lanes.iter_mut().map(|lane| lane.send(sender, new))).await;
+        self.report_errors();
+
+        let Some(new) = new.filter(|_| results.contains(&true)) else { return false };
+        for (lane, has_got_it) in self.lanes.iter_mut().zip(results) {
+            if !has_got_it {
+                lane.keep(new.clone());
+            }
+        }
+        true
+    }
+
+    fn report_errors(&self) {
+        let error = |is_mail: bool| {
+            let mut lanes = self.lanes.iter().filter(|lane| lane.receiver.destination.is_none() == is_mail);
+            lanes.find_map(|lane| Some(lane.failure.as_ref()?.error.clone()))
+        };
+        self.sender.watch.mail_error.send_replace(error(true));
+        self.sender.watch.route_errors.set(Route::Channel, error(false));
+    }
+}
+
+impl Lane {
+    fn new(receiver: Channel) -> Self {
+        Self { receiver, waiting: VecDeque::new(), failure: None, backoff: Backoff::new(RETRY_MIN, RETRY_MAX) }
+    }
+
+    fn is_paused(&self) -> bool {
+        self.failure.as_ref().is_some_and(|failure| Instant::now() < failure.retry_at)
+    }
+
+    /// Returns whether the receiver lacks nothing now.
+    async fn send(&mut self, sender: &Sender, new: Option<&Notice>) -> bool {
+        if self.is_paused() {
+            return false;
+        }
+        match self.send_in_order(sender, new).await {
+            Ok(()) => self.end_failure(),
+            Err(error) => {
+                tracing::warn!(error, "cannot send the notice about a fault yet");
+                self.failure = Some(Failure { error, retry_at: Instant::now() + self.backoff.next_wait() });
+            }
+        }
+        self.failure.is_none()
+    }
+
+    async fn send_in_order(&mut self, sender: &Sender, new: Option<&Notice>) -> Result<(), String> {
+        while let Some(oldest) = self.waiting.front() {
+            sender.send(&self.receiver, oldest).await?;
+            self.waiting.pop_front();
+        }
+        match new {
+            Some(new) => sender.send(&self.receiver, new).await,
+            None => Ok(()),
+        }
+    }
+
+    fn keep(&mut self, notice: Notice) {
+        if self.waiting.len() >= WAITING_MAX {
+            self.waiting.pop_front();
+        }
+        self.waiting.push_back(notice);
+    }
+
+    fn end_failure(&mut self) {
+        self.failure = None;
+        self.backoff.reset();
+    }
+}
+
+impl Sender {
+    /// The error is the reason in words.
+    async fn send(&self, receiver: &Channel, notice: &Notice) -> Result<(), String> {
+        let (text, _) = notice.to(receiver);
+        match &receiver.destination {
+            Some(destination) => {
+                self.post(destination, &wording::key(notice), text).await.map_err(|error| error.to_string())
+            }
+            None => self.mail(text).await.map_err(|error| error.to_string()),
+        }
+    }
+
+    async fn mail(&self, text: MailText) -> Result<(), MailError> {
+        // The mail has a lane only while there is a server.
+        let Some(mailer) = self.watch.destinations.mailer(self.stored.mail_server.as_ref()) else { return Ok(()) };
+        let mailer = mailer.map_err(|error| MailError::Invalid(error.to_string()))?;
+
+        // The Message-ID also has a hash of the text, which names the start of each fault.
+        let mail = OutgoingMail { id: "fault".to_owned(), subject: text.subject, text: text.body };
+        let receipt = mailer.send_except(&mail, &[], None, &[]).await?;
+        // One wrong address must not repeat the mail to the others.
+        if receipt.accepted.is_empty() {
+            receipt.result()?;
+        }
+        tracing::info!(subject = mail.subject, "mail sent");
+        mails::count("sent");
+        Ok(())
+    }
+
+    async fn post(&self, destination: &Destination, key: &str, text: MailText) -> Result<(), WebhookError> {
+        WebhookClient::new(&self.tls)?.post(&destination.into(), key, text.body).await?;
+        tracing::info!(subject = text.subject, "notice posted");
+        Ok(())
+    }
+}

@@ -1,0 +1,55 @@
+//! Decides which of a manager's findings are faults of their own, and which only follow from another fault.
+
+use symphony_model::pipeline::Stage;
+
+use super::{ClusterHealth, Fault, Observation, Subject};
+
+/// The answers of a manager's sources in one round.
+#[derive(Debug, Default)]
+pub struct Findings {
+    /// The state of each stage of the pipeline.
+    pub stages: Vec<Stage>,
+    /// The report on the cluster; none if no web node gives one.
+    pub cluster: Option<ClusterHealth>,
+    /// The faults of the dead letters; none if they cannot be read.
+    pub letters: Option<Vec<Fault>>,
+    /// The alarms about the certificates of the manager and of the scrapers.
+    pub certificates: Vec<String>,
+    /// The faults that other sources have worded themselves.
+    pub others: Vec<Fault>,
+}
+
+impl Findings {
+    /// Returns the faults. Those of the `unwatched` subjects are left out.
+    #[must_use]
+    pub fn judge(self, unwatched: &[Subject], now_ms: i64) -> Observation {
+        let Self { stages, cluster, letters, mut certificates, others } = self;
+        let mut seen = Observation { faults: others, unknown: Vec::new() };
+        seen.faults.extend(stages.iter().filter_map(|stage| Fault::from_stage(stage, now_ms)));
+        seen.faults.retain(|fault| !unwatched.contains(&fault.subject));
+
+        if seen.has(Subject::Database) {
+            // A leader needs the database, and so does the search for wrong times.
+            seen.set_aside(Subject::Leader);
+            seen.set_aside(Subject::Publisher);
+        }
+        if seen.has(Subject::Queue) || seen.has(Subject::Files) {
+            // A scraper needs both servers.
+            seen.set_aside(Subject::Scraper);
+        }
+
+        match letters {
+            Some(faults) => seen.faults.extend(faults),
+            None => seen.set_aside(Subject::Letters),
+        }
+        match &cluster {
+            Some(cluster) => {
+                seen.faults.extend(cluster.member_faults(seen.has(Subject::Database), now_ms));
+                certificates.extend(cluster.certificate_alarms());
+            }
+            None => seen.unknown.extend([Subject::Member, Subject::Certificate, Subject::Failovers]),
+        }
+        seen.faults.extend(Fault::from_certificates(certificates, now_ms));
+        seen
+    }
+}

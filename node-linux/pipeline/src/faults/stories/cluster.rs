@@ -1,0 +1,386 @@
+//! A cluster in virtual time: three web nodes, one or two managers and two scrapers, with the defaults of Compose.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use serde_json::{Value, json};
+use symphony_model::pipeline::{Stage, StageName};
+use tokio::time::Instant;
+
+use crate::faults::{
+    Fault, FaultLog, Findings, LeaderHistory, MailClaim, MailClaims, MailedFault, Observation, Subject,
+    replicas::{Replica, ReplicaRole, Roster},
+    wording,
+};
+
+const FAULT_AFTER: Duration = Duration::from_secs(90);
+const STEP: Duration = Duration::from_secs(5);
+/// A flapping part is away for the first seconds of each period. That is too short for a lasting fault.
+const FLAP_PERIOD_S: u64 = 100;
+const FLAP_AWAY_S: u64 = 30;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    Database,
+    Queue,
+    Ftp,
+    Web(usize),
+    Manager(usize),
+    Scraper(usize),
+}
+
+/// A frozen process keeps its memory, and the others lose it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Failure {
+    Stopped,
+    Frozen,
+    Flapping,
+}
+
+#[derive(Debug)]
+pub(super) struct Mail {
+    pub(super) body: String,
+}
+
+pub(super) struct Cluster {
+    began_at: Instant,
+    now_s: u64,
+    /// Each failure with its start.
+    failures: BTreeMap<Part, (Failure, u64)>,
+    managers: Vec<Option<Manager>>,
+    /// None until the node has opened the database.
+    webs: [Option<Web>; 3],
+    /// The claims at each node, which also takes them while it waits for the database.
+    claims: [MailClaims; 3],
+    leader: Option<usize>,
+    history: Vec<Value>,
+    /// Why the latest leadership has ended, if its leader could tell.
+    end_code: Option<&'static str>,
+    database: Database,
+    /// The faults in the state file that all managers share.
+    state_file: Vec<MailedFault>,
+    pub(super) inbox: Vec<Mail>,
+}
+
+#[derive(Default)]
+struct Database {
+    of_managers: Vec<MailedFault>,
+    of_leaders: Vec<MailedFault>,
+    replicas: Vec<Replica>,
+    outbox: Vec<Mail>,
+}
+
+struct Manager {
+    name: String,
+    log: FaultLog,
+    has_opened_database: bool,
+    is_unsaved: bool,
+}
+
+struct Web {
+    log: FaultLog,
+    /// Only the leader has one, from its promotion on.
+    roster: Option<Roster>,
+}
+
+impl Cluster {
+    pub(super) fn new(managers: usize) -> Self {
+        Self {
+            began_at: Instant::now(),
+            now_s: 0,
+            failures: BTreeMap::new(),
+            managers: (0..managers).map(|_| None).collect(),
+            webs: [None, None, None],
+            claims: Default::default(),
+            leader: None,
+            history: Vec::new(),
+            end_code: Some("stopped"),
+            database: Database::default(),
+            state_file: Vec::new(),
+            inbox: Vec::new(),
+        }
+    }
+
+    pub(super) fn manager_count(&self) -> usize {
+        self.managers.len()
+    }
+
+    pub(super) fn fail(&mut self, part: Part, failure: Failure) {
+        self.failures.insert(part, (failure, self.now_s));
+    }
+
+    pub(super) fn repair(&mut self, part: Part) {
+        self.failures.remove(&part);
+    }
+
+    pub(super) fn stop_on_purpose(&mut self, part: Part) {
+        // A part that was just repaired needs a moment to start.
+        self.run(STEP.as_secs());
+        let now = self.now();
+        match (part, self.roster()) {
+            (Part::Manager(index), Some(roster)) => roster.hear_goodbye(ReplicaRole::Manager, &index.to_string(), now),
+            (Part::Scraper(index), Some(roster)) => roster.hear_goodbye(ReplicaRole::Scraper, &index.to_string(), now),
+            _ => {}
+        }
+        if self.leader.map(Part::Web) == Some(part) {
+            self.end_code = Some("stopped");
+        }
+        self.fail(part, Failure::Stopped);
+    }
+
+    /// The leader is restarted before a manager misses it.
+    pub(super) fn crash_leader(&mut self) {
+        let leader = self.leader.take().unwrap();
+        self.webs[leader] = None;
+    }
+
+    pub(super) fn restart_managers(&mut self) {
+        self.managers.fill_with(|| None);
+    }
+
+    pub(super) fn reboot(&mut self) {
+        self.restart_managers();
+        self.webs = [None, None, None];
+        self.claims = Default::default();
+        self.leader = None;
+        self.end_code = Some("stopped");
+    }
+
+    /// Returns the titles of the problems that a web node shows, or else a manager.
+    pub(super) fn front_page(&self) -> Vec<String> {
+        let web = self.leader.and_then(|index| self.webs[index].as_ref());
+        let faults = self.reported().into_iter().chain(web.iter().flat_map(|web| web.log.shown()));
+        let mut titles: Vec<_> = faults.map(|fault| fault.title).collect();
+        titles.sort();
+        titles.dedup();
+        titles
+    }
+
+    pub(super) fn run(&mut self, seconds: u64) {
+        for _ in 0..seconds.div_ceil(STEP.as_secs()) {
+            self.now_s += STEP.as_secs();
+            self.start_and_end_processes();
+            self.elect();
+            self.hear_replicas();
+            (0..self.managers.len()).for_each(|index| self.run_manager(index));
+            (0..self.webs.len()).for_each(|index| self.run_web(index));
+
+            if self.is_up(Part::Database) && self.working_managers().next().is_some() {
+                self.inbox.append(&mut self.database.outbox);
+            }
+        }
+    }
+
+    fn is_up(&self, part: Part) -> bool {
+        match self.failures.get(&part) {
+            Some((Failure::Flapping, since_s)) => (self.now_s - since_s) % FLAP_PERIOD_S >= FLAP_AWAY_S,
+            Some(_) => false,
+            None => true,
+        }
+    }
+
+    fn has_memory(&self, part: Part) -> bool {
+        self.is_up(part) || self.failures[&part].0 == Failure::Frozen
+    }
+
+    fn start_and_end_processes(&mut self) {
+        for index in 0..self.managers.len() {
+            if !self.has_memory(Part::Manager(index)) {
+                self.managers[index] = None;
+            } else if self.is_up(Part::Manager(index)) && self.managers[index].is_none() {
+                let mut log = FaultLog::new(FAULT_AFTER);
+                log.restore(self.state_file.clone());
+                let name = format!("{index} since {}", self.now_s);
+                let is_unsaved = !self.state_file.is_empty();
+                self.managers[index] = Some(Manager { name, log, has_opened_database: false, is_unsaved });
+            }
+        }
+        for index in 0..self.webs.len() {
+            if !self.has_memory(Part::Web(index)) {
+                self.webs[index] = None;
+                self.claims[index] = MailClaims::default();
+            } else if self.is_up(Part::Web(index)) && self.is_up(Part::Database) && self.webs[index].is_none() {
+                let web = Web { log: FaultLog::new(FAULT_AFTER), roster: None };
+                self.webs[index] = Some(web);
+            }
+        }
+    }
+
+    fn running_webs(&self) -> Vec<usize> {
+        (0..self.webs.len()).filter(|index| self.is_up(Part::Web(*index)) && self.webs[*index].is_some()).collect()
+    }
+
+    fn working_managers(&self) -> impl Iterator<Item = usize> + use<'_> {
+        let works = |index: &usize| self.managers[*index].as_ref().is_some_and(|manager| manager.has_opened_database);
+        (0..self.managers.len()).filter(|index| self.is_up(Part::Manager(*index))).filter(works)
+    }
+
+    fn elect(&mut self) {
+        let running = self.running_webs();
+        if running.len() < 2 {
+            // A leader that loses its quorum can tell.
+            if self.leader.take().is_some_and(|leader| running.contains(&leader)) {
+                self.end_code = Some("quorum_lost");
+            }
+            return;
+        }
+        if self.leader.is_some_and(|leader| running.contains(&leader)) {
+            return;
+        }
+
+        let end_code = self.end_code.take();
+        let reason_code = if end_code.is_some() { "stepped_down" } else { "silent" };
+        let term = self.history.len() as u64 + 1;
+        let at_ms = self.now_ms();
+        self.history.push(
+            json!({"at_ms": at_ms, "term": term, "reason": "why", "reason_code": reason_code, "end_code": end_code}),
+        );
+        self.webs.iter_mut().flatten().for_each(|web| web.roster = None);
+        // A part that has a failure is the last choice, so that it is not elected again and again.
+        self.leader = running.into_iter().min_by_key(|index| self.failures.contains_key(&Part::Web(*index)));
+        if self.leader_history().single_failover(term, FAULT_AFTER).is_some() {
+            self.database.outbox.push(Mail { body: format!("A failover has begun term {term}") });
+        }
+    }
+
+    fn leader_history(&self) -> LeaderHistory {
+        serde_json::from_value(json!({"changes": self.history})).unwrap()
+    }
+
+    fn roster(&mut self) -> Option<&mut Roster> {
+        self.webs[self.leader?].as_mut()?.roster.as_mut()
+    }
+
+    fn hear_replicas(&mut self) {
+        let managers: Vec<_> = self.working_managers().collect();
+        let has_way = !managers.is_empty() && self.is_up(Part::Queue);
+        let scrapers: Vec<_> = (0..2).filter(|index| has_way && self.is_up(Part::Scraper(*index))).collect();
+        let now = self.now();
+        let Some(roster) = self.roster() else { return };
+        managers.iter().for_each(|index| roster.hear(ReplicaRole::Manager, &index.to_string(), None, now));
+        scrapers.iter().for_each(|index| roster.hear(ReplicaRole::Scraper, &index.to_string(), None, now));
+    }
+
+    /// Returns what the sources tell a manager. The causes differ each time, as real errors do.
+    fn findings(&self) -> Findings {
+        let stages = [
+            (StageName::Database, self.is_up(Part::Database)),
+            (StageName::Queue, self.is_up(Part::Queue)),
+            (StageName::Files, self.is_up(Part::Ftp)),
+            (StageName::Leader, self.leader.is_some() && self.is_up(Part::Database)),
+            (StageName::Scraper, self.is_up(Part::Queue) && self.is_up(Part::Ftp)),
+        ];
+        let stage = |(name, works)| match works {
+            true => Stage::new(name),
+            false => Stage::new(name).failed(format!("no answer at {}", self.now_s), "Start it."),
+        };
+
+        let running = self.running_webs();
+        let member = |index: usize| json!({"id": index + 1, "state": if running.contains(&index) { "follower" } else { "unreachable" }});
+        let leader = self.leader.map(|index| json!({"id": index + 1}));
+        let report = json!({"leader": leader, "members": ([0, 1, 2].map(member))});
+        Findings {
+            stages: stages.map(stage).into(),
+            cluster: (!running.is_empty()).then(|| serde_json::from_value(report).unwrap()),
+            letters: Some(Vec::new()),
+            certificates: Vec::new(),
+            others: Vec::from_iter(self.leader_history().fault(FAULT_AFTER, self.now_ms())),
+        }
+    }
+
+    fn run_manager(&mut self, index: usize) {
+        if !self.is_up(Part::Manager(index)) {
+            return;
+        }
+        let now_ms = self.now_ms();
+        let has_database = self.is_up(Part::Database);
+        let reported = self.reported();
+        let mut manager = self.managers[index].take().unwrap();
+        if has_database && !std::mem::replace(&mut manager.has_opened_database, true) {
+            manager.log.restore(self.database.of_managers.clone());
+        }
+
+        let observation = match manager.has_opened_database {
+            true => self.findings().judge(&[], now_ms),
+            false => Observation::without_database(&format!("no answer at {}", self.now_s), now_ms),
+        };
+        manager.log.update(observation, STEP, now_ms);
+
+        let claims =
+            (0..self.claims.len()).find(|index| self.is_up(Part::Web(*index))).map(|index| self.claims[index].clone());
+        let now = self.now();
+        let claim = |news: &[_], is_sent| {
+            let claim = MailClaim::new(&manager.name, news, is_sent);
+            claims.as_ref().map(|claims| claims.grant(claim, &reported, now)).unwrap_or_default()
+        };
+        let mut news = manager.log.due(now_ms);
+        let grant = claim(&news, false);
+        manager.log.hold_back(&mut news, &grant, now_ms);
+        let own: Vec<_> = news.iter().filter(|news| !grant.sent.contains(&news.fault.id)).cloned().collect();
+        self.inbox.extend(wording::notice(&own, None).map(|notice| Mail { body: notice.text.body }));
+        manager.log.note_mail(&news, now_ms);
+        claim(&own, true);
+
+        manager.is_unsaved |= !news.is_empty();
+        if manager.is_unsaved && has_database {
+            self.database.of_managers = manager.log.mailed();
+            self.state_file.clear();
+            manager.is_unsaved = false;
+        } else if manager.is_unsaved {
+            self.state_file = manager.log.mailed();
+        }
+        self.managers[index] = Some(manager);
+    }
+
+    /// Returns the faults that the managers show.
+    fn reported(&self) -> Vec<Fault> {
+        let running = self.managers.iter().enumerate().filter(|(index, _)| self.is_up(Part::Manager(*index)));
+        running.filter_map(|(_, manager)| manager.as_ref()).flat_map(|manager| manager.log.shown()).collect()
+    }
+
+    fn run_web(&mut self, index: usize) {
+        if !self.running_webs().contains(&index) {
+            return;
+        }
+        let now = self.now();
+        let now_ms = self.now_ms();
+        let leads = self.leader == Some(index);
+        let can_write = leads && self.is_up(Part::Database);
+        let mut web = self.webs[index].take().unwrap();
+
+        let mut seen = Observation::default();
+        if !(0..self.managers.len()).any(|index| self.is_up(Part::Manager(index))) {
+            let cause = format!("no answer at {}", self.now_s);
+            seen.faults.push(Fault::new("manager", Subject::Manager, "Manager", &cause, "Start it.", now_ms));
+        }
+        if can_write {
+            if web.roster.is_none() {
+                web.log.restore(self.database.of_leaders.clone());
+            }
+            let roster = web.roster.get_or_insert_with(|| Roster::new(now));
+            roster.update(&mut self.database.replicas, now);
+            roster.observe(&self.database.replicas, &mut seen, now, now_ms);
+        } else if leads {
+            seen.unknown.extend([Subject::ManagerReplica, Subject::ScraperReplica]);
+        }
+        seen.explain_replicas(&self.reported());
+        web.log.update(seen, STEP, now_ms);
+
+        if can_write {
+            let news = web.log.due(now_ms);
+            self.database.outbox.extend(wording::notice(&news, None).map(|notice| Mail { body: notice.text.body }));
+            web.log.note_mail(&news, now_ms);
+            self.database.of_leaders = web.log.mailed();
+        } else if !leads {
+            web.log.forget_ended();
+        }
+        self.webs[index] = Some(web);
+    }
+
+    fn now(&self) -> Instant {
+        self.began_at + Duration::from_secs(self.now_s)
+    }
+
+    fn now_ms(&self) -> i64 {
+        self.now_s.cast_signed() * 1000
+    }
+}

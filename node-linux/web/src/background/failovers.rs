@@ -1,0 +1,67 @@
+//! Reports the failover that has made this node the leader. A planned hand-over causes no notice.
+
+use std::time::Duration;
+
+use symphony_cluster::operate::{Cluster, History};
+use symphony_config::LeaderMails;
+use symphony_model::{
+    alert::Channel,
+    records::{Leader, Token},
+};
+use symphony_pipeline::{
+    faults::{LeaderHistory, wording::from_mail},
+    wording::new_leader,
+};
+use symphony_store::DatabaseError;
+
+use super::as_over_http;
+use crate::{WebState, leader::task::LeaderTask};
+
+/// Time between two looks at the history.
+const EVERY: Duration = Duration::from_secs(1);
+/// Number of looks in each term. A leader that has handed over announces its reason only afterwards.
+const LOOKS_MAX: u32 = 10;
+
+/// Runs until dropped.
+pub(crate) async fn report(web: WebState, cluster: Cluster) {
+    // With `each`, the promotion adds the mail itself. `symphony serve` has no node that could take over.
+    if web.config.mail.leaders != LeaderMails::Failovers || web.is_standalone {
+        return;
+    }
+
+    let mut task = LeaderTask::new(&web, EVERY, "cannot report the failover; trying again");
+    let mut term = None;
+    let mut looks_left = 0;
+    loop {
+        let token = task.next().await;
+        if term.replace(token.term) != Some(token.term) {
+            looks_left = LOOKS_MAX;
+        }
+        if looks_left == 0 {
+            continue;
+        }
+
+        let Some(reason) = reason_of_failover(&web, &cluster, token.term).await else {
+            looks_left -= 1;
+            continue;
+        };
+        let result = add_notice(&web, &token, &reason).await;
+        if result.is_ok() {
+            looks_left = 0;
+        }
+        task.finish(&token, result);
+    }
+}
+
+async fn reason_of_failover(web: &WebState, cluster: &Cluster, term: u64) -> Option<String> {
+    cluster.change_in(term).await?;
+    let history = History { changes: cluster.known_history(), missing: Vec::new(), events: Vec::new() };
+    let history: LeaderHistory = as_over_http(history)?;
+    history.single_failover(term, web.config.mail.fault_after).map(str::to_owned)
+}
+
+async fn add_notice(web: &WebState, token: &Token, reason: &str) -> Result<(), DatabaseError> {
+    let leader = Leader { token: token.clone(), url: web.leadership.current().leader_url.unwrap_or_default() };
+    let notice = from_mail(new_leader(&leader, Some(reason)), None);
+    web.database.report(token, &format!("leader-{}", token.term), &notice, &Channel::default()).await
+}
