@@ -145,12 +145,15 @@ impl Gate {
     async fn identify(&self, request: &mut Request) -> Result<Reader, DatabaseError> {
         let path = request.uri().path();
         let tells_of_outage = request.method().is_safe() && OUTAGE_PATHS.contains(&path);
-        let works_without_database = tells_of_outage || OPEN_PATHS.contains(&path);
+        let is_open = OPEN_PATHS.contains(&path);
 
         let headers = request.headers_mut();
         if self.is_private || Session::all(&self.bearer, headers).any(|session| session.is_revocable) {
-            if works_without_database {
+            if tells_of_outage {
                 self.check_login_or_signature(headers).await;
+            } else if is_open {
+                // The login page and the style sheet must work without the database. The cookie is dropped then.
+                let _ = timeout(OUTAGE_WAIT, self.check_login(headers)).await;
             } else if let Err(error) = self.check_login(headers).await
                 // On a public server, the request goes on without its cookie: everybody may read.
                 && self.is_private

@@ -170,6 +170,14 @@ async fn without_the_database_a_private_page_has_the_cause_only_for_an_authentic
 }
 
 #[tokio::test]
+async fn without_the_database_the_login_page_opens_and_sees_no_cookie() {
+    // With a cookie, it would redirect to a page that redirects back.
+    let login = get(async |headers: HeaderMap| headers.contains_key(header::COOKIE).to_string());
+    let server = protect_start(Router::new().route("/app/login", login), &config(true), bearer(), &Health::new());
+    assert_eq!(ask(&server, Method::GET, "/app/login", &[("cookie", &cookie())]).await.text, "false");
+}
+
+#[tokio::test]
 async fn a_login_that_has_ended_gets_no_cause() {
     let folder = tempfile::tempdir().unwrap();
     let server = without_leader(&config(true), &folder).await;
