@@ -15,7 +15,7 @@ use super::*;
 use crate::faults::{DATABASE, FAULTS_PATH, Fault, FaultList, Subject};
 
 const RECIPIENT: &str = "owner@example.org";
-const DATABASE_HOST: &str = "postgres.internal";
+const DATABASE_HOST: &str = "192.0.2.5:5432";
 const LEADER_ERROR: &str = "<node 2> is gone";
 const REPORTS: [&str; 3] = ["/readyz", FAULTS_PATH, "/v1/pipeline"];
 
