@@ -146,6 +146,10 @@ fn row_fingerprint(problem: &str) -> u32 {
 
 /// Returns whether a list is set aside like the `preceding` one, and for no further cause.
 fn is_set_aside_alike(list: &PriceList, preceding: &PriceList) -> bool {
+    // In a feed of changes, another file has other data, and no later list brings them.
+    if list.settings.changes_only && list.path != preceding.path {
+        return false;
+    }
     if list.state != preceding.state {
         return false;
     }

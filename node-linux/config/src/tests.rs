@@ -239,7 +239,7 @@ fn every_key_that_may_be_secret_has_a_name_that_hides_its_line() {
             }
         }
     }
-    assert_eq!(secrets, 6);
+    assert_eq!(secrets, 7);
 }
 
 #[test]

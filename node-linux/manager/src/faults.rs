@@ -79,7 +79,9 @@ impl FaultWatch {
         let client = WebClient::with_tls(tls, Some(bearer.clone()))?;
         let outside_tls = tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
         let watch = Self {
-            log: watch::Sender::new(FaultLog::new(config.mail.fault_after)),
+            log: watch::Sender::new(
+                FaultLog::new(config.mail.fault_after).with_scrapers(config.manager.scrapers.len()),
+            ),
             sources: watch::Sender::default(),
             destinations: Destinations {
                 configured: mailer.map(Arc::new),

@@ -76,8 +76,10 @@ pub enum Subject {
     Files,
     /// The mail server.
     Mails,
-    /// Another way by which the owner learns of faults: a channel, the monitor, or the state file of a manager.
+    /// A channel that does not take the notice about another fault.
     Channel,
+    /// The monitor or the state file in the settings of a manager.
+    Setup,
     /// Leaders that keep failing.
     Failovers,
     /// A member of the election.

@@ -118,7 +118,9 @@ async fn play(database: &str, part: Part, failure: Failure, restart: Restart) {
     if restart == Restart::BeforeNotice {
         site.restart_all_but(part);
     }
-    until("the part on the front page", async || site.front_page().await?.contains(&title).then_some(())).await;
+    // A cluster that has started without its database has no list of problems, but a page about just that.
+    let on_page = if part == Part::Database { "waiting for its database" } else { &title };
+    until("the part on the front page", async || site.front_page().await?.contains(on_page).then_some(())).await;
     // Nobody can send while the only manager is away.
     if part != Part::Manager {
         until("the notice", async || site.mails_with(&problem).pop()).await;

@@ -125,3 +125,13 @@ fn the_error_pages_of_a_link_have_one_notice() {
     let lists = ["it is a web page", "it is empty"].map(|it| PriceList { path: "url:a/b".into(), ..refused(it) });
     assert_eq!(notices(lists), [true, false]);
 }
+
+#[test]
+fn in_a_feed_of_changes_each_refused_file_has_a_notice() {
+    let file = |path: &str| PriceList {
+        settings: FeedSettings { changes_only: true, ..FeedSettings::default() },
+        path: path.to_owned(),
+        ..refused("no row can be read")
+    };
+    assert_eq!(notices(["/a.csv", "/a.csv", "/b.csv"].map(file)), [true, false, true]);
+}

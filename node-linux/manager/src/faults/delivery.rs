@@ -55,6 +55,25 @@ struct Failure {
     retry_at: Instant,
 }
 
+/// Why a receiver has not got a notice.
+struct Undelivered {
+    error: String,
+    /// Whether the receiver would refuse this notice again.
+    is_refused: bool,
+}
+
+impl From<MailError> for Undelivered {
+    fn from(error: MailError) -> Self {
+        Self { is_refused: matches!(error, MailError::Permanent { .. }), error: error.to_string() }
+    }
+}
+
+impl From<WebhookError> for Undelivered {
+    fn from(error: WebhookError) -> Self {
+        Self { is_refused: matches!(error, WebhookError::Refused { .. }), error: error.to_string() }
+    }
+}
+
 impl Delivery {
     pub(super) fn new(watch: FaultWatch, tls: Tls) -> Self {
         Self { sender: Sender { watch, stored: StoredDestinations::default(), tls }, lanes: Vec::new() }
@@ -128,7 +147,7 @@ impl Lane {
         }
         match self.send_in_order(sender, new).await {
             Ok(()) => self.end_failure(),
-            Err(error) => {
+            Err(Undelivered { error, .. }) => {
                 tracing::warn!(error, "cannot send the notice about a fault yet");
                 self.failure = Some(Failure { error, retry_at: Instant::now() + self.backoff.next_wait() });
             }
@@ -136,9 +155,17 @@ impl Lane {
         self.failure.is_none()
     }
 
-    async fn send_in_order(&mut self, sender: &Sender, new: Option<&Notice>) -> Result<(), String> {
+    async fn send_in_order(&mut self, sender: &Sender, new: Option<&Notice>) -> Result<(), Undelivered> {
         while let Some(oldest) = self.waiting.front() {
-            sender.send(&self.receiver, oldest).await?;
+            let has_successor = self.waiting.len() > 1 || new.is_some();
+            match sender.send(&self.receiver, oldest).await {
+                Ok(()) => {}
+                // A refused notice must not block later ones. The last one stays, so that the refusal remains a fault.
+                Err(Undelivered { error, is_refused: true }) if has_successor => {
+                    tracing::warn!(error, subject = oldest.text.subject, "notice given up");
+                }
+                Err(undelivered) => return Err(undelivered),
+            }
             self.waiting.pop_front();
         }
         match new {
@@ -161,14 +188,11 @@ impl Lane {
 }
 
 impl Sender {
-    /// The error is the reason in words.
-    async fn send(&self, receiver: &Channel, notice: &Notice) -> Result<(), String> {
+    async fn send(&self, receiver: &Channel, notice: &Notice) -> Result<(), Undelivered> {
         let (text, _) = notice.to(receiver);
         match &receiver.destination {
-            Some(destination) => {
-                self.post(destination, &wording::key(notice), text).await.map_err(|error| error.to_string())
-            }
-            None => self.mail(text).await.map_err(|error| error.to_string()),
+            Some(destination) => Ok(self.post(destination, &wording::key(notice), text).await?),
+            None => Ok(self.mail(text).await?),
         }
     }
 
@@ -193,5 +217,72 @@ impl Sender {
         WebhookClient::new(&self.tls)?.post(&destination.into(), key, text.body).await?;
         tracing::info!(subject = text.subject, "notice posted");
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use axum::{Router, http::StatusCode, routing::post};
+    use serde_json::{Value, json};
+    use tokio::{net::TcpListener, sync::watch};
+
+    use super::*;
+    use crate::{destinations::Destinations, faults::RouteErrors};
+
+    /// A server of Gotify that answers each title with the status that it has for it, or else with 200.
+    #[derive(Clone, Default)]
+    struct Phone {
+        statuses: Arc<Mutex<Vec<(&'static str, u16)>>>,
+        titles: Arc<Mutex<Vec<String>>>,
+    }
+
+    impl Phone {
+        async fn start(&self, name: &str) -> Value {
+            let phone = self.clone();
+            let receive = async move |axum::Json(message): axum::Json<Value>| {
+                let title = message["title"].as_str().unwrap();
+                let status = phone.statuses.lock().unwrap().iter().find(|it| it.0 == title).map_or(200, |it| it.1);
+                phone.titles.lock().unwrap().extend((status == 200).then(|| title.to_owned()));
+                StatusCode::from_u16(status).unwrap()
+            };
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let url = format!("gotify://{}/AbCdEf123456789", listener.local_addr().unwrap());
+            tokio::spawn(axum::serve(listener, Router::new().route("/message", post(receive))).into_future());
+            json!({"name": name, "url": url, "alerts": false, "problems": true, "instead_of_mail": true})
+        }
+    }
+
+    async fn send(delivery: &mut Delivery, title: &str) -> bool {
+        delivery.lanes.iter_mut().for_each(Lane::end_failure);
+        let text = MailText { subject: title.to_owned(), body: title.to_owned() };
+        delivery.send(Some(&wording::from_mail(text, None))).await
+    }
+
+    #[tokio::test]
+    async fn a_failed_receiver_gets_its_notices_later_and_in_order_except_those_that_it_refuses() {
+        let [good, failing] = [Phone::default(), Phone::default()];
+        let channels = serde_json::from_value(json!([good.start("a").await, failing.start("b").await])).unwrap();
+        let tls = Tls::new(None).unwrap();
+        let watch = FaultWatch {
+            log: watch::Sender::new(symphony_pipeline::faults::FaultLog::new(Duration::ZERO)),
+            sources: watch::Sender::default(),
+            destinations: Destinations { configured: None, outside_tls: tls.clone(), stored: watch::Sender::default() },
+            route_errors: RouteErrors::default(),
+            mail_error: watch::Sender::default(),
+        };
+        let mut delivery = Delivery::new(watch.clone(), tls);
+        delivery.set_destinations(StoredDestinations { mail_server: None, channels });
+
+        *failing.statuses.lock().unwrap() = vec![("first", 503)];
+        assert!(send(&mut delivery, "first").await && send(&mut delivery, "second").await);
+        assert_eq!(watch.route_errors.faults(0).len(), 1);
+
+        *failing.statuses.lock().unwrap() = vec![("second", 400)];
+        assert!(send(&mut delivery, "third").await);
+        assert_eq!(*good.titles.lock().unwrap(), ["first", "second", "third"]);
+        assert_eq!(*failing.titles.lock().unwrap(), ["first", "third"]);
+        assert_eq!(watch.route_errors.faults(0), []);
     }
 }

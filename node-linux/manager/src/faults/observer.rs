@@ -24,6 +24,9 @@ use crate::api::pipeline::PipelineSources;
 /// Longest wait for the report on the cluster. A node waits up to four seconds for a leader that is silent.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(6);
 
+/// Number of rounds of each term in which the history is fetched. A leader announces its reason only after the hand-over.
+const HISTORY_FETCHES: u32 = 3;
+
 /// The sources that a manager has once its database is open.
 pub(crate) struct Sources {
     pub(crate) pipeline: Arc<PipelineSources>,
@@ -51,8 +54,9 @@ struct Recent {
     letters: LetterCauses,
     seconds: SecondsSearch,
     history: LeaderHistory,
-    /// The term in which `history` was fetched.
-    history_term: Option<u64>,
+    /// The latest term with a leader, and how often `history` is still to be fetched in it.
+    term: Option<u64>,
+    fetches_left: u32,
 }
 
 impl Observer {
@@ -96,12 +100,15 @@ impl Observer {
         pipeline.cluster.send_replace(cluster.clone());
 
         let term = cluster.as_ref().and_then(ClusterHealth::leader_term);
-        if term.is_some()
-            && term != recent.history_term
+        if term.is_some() && term != recent.term {
+            recent.term = term;
+            recent.fetches_left = HISTORY_FETCHES;
+        }
+        if recent.fetches_left > 0
             && let Some(history) = self.ask_web_nodes(pipeline, "/v1/cluster/history").await
         {
             recent.history = history;
-            recent.history_term = term;
+            recent.fetches_left -= 1;
         }
 
         let (stages, letters, certificates, seconds) = tokio::join!(
@@ -144,7 +151,8 @@ impl Recent {
             letters: LetterCauses::default(),
             seconds: SecondsSearch::new(sources.pipeline.seconds_seen.clone()),
             history: LeaderHistory::default(),
-            history_term: None,
+            term: None,
+            fetches_left: 0,
         }
     }
 }

@@ -54,6 +54,7 @@ impl Route {
                  starts while the database is down knows only the mail server of `[mail]`.",
             ),
         };
-        Fault::new(id, Subject::Channel, title, error, remedy, now_ms)
+        let subject = if self == Self::Channel { Subject::Channel } else { Subject::Setup };
+        Fault::new(id, subject, title, error, remedy, now_ms)
     }
 }

@@ -22,6 +22,8 @@ use crate::faults::{FAULTS_PATH, FaultList, Subject};
 
 /// Replaces the error of a mail server, which may quote recipients and the account.
 pub const MAIL_SERVER_FAILS: &str = "The mail server cannot be reached, or answers with an error.";
+/// Replaces the error of a channel, which may quote its topic or room.
+const CHANNEL_FAILS: &str = "A channel cannot be reached, or answers with an error.";
 /// Replaces any other error that the reader may not see.
 const NEEDS_LOGIN: &str = "The cause is shown only with a login or a token.";
 
@@ -64,14 +66,16 @@ impl Reader {
             Self::Stranger => Some(NEEDS_LOGIN),
             Self::Visitor => match subject {
                 Subject::Mails => Some(MAIL_SERVER_FAILS),
-                // The errors of a channel or of a later release may quote anything.
-                Subject::Channel | Subject::Other => Some(NEEDS_LOGIN),
+                Subject::Channel => Some(CHANNEL_FAILS),
+                // The errors of a later release may quote anything.
+                Subject::Other => Some(NEEDS_LOGIN),
                 Subject::Database
                 | Subject::Leader
                 | Subject::Queue
                 | Subject::Manager
                 | Subject::Scraper
                 | Subject::Files
+                | Subject::Setup
                 | Subject::Failovers
                 | Subject::Member
                 | Subject::ManagerReplica

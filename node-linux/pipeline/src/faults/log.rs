@@ -27,8 +27,8 @@ const SHOWN_DIVISOR: u32 = 6;
 const ENDED_DIVISOR: u32 = 3;
 /// A server that is away at the start gets this many times as long. RabbitMQ can need three minutes on a busy machine.
 const START_FACTOR: u32 = 3;
-/// Number of short failures from which they are one problem. An owner may well restart a part three or four times.
-const FAILURES_MIN: u32 = 5;
+/// Most short failures of a process that are no problem. An owner may well restart it three or four times.
+const RESTARTS_MAX: u32 = 4;
 /// Short failures belong together if at most this many times `mail.fault_after` lies between them.
 const PAUSE_FACTOR: u32 = 10;
 /// Longest time that one observation stands for. A machine that has slept knows nothing about that time.
@@ -39,6 +39,8 @@ const STEP_MAX: Duration = Duration::from_secs(30);
 pub struct FaultLog {
     /// `mail.fault_after`.
     fault_after: Duration,
+    /// Number of the scrapers that share the fault `scraper`.
+    scrapers: u32,
     /// Time that the observations so far stand for.
     age: Duration,
     entries: BTreeMap<String, Entry>,
@@ -82,7 +84,13 @@ impl FaultLog {
     /// Returns an empty log, for the setting `mail.fault_after`.
     #[must_use]
     pub fn new(fault_after: Duration) -> Self {
-        Self { fault_after, age: Duration::ZERO, entries: BTreeMap::new(), series: BTreeMap::new() }
+        Self { fault_after, scrapers: 1, age: Duration::ZERO, entries: BTreeMap::new(), series: BTreeMap::new() }
+    }
+
+    /// Allows for the restarts of so many scrapers. They share one fault, so a rolling restart causes it once for each.
+    #[must_use]
+    pub fn with_scrapers(self, count: usize) -> Self {
+        Self { scrapers: u32::try_from(count.max(1)).unwrap_or(u32::MAX), ..self }
     }
 
     /// Takes an observation that was made `step` after the one before.
@@ -199,12 +207,17 @@ impl FaultLog {
 
     /// Returns the series of a fault that is seen now; none if short failures of its subject mean nothing.
     fn count_failure(&mut self, fault: &Fault, has_begun: bool) -> Option<Series> {
-        // A leader's absences are counted as failovers. A server that greylists refuses every first attempt.
-        if fault.subject.is_certain() || matches!(fault.subject, Subject::Leader | Subject::Mails | Subject::Channel) {
+        // A leader's absences are counted as failovers. The ways to the owner are retried, and a mail server that greylists
+        // refuses every first attempt.
+        if fault.subject.is_certain()
+            || matches!(fault.subject, Subject::Leader | Subject::Mails | Subject::Channel | Subject::Setup)
+        {
             return None;
         }
         let pause_max = self.fault_after.saturating_mul(PAUSE_FACTOR);
-        let rule = RepeatRule { count_min: FAILURES_MIN, quiet_min: self.fault_after, pause_max };
+        let processes = if fault.subject == Subject::Scraper { self.scrapers } else { 1 };
+        let count_min = RESTARTS_MAX.saturating_mul(processes).saturating_add(1);
+        let rule = RepeatRule { count_min, quiet_min: self.fault_after, pause_max };
         let new = Series { repeats: Repeats::new(rule), since_ms: fault.since_ms, seen_at: self.age };
 
         let series = self.series.entry(fault.id.clone()).or_insert(new);

@@ -266,3 +266,14 @@ fn the_faults_that_release_0_2_4_has_mailed_are_not_mailed_again() {
     manager.sees(&[], 600);
     assert_eq!(manager.mails(), [(1230, "queue from 0 to 1200")]);
 }
+
+#[test]
+fn rolling_restarts_of_several_scrapers_are_no_problem() {
+    let mut manager = Manager::running();
+    manager.log = manager.log.with_scrapers(5);
+    for _ in 0..4 * 5 {
+        manager.sees(&[("scraper", Subject::Scraper)], 10);
+        manager.sees(&[], 60);
+    }
+    assert_eq!(manager.mails(), []);
+}
