@@ -16,10 +16,11 @@ use super::{
 use types::{Types, description, elements, members};
 
 /// Routes that only Symphony's processes call. The page lists them without their bodies.
-const INTERNAL: [&str; 8] = [
+const INTERNAL: [&str; 9] = [
     "GET /v1/node",
     "GET /v1/node/events",
     "GET /v1/node/history",
+    "POST /v1/check-ins",
     "POST /v1/fault-mails",
     "POST /v1/node/call",
     "POST /v1/node/history",
