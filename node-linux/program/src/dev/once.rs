@@ -107,7 +107,7 @@ async fn poll(
     let missing = [
         ("items", unsettled.max(scraped.saturating_sub(counts.items))),
         ("files", uploaded.saturating_sub(delivered).max(totals.files_uploaded.saturating_sub(counts.files))),
-        ("mails", (counts.mails_waiting + unwritten as u64).max(u64::from(counts.mails_sent == 0))),
+        ("mails", counts.mails_waiting + unwritten as u64),
     ];
     let missing = missing.into_iter().filter(|(_, count)| *count > 0).map(|(what, count)| format!("{count} {what}"));
     Ok((missing.chain(lists).collect(), counts))
