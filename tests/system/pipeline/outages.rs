@@ -64,9 +64,9 @@ async fn never_reached() {
 async fn refused_recipient() {
     let folder = tempfile::tempdir().unwrap();
     let sqlite = |name| format!("sqlite:{}", folder.path().join(name).display());
-    // The missing FTP server causes the mail.
+    // The leader causes a mail in the outbox, and the missing FTP server one beside it.
     let settings = format!(
-        "[mail]\nurl = \"smtp://127.0.0.1:{}\"\nto = [{RECIPIENT:?}]\nfault_after = \"1s\"\n\n\
+        "[mail]\nurl = \"smtp://127.0.0.1:{}\"\nto = [{RECIPIENT:?}]\nfault_after = \"1s\"\nleaders = \"each\"\n\n\
          [ftp]\naddress = \"127.0.0.1:1\"\n",
         refusing_mail_server().await
     );

@@ -68,7 +68,7 @@ async fn everything_gets_old(case: Case) {
     publish(&queue).await;
     let more = format!(
         "[ftp]\naddress = \"{}\"\nuser = \"{}\"\npassword = \"any\"\nfolder = \".\"\n\n\
-         [mail]\nurl = \"file:mails\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
+         [mail]\nleaders = \"each\"\nurl = \"file:mails\"\nfrom = \"symphony@example.org\"\nto = [\"ops@example.org\"]\n\
          reports = true\nfiles = \"each\"\n",
         ftp.address(),
         Vsftpd::USER

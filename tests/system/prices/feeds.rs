@@ -279,7 +279,8 @@ fn a_list_that_means_something_else_waits(url: &str) {
         assert_eq!(offers(database).await, ["Pipe 40.00", "Pump 200.00"]);
         let token = database.leader().await.unwrap().unwrap().token;
         let mails = database.claim_mails(&token, 99, std::time::Duration::from_secs(1)).await.unwrap();
-        assert_eq!(mails.iter().filter(|row| row.mail.key.contains("-held-")).count(), 4);
+        // The third list is held for the same cause as the second: most prices jump or vanish.
+        assert_eq!(mails.iter().filter(|row| row.mail.key.contains("-held-")).count(), 3);
 
         assert!(database.decide_price_list(held[3].id, ListState::Dismissed).await.unwrap());
         assert_eq!(accept(database, &held[0]).await.state, ListState::Stored);
