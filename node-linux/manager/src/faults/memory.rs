@@ -8,6 +8,7 @@ use symphony_pipeline::{
     faults::MailedFault,
     stages::{SOURCE_TIMEOUT, within},
 };
+use symphony_protocols::unix_time::now_ms;
 use tokio::sync::watch;
 
 use super::{
@@ -54,13 +55,26 @@ impl Memory {
         self.watch.log.send_modify(|log| log.restore(unsaved));
     }
 
-    /// Gives the log the faults of the database, once.
+    /// Gives the log the faults of the database: all at the start, and later those that it is about to report.
     pub(super) async fn read_database(&mut self) {
-        let Some(sources) = self.watch.sources().filter(|_| !self.is_restored) else { return };
-        if let Ok(mailed) = within(SOURCE_TIMEOUT, sources.pipeline.database.preference(PREFERENCE)).await {
-            self.watch.log.send_modify(|log| log.restore(mailed.unwrap_or_default()));
-            self.is_restored = true;
+        let Some(sources) = self.watch.sources() else { return };
+        // While the database lacks this manager's latest notice, it may list a fault that has ended.
+        if self.is_restored && (self.is_unsaved || self.watch.log.borrow().due(now_ms()).is_empty()) {
+            return;
         }
+        let Ok(mailed) = within(SOURCE_TIMEOUT, sources.pipeline.database.preference(PREFERENCE)).await else { return };
+
+        let mailed = mailed.unwrap_or_default();
+        let is_restored = std::mem::replace(&mut self.is_restored, true);
+        // Without a signal, because the reporter would wake itself.
+        self.watch.log.send_if_modified(|log| {
+            if is_restored {
+                log.adopt(mailed);
+            } else {
+                log.restore(mailed);
+            }
+            false
+        });
     }
 
     /// Notes that the log has reported something.

@@ -188,6 +188,13 @@ impl FaultLog {
         }
     }
 
+    /// Takes over the notices that another manager has sent about faults of this log. This manager may have been frozen
+    /// or cut off for longer than a web node remembers a claim.
+    pub fn adopt(&mut self, mut mailed: Vec<MailedFault>) {
+        mailed.retain(|mailed| self.entries.contains_key(&mailed.fault.id));
+        self.restore(mailed);
+    }
+
     fn note_presence(&mut self, fault: Fault, step: Duration) {
         let has_begun = self.entries.get(&fault.id).is_none_or(Entry::is_absent);
         let series = self.count_failure(&fault, has_begun);

@@ -304,6 +304,9 @@ impl Cluster {
             false => Observation::without_database(&format!("no answer at {}", self.now_s), now_ms),
         };
         manager.log.update(observation, STEP, now_ms);
+        if has_database && !manager.is_unsaved && !manager.log.due(now_ms).is_empty() {
+            manager.log.adopt(self.database.of_managers.clone());
+        }
 
         let claims =
             (0..self.claims.len()).find(|index| self.is_up(Part::Web(*index))).map(|index| self.claims[index].clone());
