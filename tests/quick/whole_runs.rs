@@ -36,7 +36,7 @@ async fn one_command_takes_a_whole_shop_to_the_database_again_and_again() {
     }
     assert!(terms[0] >= 1 && terms[1] > terms[0], "terms only rise: {terms:?}");
     let mails = folder.path().join("data/mail").read_dir().unwrap().count();
-    assert!(mails >= 1, "no mail about the first run");
+    assert!(mails >= 2, "a mail for the first leader and one for the first run, not {mails}");
     let url = format!("sqlite:{}/data/symphony.db?mode=ro", folder.path().display());
     let mut database = SqliteConnection::connect(&url).await.unwrap();
     let others = sqlx::query_scalar("SELECT subject FROM mails WHERE key NOT LIKE 'leader-%' AND state = 'sent'");

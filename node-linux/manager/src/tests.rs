@@ -195,7 +195,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let url = format!("http://{}", listener.local_addr().unwrap());
     let (election, status) = watch::channel(testing::leader_status(term));
     let promotion = PromotionConfig {
-        sends_mail: true,
+        mails: config::LeaderMails::Each,
         url: url.clone(),
         managers,
         database: database.clone(),

@@ -105,7 +105,15 @@ impl Promotion for PromotionConfig {
     ) -> (LeadershipHandle, JoinHandle<()>) {
         let Self { url, managers, database, client, raise, health } = self;
         let database = database.into();
-        let config = live::PromotionConfig { url, managers, database, client, raise, health, sends_mail: true };
+        let config = live::PromotionConfig {
+            url,
+            managers,
+            database,
+            client,
+            raise,
+            health,
+            mails: symphony_config::LeaderMails::Each,
+        };
         let (_, no_cluster) = watch::channel(None);
         let (handle, task) = live::start(config, no_cluster, election, shutdown);
         (LeadershipHandle(handle), task)

@@ -16,6 +16,7 @@ use symphony_cluster::{
     election::waiting::{Standing, Standings},
     operate::Cluster,
 };
+use symphony_config::LeaderMails;
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
@@ -71,8 +72,8 @@ pub struct PromotionConfig {
     pub raise: mpsc::Sender<u64>,
     /// Reports a database that belongs to another cluster.
     pub health: Health,
-    /// Whether each promotion causes a mail.
-    pub sends_mail: bool,
+    /// Which promotions cause a mail. Failovers are reported after the promotion.
+    pub mails: LeaderMails,
 }
 
 /// Returns the current [`Leadership`]. Cheap to clone.
@@ -168,8 +169,8 @@ pub fn start(
     election: watch::Receiver<Status>,
     shutdown: CancellationToken,
 ) -> (LeadershipHandle, JoinHandle<()>) {
-    let PromotionConfig { url, managers, database, client, raise, health, sends_mail } = config;
-    let fence = DatabaseFence { database, cluster, sends_mail };
+    let PromotionConfig { url, managers, database, client, raise, health, mails } = config;
+    let fence = DatabaseFence { database, cluster, mails };
     let announcer = Announcer { managers, client };
     let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency("fence") };
     promotion::start(promoter, election, shutdown)

@@ -108,7 +108,7 @@ impl WebNode {
             client: node.client().clone(),
             raise,
             health: health.clone(),
-            sends_mail: front.is_none() && config.mail.leaders == LeaderMails::Each,
+            mails: if front.is_some() { LeaderMails::Off } else { config.mail.leaders },
         };
         let config = config.clone();
         Ok(Some(Self {

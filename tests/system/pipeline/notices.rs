@@ -98,9 +98,8 @@ async fn crash_leaders(database: &str) {
     }
 
     until("the end", async || site.mails_with("Resolved: Repeated failovers\n").pop()).await;
-    let failovers = site.mails_with("was elected leader");
-    assert!(!failovers.is_empty() && failovers.iter().all(|mail| mail.contains("Reason: node ")), "{failovers:#?}");
-    assert!(failovers.len() < crashes, "{crashes} crashes: {failovers:#?}");
+    let failovers = site.mails_with("Reason: node ");
+    assert!((1..crashes).contains(&failovers.len()), "{crashes} crashes: {failovers:#?}");
 }
 
 async fn play(database: &str, part: Part, failure: Failure, restart: Restart) {

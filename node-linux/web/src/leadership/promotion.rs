@@ -4,6 +4,7 @@ use std::{future::pending, time::Duration};
 
 use async_trait::async_trait;
 use symphony_cluster::operate::{Cluster, ReasonCode};
+use symphony_config::LeaderMails;
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
@@ -45,7 +46,7 @@ pub(super) struct DatabaseFence {
     pub(super) database: Store,
     /// The cluster whose history knows why a leader was elected. Other programs have none.
     pub(super) cluster: watch::Receiver<Option<Cluster>>,
-    pub(super) sends_mail: bool,
+    pub(super) mails: LeaderMails,
 }
 
 impl DatabaseFence {
@@ -59,8 +60,14 @@ impl DatabaseFence {
 #[async_trait]
 impl Fence for DatabaseFence {
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
+        let sends_mail = match self.mails {
+            LeaderMails::Each => true,
+            // The first leader of a new cluster shows the owner that mails arrive, before a fault needs them.
+            LeaderMails::Failovers => self.database.leader().await?.is_none(),
+            LeaderMails::Off => false,
+        };
         let reason = timeout(REASON_TIMEOUT, self.reason(leader.token.term)).await.ok().flatten();
-        self.database.take_over(leader, self.sends_mail.then(|| wording::new_leader(leader, reason.as_deref()))).await
+        self.database.take_over(leader, sends_mail.then(|| wording::new_leader(leader, reason.as_deref()))).await
     }
 
     async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
