@@ -103,6 +103,12 @@ impl Store {
         self.database.why_unwritable().await
     }
 
+    /// See [`Database::explain_silence`].
+    #[must_use]
+    pub fn explain_silence(&self, limit: Duration) -> String {
+        self.database.explain_silence(limit)
+    }
+
     /// See [`Database::storage_failure`].
     #[must_use]
     pub fn storage_failure(&self) -> Option<String> {

@@ -24,7 +24,11 @@ const UNWRITABLE_ADVICE: &str = "The database answers, but stores nothing. Items
 /// Returns the stage `database` without figures, as this process finds it.
 pub async fn diagnose_database(source: &Store) -> Stage {
     let stage = Stage::new(StageName::Database);
-    match (within(SOURCE_TIMEOUT, source.why_unwritable()).await, source.storage_failure()) {
+    let answer = match timeout(SOURCE_TIMEOUT, source.why_unwritable()).await {
+        Ok(answer) => answer.map_err(|error| error.to_string()),
+        Err(_) => Err(source.explain_silence(SOURCE_TIMEOUT)),
+    };
+    match (answer, source.storage_failure()) {
         // A full disk can stop the server, and is then the better explanation.
         (_, Some(reason)) | (Err(reason), None) => stage.failed(reason, DATABASE_ADVICE),
         (Ok(Some(reason)), None) => stage.failed(reason, UNWRITABLE_ADVICE),

@@ -33,6 +33,15 @@ impl Obstacle {
     pub fn at(self, place: impl fmt::Display) -> Self {
         Self { problem: format!("{place}: {}", self.problem), ..self }
     }
+
+    /// Joins the obstacles of two servers, of which either would do.
+    pub(super) fn and(self, next: Self) -> Self {
+        Self {
+            problem: format!("{self}; {}", next.problem),
+            remedy: next.remedy,
+            is_temporary: self.is_temporary || next.is_temporary,
+        }
+    }
 }
 
 impl fmt::Display for Obstacle {

@@ -16,7 +16,7 @@ use sqlx::{
     ConnectOptions as _,
     postgres::{PgConnectOptions, PgSslMode},
 };
-use tokio::time::timeout;
+use tokio::{sync::watch, time::timeout};
 
 pub use self::url::PostgresUrl;
 use self::{tls_files::TlsFiles, url::Host};
@@ -47,6 +47,8 @@ pub struct Servers {
     /// Position of the server that accepted writes last. The search begins there, so that a former primary that
     /// returns does not take the place of its successor.
     latest: AtomicUsize,
+    /// The error of each server, if the latest search has found none that accepts writes.
+    search_failure: watch::Sender<Option<String>>,
 }
 
 /// One server of a URL.
@@ -70,7 +72,7 @@ impl Servers {
         let ca = named.or_else(|| env::var_os("PGSSLROOTCERT").map(PathBuf::from));
         let ca = ca.filter(|file| !file.as_os_str().is_empty() && file != Path::new(url::SYSTEM_AUTHORITIES));
         let all = url.hosts.iter().map(|host| Server { host: host.clone(), has_sessions: false.into() }).collect();
-        Self { url, all, ca, latest: AtomicUsize::new(0) }
+        Self { url, all, ca, latest: AtomicUsize::new(0), search_failure: watch::Sender::default() }
     }
 
     /// Returns a connection to the first server that accepts writes, and its position. If there is none, a read-only
@@ -93,28 +95,37 @@ impl Servers {
         }
     }
 
+    /// Returns the error of each server, if the latest search has found none that accepts writes.
+    pub(super) fn search_failure(&self) -> Option<String> {
+        self.search_failure.borrow().clone()
+    }
+
     /// Tries each server once, from position `first` on.
     async fn search(&self, first: usize) -> Result<Found, Obstacle> {
         let mut read_only = None;
         let mut obstacles = Vec::new();
         for (position, server) in self.all.iter().enumerate().cycle().skip(first).take(self.all.len()) {
-            match self.connect_to(server).await {
-                Ok((connection, None)) => return Ok(Found { connection, position, is_writable: true }),
-                Ok((_, Some(obstacle))) if self.url.needs_primary => obstacles.push(obstacle.at(&server.host)),
-                Ok((connection, Some(_))) => {
-                    read_only = read_only.or(Some(Found { connection, position, is_writable: false }));
+            let obstacle = match self.connect_to(server).await {
+                Ok((connection, None)) => {
+                    self.search_failure.send_replace(None);
+                    return Ok(Found { connection, position, is_writable: true });
                 }
-                Err(obstacle) => obstacles.push(obstacle.at(&server.host)),
-            }
+                Ok((connection, Some(obstacle))) => {
+                    if !self.url.needs_primary {
+                        read_only.get_or_insert(Found { connection, position, is_writable: false });
+                    }
+                    obstacle
+                }
+                Err(obstacle) => obstacle,
+            };
+            obstacles.push(obstacle.at(&server.host));
         }
-        read_only.ok_or_else(|| {
-            let joined = obstacles.into_iter().reduce(|first, next| Obstacle {
-                problem: format!("{first}; {}", next.problem),
-                remedy: next.remedy,
-                is_temporary: first.is_temporary || next.is_temporary,
-            });
-            joined.unwrap_or_else(|| Obstacle::lasting("the URL names no server"))
-        })
+
+        let failure = obstacles.into_iter().reduce(Obstacle::and);
+        let failure = failure.unwrap_or_else(|| Obstacle::lasting("the URL names no server"));
+        // A standby that serves the reads must not hide why the primary cannot be used.
+        self.search_failure.send_replace(Some(failure.to_string()));
+        read_only.ok_or(failure)
     }
 
     /// Returns a connection with [`SETUP`], and why the server is read-only, if it is.

@@ -40,7 +40,11 @@ impl Store {
             (Ok(()), _) => Ok(store),
             // SQLite's errors do not name the file.
             (Err(obstacle), Connector::Sqlite(file)) => Err(obstacle.at(file.path.display()).into()),
-            (Err(obstacle), Connector::Postgres(_)) => Err(obstacle.into()),
+            // A standby refuses the migrations. The cause is why the primary was not used.
+            (Err(obstacle), Connector::Postgres(_)) => match store.database.search_failure() {
+                Some(failure) if obstacle.is_temporary => Err(DatabaseError::Unavailable(failure)),
+                _ => Err(obstacle.into()),
+            },
         }
     }
 }

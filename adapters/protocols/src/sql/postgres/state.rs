@@ -11,10 +11,14 @@ pub(in crate::sql) const READ_ONLY: &str =
 pub(in crate::sql) const COMMIT_WAITS: &str = "SELECT 1::bigint FROM pg_stat_activity \
      WHERE wait_event = 'SyncRep' AND datname = current_database() AND query_start < now() - INTERVAL '3s' LIMIT 1";
 
+/// Advises no promotion. No error proves that the primary has stopped: even a refused connection can come from a firewall.
+const STANDBY_REMEDY: &str = "restore the access to its primary, which database.url must name, and do not fail over \
+                              while the primary may still be running";
+
 /// Returns why the server refuses writes, if it does.
 pub(in crate::sql) fn read_only((is_standby, is_read_only): (bool, bool)) -> Option<Obstacle> {
     let (problem, remedy) = match (is_standby, is_read_only) {
-        (true, _) => ("the server is a read-only standby", "promote it, or name the primary in database.url"),
+        (true, _) => ("the server is a read-only standby", STANDBY_REMEDY),
         (false, true) => {
             ("the server is read-only", "check its disk space, and set default_transaction_read_only = off")
         }
