@@ -29,6 +29,18 @@ const NO_STANDBY: &str = "SELECT 1::bigint WHERE current_setting('synchronous_st
                           AND current_setting('synchronous_commit') NOT IN ('off', 'local') \
                           AND NOT EXISTS (SELECT FROM pg_stat_replication)";
 
+/// Returns a row if a standby streams from this server, and commits do not wait for it. A logical subscriber is no standby.
+/// Most accounts see only `pid` in `pg_stat_replication`, and so cannot tell which of several standbys is synchronous.
+const ASYNCHRONOUS_STANDBY: &str = "SELECT 1::bigint FROM pg_stat_replication AS sender \
+     WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = sender.pid AND slot_type = 'logical') \
+     AND sender.state IS DISTINCT FROM 'backup' \
+     AND (sender.sync_state = 'async' OR current_setting('synchronous_standby_names') = '' \
+          OR current_setting('synchronous_commit') IN ('off', 'local'))";
+
+/// Returns a row if commits wait for no standby at all.
+const WAITS_FOR_NONE: &str = "SELECT 1::bigint WHERE current_setting('synchronous_standby_names') = '' \
+                              OR current_setting('synchronous_commit') IN ('off', 'local')";
+
 /// Tries each server, and returns a connection to the first that accepts writes.
 pub async fn connect(servers: &Servers, findings: &mut Vec<Finding>) -> Result<Option<Connection>, Obstacle> {
     for name in &servers.url.ignored {
@@ -37,6 +49,8 @@ pub async fn connect(servers: &Servers, findings: &mut Vec<Finding>) -> Result<O
     }
     let attempts = join_all(servers.all.iter().map(|server| servers.connect_to(server))).await;
     let has_primary = attempts.iter().any(|attempt| matches!(attempt, Ok((_, None))));
+    // Such a host may be a standby that is not streaming right now.
+    let has_other_server = attempts.iter().any(|attempt| !matches!(attempt, Ok((_, None))));
     let mut primary = None;
     for (server, attempt) in servers.all.iter().zip(attempts) {
         let host = &server.host;
@@ -53,7 +67,24 @@ pub async fn connect(servers: &Servers, findings: &mut Vec<Finding>) -> Result<O
             Err(obstacle) => findings.push(fault(obstacle.at(host))),
         }
     }
+    if let Some(primary) = &mut primary {
+        findings.extend(lossy_failover(primary, has_other_server).await);
+    }
     Ok(primary)
+}
+
+/// Returns a warning if the promotion of a standby would lose confirmed commits.
+async fn lossy_failover(primary: &mut Connection, has_other_server: bool) -> Option<Finding> {
+    // An account that may not read these views still has a working database.
+    let mut finds = async |query| primary.script(query).await.is_ok_and(|answer| answer.has_rows());
+    let is_lossy = finds(ASYNCHRONOUS_STANDBY).await || has_other_server && finds(WAITS_FOR_NONE).await;
+    is_lossy.then(|| {
+        Finding::warning(
+            "a standby is asynchronous, so a failover to it loses the latest confirmed records",
+            "If that standby can become the primary, name it in synchronous_standby_names, and set \
+             synchronous_commit = on.",
+        )
+    })
 }
 
 /// Describes the connection to a server that has accepted it.
