@@ -72,7 +72,7 @@ impl Store {
     ) -> Result<(), DatabaseError> {
         if step.is_some() || !self.is_at_rest() {
             let session = if step.is_some() { self.transaction().await? } else { self.quiet_transaction().await? };
-            let mut write = Write::begin(session, token).await?;
+            let mut write = Write::begin(self, session, token).await?;
             if let Some(step) = step.filter(|step| step.size_ms() < 0) {
                 history::lock(&mut write).await?;
                 for statement in MOVE_DEADLINES {

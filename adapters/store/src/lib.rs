@@ -13,6 +13,8 @@
 //!
 //! A module uses only those above it. This crate promises nothing to other programs. They use `symphony-adapters`.
 
+mod confirmed;
+
 mod dialect;
 
 mod heavy;
@@ -181,6 +183,7 @@ mod credentials;
 mod dead_letters;
 
 mod retention;
+mod rollback;
 mod run_messages;
 
 mod status;
@@ -210,6 +213,7 @@ pub use self::{
     },
     mails::stuck::StuckNotices,
     products::matches::MatchChoice,
+    rollback::Rollback,
     run_messages::RunReport,
     schema::check::check,
     search::scan::ItemScan,

@@ -75,7 +75,7 @@ impl Store {
         schedules: &[&SiteSchedule],
     ) -> Result<(), DatabaseError> {
         let stored = async {
-            let mut write = Write::begin(self.quiet_transaction().await?, token).await?;
+            let mut write = Write::begin(self, self.quiet_transaction().await?, token).await?;
             let effects = Box::pin(store(&mut write, reports, rules)).await?;
             schedule::save(&mut write, schedules).await?;
             self.save_latest_clock_reading(&mut write).await?;

@@ -10,6 +10,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
+use crate::confirmed::ConfirmedChanges;
 use crate::dialect::Dialect;
 use crate::query::session::{Parameters, Rows, Session};
 use crate::query::value;
@@ -35,6 +36,7 @@ pub struct Store {
     pub(crate) clock_read_at_ms: watch::Sender<Option<i64>>,
     pub(crate) offers: Arc<Mutex<Option<HeldOffers>>>,
     pub(crate) new_file: Arc<Notify>,
+    pub(crate) confirmed: ConfirmedChanges,
 }
 
 /// The offers of the sources that were compared last.
@@ -164,6 +166,7 @@ impl Store {
             clock_read_at_ms: watch::Sender::default(),
             offers: Arc::default(),
             new_file: Arc::default(),
+            confirmed: ConfirmedChanges::default(),
         }
     }
 

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use symphony_model::records::{Leader, Token};
 use symphony_protocols::sql::DatabaseError;
 
+use crate::confirmed::{AddedChanges, ConfirmedChanges};
 use crate::query::session::{Parameters, Session};
 use crate::store::Store;
 
@@ -17,19 +18,39 @@ pub(crate) struct Write {
     /// Milliseconds since the Unix epoch, by the database's clock.
     pub(crate) now_ms: i64,
     pub(crate) term: u64,
+    /// The changes that this transaction has added.
+    pub(crate) added: Option<AddedChanges>,
+    confirmed: ConfirmedChanges,
 }
 
 impl Write {
     /// Adds the token to the transaction of a session, or returns [`DatabaseError::Fenced`].
-    pub(crate) async fn begin(mut session: Session, token: &Token) -> Result<Self, DatabaseError> {
+    pub(crate) async fn begin(store: &Store, mut session: Session, token: &Token) -> Result<Self, DatabaseError> {
         match session.run(session.dialect.take_token, &[&token.term, &token.holder]).await?.value()? {
-            Some(now_ms) => Ok(Self { session, now_ms, term: token.term }),
+            Some(now_ms) => {
+                Ok(Self { session, now_ms, term: token.term, added: None, confirmed: store.confirmed.clone() })
+            }
             None => Err(fenced(session).await?),
         }
     }
 
     pub(crate) async fn commit(self) -> Result<(), DatabaseError> {
-        self.session.connection.end(self.session.dialect.commit).await
+        let statement = self.session.dialect.commit;
+        self.end(statement).await
+    }
+
+    /// Commits a transaction that has written many pages.
+    pub(crate) async fn commit_long(self) -> Result<(), DatabaseError> {
+        let statement = self.session.dialect.commit_long;
+        self.end(statement).await
+    }
+
+    async fn end(self, commit: &'static str) -> Result<(), DatabaseError> {
+        self.session.connection.end(commit).await?;
+        if let Some(added) = self.added {
+            self.confirmed.note_commit(added);
+        }
+        Ok(())
     }
 
     /// Runs the last statement and commits. Returns the number of rows that the statement has changed.
@@ -63,7 +84,7 @@ impl Store {
 
     /// Begins a transaction for the leader with this token.
     pub(crate) fn write<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<Write, DatabaseError>> {
-        Box::pin(async { Write::begin(self.transaction().await?, token).await })
+        Box::pin(async { Write::begin(self, self.transaction().await?, token).await })
     }
 
     /// Begins a transaction for the leader that holds the fence.

@@ -83,6 +83,23 @@ pub(crate) fn text<T: Measure>(limit: Option<T>) -> String {
     limit.map_or_else(|| "forever".to_owned(), Measure::text)
 }
 
+/// A size that may be left out, for `#[serde(with)]`. Unlike a limit, it can be 0.
+pub(crate) mod size {
+    use super::{Deserializer, Measure as _, Serializer};
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+        super::deserialize(deserializer).map(|size| Some(size.unwrap_or(0)))
+    }
+
+    pub(crate) fn serialize<S: Serializer>(size: &Option<u64>, serializer: S) -> Result<S::Ok, S::Error> {
+        match size {
+            Some(0) => serializer.serialize_str("0"),
+            Some(size) => serializer.serialize_str(&size.text()),
+            None => serializer.serialize_none(),
+        }
+    }
+}
+
 struct LimitVisitor<T>(PhantomData<T>);
 
 impl<T: Measure> Visitor<'_> for LimitVisitor<T> {

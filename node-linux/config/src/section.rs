@@ -250,6 +250,9 @@ pub struct Manager {
     pub ftp_every: Duration,
     /// File in which the manager remembers where notices go, for a start without the database.
     pub state: PathBuf,
+    /// Free bytes below which a disk of the manager's machine is a problem. By default, that depends on the disk's size.
+    #[serde(with = "crate::limit::size")]
+    pub disk_free_min: Option<u64>,
 }
 
 impl Default for Manager {
@@ -263,6 +266,7 @@ impl Default for Manager {
             deliveries_max: 10,
             ftp_every: Duration::from_secs(30),
             state: "symphony-data/manager.state".into(),
+            disk_free_min: None,
         }
     }
 }

@@ -3,11 +3,13 @@
 //! - `observer`: asks all sources, and updates the log.
 //! - `letters`: sorts the dead letters by cause.
 //! - `seconds`: finds items whose time counts seconds.
+//! - `disk`: finds a disk with little free space.
 //! - `route_errors`: the faults of the ways by which notices leave.
 //! - `reporter`: sends the notices that are due. `delivery` brings them to each receiver.
 //! - `memory`: keeps the destinations and the reported faults through a restart, in the database and in `state_file`.
 
 mod delivery;
+mod disk;
 mod letters;
 mod memory;
 mod observer;
@@ -24,7 +26,7 @@ use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_pipeline::{
     ManagerError,
-    faults::{FAULTS_PATH, FaultList, FaultLog},
+    faults::{FAULTS_PATH, Fault, FaultList, FaultLog},
 };
 use symphony_protocols::{
     http::{Bearer, ClientError, Health},
@@ -35,7 +37,7 @@ use symphony_service::{Routes, openapi::Operation};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::{delivery::Delivery, memory::Memory, observer::Observer, reporter::Reporter};
+use self::{delivery::Delivery, disk::DiskWatch, memory::Memory, observer::Observer, reporter::Reporter};
 pub(crate) use self::{
     observer::Sources,
     route_errors::{Route, RouteErrors},
@@ -65,6 +67,7 @@ pub(crate) struct FaultWatch {
     sources: watch::Sender<Option<Arc<Sources>>>,
     pub(crate) destinations: Destinations,
     pub(crate) route_errors: RouteErrors,
+    disk_fault: watch::Sender<Option<Fault>>,
     /// Why a mail about a fault has not left.
     pub(crate) mail_error: watch::Sender<Option<String>>,
 }
@@ -89,11 +92,17 @@ impl FaultWatch {
                 stored: watch::Sender::default(),
             },
             route_errors: RouteErrors::default(),
+            disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
         };
 
         let observer = Observer::new(watch.clone(), config, health.clone(), client.clone(), tls.expiries());
         tasks.spawn(observer.run(stop.clone()).map(Ok));
+
+        if let Some(state_file) = &state_file {
+            let disks = DiskWatch::new(state_file, config, watch.disk_fault.clone());
+            tasks.spawn(disks.run(stop.clone()).map(Ok));
+        }
 
         let memory = Memory::new(watch.clone(), state_file);
         let delivery = Delivery::new(watch.clone(), tls.clone());

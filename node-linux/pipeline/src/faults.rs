@@ -6,7 +6,7 @@
 //! Web nodes fetch its faults for their pages. The faults of managers and replicas are the leader's to find, and their
 //! notices wait in the outbox.
 //!
-//! - `findings`, `members`, `failovers`, `replicas`: say which faults are there.
+//! - `findings`, `members`, `failovers`, `replicas`, `rollback`: say which faults are there.
 //! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
 //! - `claims`: lets one of several managers send each notice. `wording` has its text.
 
@@ -17,6 +17,7 @@ mod log;
 mod members;
 mod repeats;
 pub mod replicas;
+mod rollback;
 #[cfg(test)]
 mod stories;
 pub mod wording;
@@ -64,11 +65,15 @@ const OBSERVATIONS_MIN: u32 = 12;
 pub enum Subject {
     /// The database.
     Database,
+    /// The database has lost changes that it had confirmed.
+    Rollback,
     /// No node leads, or the leader accepts no writes.
     Leader,
     /// The message queue.
     Queue,
-    /// A manager. Only web nodes see this fault.
+    /// A disk of a manager's machine has little free space.
+    Disk,
+    /// A manager does not answer web nodes, or cannot answer scrapers.
     Manager,
     /// A scraper.
     Scraper,
@@ -177,7 +182,10 @@ impl Subject {
 
     /// Returns whether no restart or failover causes such a fault, so that waiting would not end it.
     fn is_certain(self) -> bool {
-        matches!(self, Self::Failovers | Self::Certificate | Self::Letters | Self::Publisher)
+        matches!(
+            self,
+            Self::Rollback | Self::Disk | Self::Failovers | Self::Certificate | Self::Letters | Self::Publisher
+        )
     }
 }
 
@@ -231,14 +239,17 @@ impl Observation {
     #[must_use]
     pub fn without_database(error: &str, now_ms: i64) -> Self {
         use Subject::{
-            Certificate, Failovers, Files, Leader, Letters, Mails, Member, Other, Publisher, Queue, Scraper,
+            Certificate, Failovers, Files, Leader, Letters, Mails, Manager, Member, Other, Publisher, Queue, Rollback,
+            Scraper,
         };
         let stage = Stage::new(StageName::Database).failed(error, DATABASE_ADVICE);
         Self {
             faults: Vec::from_iter(Fault::from_stage(&stage, now_ms)),
             unknown: vec![
+                Rollback,
                 Leader,
                 Queue,
+                Manager,
                 Scraper,
                 Files,
                 Mails,

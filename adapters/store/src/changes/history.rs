@@ -11,6 +11,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::packed;
+use crate::confirmed::{AddedChanges, ChangeMark};
 use crate::query::session::{FirstRows, Session};
 use crate::query::value::{self, Values};
 use crate::write::Write;
@@ -114,8 +115,12 @@ pub(crate) async fn stored_at_ms(session: &mut Session, id: i64) -> Result<Optio
 
 /// Stores changes whose ids follow the one that [`lock`] has returned.
 pub(crate) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
-    let Some(last) = changes.last() else { return Ok(()) };
+    let (Some(first), Some(last)) = (changes.first(), changes.last()) else { return Ok(()) };
     packed::insert(write, changes).await?;
+    write.added = Some(AddedChanges {
+        first_id: write.added.map_or(first.id, |earlier| earlier.first_id),
+        last: ChangeMark { id: last.id, stored_at_ms: write.now_ms },
+    });
     write.session.run(ADVANCE, &[&last.id]).await.map(drop)
 }
 

@@ -117,7 +117,7 @@ impl Store {
                 _ => write::fenced(session).await?,
             });
         }
-        let mut write = Write::begin(session, token).await?;
+        let mut write = Write::begin(self, session, token).await?;
         if let Some(mail) = mail {
             outbox::insert(&mut write, &mail.with_key(format!("leader-{}", token.term)), &Envelope::default()).await?;
         }

@@ -111,7 +111,7 @@ impl Store {
 
 async fn insert(write: &mut Write, file: &NewFile) -> Result<Outcome, DatabaseError> {
     let NewFile { path, modified_at_ms, content_type, sha256, content } = file;
-    let Write { session, now_ms, term } = write;
+    let Write { session, now_ms, term, .. } = write;
     // Search first, so that a known content is not sent again. ON CONFLICT is for two writers that both found nothing.
     // The age of a file counts from the last time that it was received.
     let renew = "UPDATE files SET stored_at_ms = $2, term = $3 WHERE sha256 = $1";

@@ -100,7 +100,7 @@ impl Store {
         if is_first {
             versions::outdate(&mut write, &list.settings.name).await?;
         }
-        write.session.connection.end(self.dialect.commit_long).await
+        write.commit_long().await
     }
 
     /// Records that a list is held, refused or outdated, and adds the `mail` about that.

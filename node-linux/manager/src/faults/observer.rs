@@ -10,11 +10,12 @@ use serde::de::DeserializeOwned;
 use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_pipeline::{
-    faults::{ClusterHealth, DATABASE, Findings, LeaderHistory, Observation, Subject, observe_every},
+    faults::{ClusterHealth, DATABASE, Fault, Findings, LeaderHistory, Observation, Subject, observe_every},
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_protocols::{http::Health, tls::Expiry, unix_time::now_ms};
 use symphony_service::listen::CERTIFICATE;
+use symphony_store::Rollback;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -54,6 +55,8 @@ struct Recent {
     letters: LetterCauses,
     seconds: SecondsSearch,
     history: LeaderHistory,
+    /// The latest loss that the database has told of. It is kept while the database does not answer.
+    rollback: Option<Rollback>,
     /// The latest term with a leader, and how often `history` is still to be fetched in it.
     term: Option<u64>,
     fetches_left: u32,
@@ -85,6 +88,7 @@ impl Observer {
                     }
                 };
                 observation.faults.extend(self.watch.route_errors.faults(now_ms()));
+                observation.faults.extend(self.watch.disk_fault.borrow().clone());
 
                 let step = observed_at.elapsed();
                 observed_at += step;
@@ -111,14 +115,17 @@ impl Observer {
             recent.fetches_left -= 1;
         }
 
-        let (stages, letters, certificates, seconds) = tokio::join!(
+        let (stages, letters, certificates, seconds, rollback) = tokio::join!(
             pipeline.diagnose(),
             recent.letters.faults(&pipeline.letters),
             self.certificate_alarms(pipeline),
             recent.seconds.fault(&pipeline.database),
+            within(SOURCE_TIMEOUT, pipeline.database.rollback()),
         );
+        recent.rollback = rollback.unwrap_or(recent.rollback);
+        let rollback = recent.rollback.and_then(|rollback| Fault::from_rollback(rollback, now_ms()));
         let failovers = recent.history.fault(self.fault_after, now_ms());
-        let others = seconds.into_iter().chain(failovers).collect();
+        let others = seconds.into_iter().chain(failovers).chain(rollback).collect();
         Findings { stages, cluster, letters, certificates, others }.judge(unwatched, now_ms())
     }
 
@@ -151,6 +158,7 @@ impl Recent {
             letters: LetterCauses::default(),
             seconds: SecondsSearch::new(sources.pipeline.seconds_seen.clone()),
             history: LeaderHistory::default(),
+            rollback: None,
             term: None,
             fetches_left: 0,
         }

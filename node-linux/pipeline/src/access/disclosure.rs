@@ -70,8 +70,10 @@ impl Reader {
                 // The errors of a later release may quote anything.
                 Subject::Other => Some(NEEDS_LOGIN),
                 Subject::Database
+                | Subject::Rollback
                 | Subject::Leader
                 | Subject::Queue
+                | Subject::Disk
                 | Subject::Manager
                 | Subject::Scraper
                 | Subject::Files

@@ -33,6 +33,10 @@ impl Findings {
             seen.set_aside(Subject::Leader);
             seen.set_aside(Subject::Publisher);
         }
+        if seen.has(Subject::Queue) {
+            // A manager answers scrapers through the queue's server.
+            seen.set_aside(Subject::Manager);
+        }
         if seen.has(Subject::Queue) || seen.has(Subject::Files) {
             // A scraper needs both servers.
             seen.set_aside(Subject::Scraper);

@@ -185,8 +185,8 @@ impl Observation {
         if self.has(Subject::Manager) {
             self.set_aside(Subject::ManagerReplica);
         }
-        // Scrapers report through the queue.
-        if reported.iter().any(|fault| matches!(fault.subject, Subject::Scraper | Subject::Queue)) {
+        // Scrapers report through the queue and a manager.
+        if reported.iter().any(|fault| matches!(fault.subject, Subject::Scraper | Subject::Queue | Subject::Manager)) {
             self.set_aside(Subject::ScraperReplica);
         }
     }

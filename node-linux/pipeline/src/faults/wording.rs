@@ -89,7 +89,7 @@ fn name(letter: &FirstLetter) -> String {
     letter.message_id.chars().filter(|character| !character.is_control()).take(ID_LEN_MAX).collect()
 }
 
-fn format_time(at_ms: i64) -> String {
+pub(super) fn format_time(at_ms: i64) -> String {
     let format = format_description!("[year]-[month]-[day] [hour]:[minute]:[second] UTC");
     let time = OffsetDateTime::from_unix_timestamp(at_ms / 1000).ok();
     time.and_then(|time| time.format(format).ok()).unwrap_or_else(|| at_ms.to_string())

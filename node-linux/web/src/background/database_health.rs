@@ -21,7 +21,26 @@ const PULSE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Checks the database, until dropped.
 pub(crate) async fn watch(web: WebState, dependency: Dependency) {
-    tokio::join!(check_regularly(&web, &dependency), search_for_damage(&web, &dependency), watch_storage(&web));
+    tokio::join!(
+        check_regularly(&web, &dependency),
+        search_for_damage(&web, &dependency),
+        watch_storage(&web),
+        watch_for_rollback(&web.database),
+    );
+}
+
+/// Notes in the database when it has lost confirmed changes, so that a manager reports that. Followers check too, because
+/// the leader may have died with the database's primary.
+async fn watch_for_rollback(database: &Store) {
+    let mut ticks = every(CHECK_EVERY);
+    loop {
+        ticks.tick().await;
+        match database.check_for_rollback().await {
+            Ok(Some(rollback)) => tracing::error!(?rollback, "the database has lost changes that it had confirmed"),
+            Ok(None) => database.rest().await,
+            Err(error) => tracing::debug!(%error, "cannot check whether the database has gone back"),
+        }
+    }
 }
 
 /// Reports a disk that refuses writes. The node stays ready, because only the next write can show that there is room again.

@@ -12,7 +12,7 @@ use crate::{WebState, background::database_health};
 /// Returns the faults of members, servers and certificates. `database_error` is why this node cannot read the others.
 pub(super) fn read(web: &WebState, database_error: Option<String>) -> Vec<ProblemEntry> {
     let mut faults = web.faults.borrow().clone();
-    // They are among the dead.
+    // Dead letters have entries of their own, which come from the database.
     faults.retain(|fault| fault.subject != Subject::Letters);
 
     // The list must not be empty until a manager has noticed.
@@ -25,10 +25,15 @@ pub(super) fn read(web: &WebState, database_error: Option<String>) -> Vec<Proble
     faults.into_iter().map(entry).collect()
 }
 
-/// Returns the faults of members, replicas and certificates, which are no stage of the pipeline.
+/// Returns the faults that belong to no stage of the pipeline, such as those of members, disks and certificates.
 pub(crate) fn faults_beside_stages(web: &WebState) -> Vec<ProblemEntry> {
     let faults = web.faults.borrow();
-    let is_beside = |subject| matches!(subject, Subject::Failovers | Subject::Member | Subject::Certificate);
+    let is_beside = |subject| {
+        matches!(
+            subject,
+            Subject::Rollback | Subject::Disk | Subject::Failovers | Subject::Member | Subject::Certificate
+        )
+    };
     let beside = faults.iter().filter(|fault| is_beside(fault.subject) || fault.subject.is_replica());
     beside.cloned().map(entry).collect()
 }
@@ -44,7 +49,7 @@ fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> Proble
     let page = match subject {
         Subject::Member | Subject::Leader | Subject::Failovers | Subject::Certificate => "/app/cluster",
         Subject::Channel => "/app/settings#channels",
-        Subject::Publisher => "/app/items",
+        Subject::Publisher | Subject::Rollback => "/app/items",
         _ => "/app/pipeline",
     };
     let entry = ProblemEntry {
