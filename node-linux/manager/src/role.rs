@@ -231,6 +231,7 @@ impl Startup {
         let report = PipelineSources {
             scrapers: settings.scrapers.clone(),
             client: self.client.without_token(),
+            broker: Arc::clone(broker),
             letters: self.letters.clone(),
             lost: audit.lost.subscribe(),
             queue_flaw,

@@ -13,6 +13,7 @@ mod confirms;
 mod consumer;
 mod dead;
 mod dial;
+mod failure;
 mod headers;
 mod incoming;
 mod link;
@@ -21,6 +22,7 @@ mod probe;
 mod publisher;
 mod reactor;
 mod reply;
+mod request_queue;
 mod rpc_client;
 mod rpc_server;
 mod sanitize;
@@ -39,7 +41,14 @@ use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::{sync::watch, time::timeout};
 
-use self::{consumer::AmqpConsumer, link::Link, publisher::Publisher, rpc_client::Asker, topology::Topology};
+use self::{
+    consumer::AmqpConsumer,
+    link::Link,
+    publisher::Publisher,
+    request_queue::RequestQueue,
+    rpc_client::Asker,
+    topology::{QueueKind, Topology},
+};
 use super::{
     Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message,
     request::{Ask, AskError},
@@ -68,6 +77,8 @@ pub struct AmqpBroker {
     asker: Arc<Asker>,
     /// The connection of all consumers, opened for the first.
     consuming: OnceLock<Arc<Link>>,
+    /// See [`QueueServer::why_not_answering`].
+    answer_flaw: watch::Sender<Option<Flaw>>,
 }
 
 impl AmqpBroker {
@@ -92,7 +103,15 @@ impl AmqpBroker {
         let topology = Topology::new(queue)?.with_exchange(exchange)?;
         let link = Link::spawn(uris.clone(), topology.clone(), tls.clone(), "publish");
         let publisher = Arc::new(Publisher::new(link, topology.clone()));
-        Ok(Self { uris, topology, tls, publisher, asker: Arc::default(), consuming: OnceLock::new() })
+        Ok(Self {
+            uris,
+            topology,
+            tls,
+            publisher,
+            asker: Arc::default(),
+            consuming: OnceLock::new(),
+            answer_flaw: watch::Sender::default(),
+        })
     }
 
     fn consuming(&self) -> &Arc<Link> {
@@ -224,8 +243,19 @@ impl QueueServer for AmqpBroker {
         Box::pin(async move {
             // A connection of its own: during an alarm, RabbitMQ stops reading from one that publishes an answer.
             let link = Link::spawn(self.uris.clone(), self.topology.clone(), self.tls.clone(), "answer");
-            rpc_server::serve(&link, &self.topology, answerer).await
+            // AMQP does not tell whether a server has other nodes, but the URL does.
+            let kind = if self.uris.len() > 1 { QueueKind::Quorum } else { QueueKind::Classic };
+            let queue = RequestQueue { topology: &self.topology, kind };
+            rpc_server::serve(&link, queue, answerer, &self.answer_flaw).await
         })
+    }
+
+    fn why_not_answering(&self) -> Option<Flaw> {
+        self.answer_flaw.borrow().clone()
+    }
+
+    fn diagnosis(&self) -> Option<Flaw> {
+        self.publisher.link.diagnosis().or_else(|| self.consuming.get()?.diagnosis())
     }
 
     fn probe<'a>(&'a self, found: &'a watch::Sender<Option<Flaw>>) -> BoxFuture<'a, Infallible> {

@@ -59,6 +59,16 @@ pub trait QueueServer: Send + Sync {
     /// A call of `answerer` is cancelled when it has taken as long as the request's timeout.
     fn answer<'a>(&'a self, answerer: &'a dyn Ask) -> BoxFuture<'a, Infallible>;
 
+    /// Returns why [`QueueServer::answer`] gets no requests now.
+    fn why_not_answering(&self) -> Option<Flaw> {
+        None
+    }
+
+    /// Returns a failure that has a remedy of its own: the server refuses the login, or the queue is down.
+    fn diagnosis(&self) -> Option<Flaw> {
+        None
+    }
+
     /// Reports why the messages of publishers do not reach the queue, until the future is dropped: the server blocks them,
     /// or the queue cannot be bound to its exchange. Restores a lost binding. Affects neither consumers nor the health.
     fn probe<'a>(&'a self, _found: &'a watch::Sender<Option<Flaw>>) -> BoxFuture<'a, Infallible> {
@@ -87,8 +97,8 @@ pub enum Occupancy {
 /// A consumer whose messages keep their order, also for the next one.
 ///
 /// It ends when it is dropped, when a delivery is requeued or dropped, when the connection is lost, and when the queue
-/// gets another consumer. All unsettled messages then return to the head of the queue, in the moment in which the queue
-/// stops counting this consumer.
+/// gets another consumer or goes down. All unsettled messages then return to the head of the queue, in the moment in which
+/// the queue stops counting this consumer.
 pub struct SoleConsumer {
     /// Delivers nothing after the end.
     pub consumer: Box<dyn Consumer>,

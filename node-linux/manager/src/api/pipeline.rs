@@ -13,7 +13,11 @@ use symphony_pipeline::{
         DATABASE_ADVICE, LEADER_ADVICE, SOURCE_TIMEOUT, StoredFigures, diagnose_database, request_within, within,
     },
 };
-use symphony_protocols::{finding::Flaw, http::Health};
+use symphony_protocols::{
+    broker::{Broker, server::QueueServer},
+    finding::Flaw,
+    http::Health,
+};
 use symphony_service::{Routes, openapi};
 use symphony_store::Store;
 use tokio::sync::watch;
@@ -34,6 +38,7 @@ pub(crate) struct PipelineSources {
     /// Base URLs of the scrapers.
     pub(crate) scrapers: Vec<String>,
     pub(crate) client: WebClient,
+    pub(crate) broker: Arc<dyn Broker>,
     pub(crate) letters: LetterStore,
     /// The number of items that the queue has lost.
     pub(crate) lost: watch::Receiver<usize>,
@@ -63,7 +68,7 @@ impl PipelineSources {
     pub(crate) async fn diagnose(&self) -> Vec<Stage> {
         let ([site, scraper], queue, leads, database) =
             tokio::join!(self.scraping(), self.queue(), self.check_leader(), self.database());
-        let manager = Stage { backlog: Some(self.items.get()), ..Stage::new(StageName::Manager) };
+        let manager = self.manager(&queue);
         let leader = self.leader(leads, &database);
 
         let files = Stage { backlog: self.files.as_ref().map(Backlog::get), ..Stage::new(StageName::Files) };
@@ -82,6 +87,9 @@ impl PipelineSources {
 
     async fn queue(&self) -> Stage {
         let stage = Stage::new(StageName::Queue);
+        if let Some(flaw) = self.broker.server().and_then(QueueServer::diagnosis) {
+            return stage.failed(flaw.reason, &flaw.remedy);
+        }
         let stage = match within(SOURCE_TIMEOUT, self.letters.depth()).await {
             Ok((ready, dead)) => Stage { backlog: Some(ready), dead, ..stage },
             Err(reason) => return stage.failed(reason, QUEUE_ADVICE),
@@ -96,6 +104,15 @@ impl PipelineSources {
             (None, lost) => {
                 stage.failed(format!("the database lacks {lost} items that the queue had confirmed"), LOST_ADVICE)
             }
+        }
+    }
+
+    fn manager(&self, queue: &Stage) -> Stage {
+        let stage = Stage { backlog: Some(self.items.get()), ..Stage::new(StageName::Manager) };
+        match self.broker.server().and_then(QueueServer::why_not_answering) {
+            // Requests travel through the queue's server, so its failure is the better explanation.
+            Some(flaw) if queue.state != StageState::Failed => stage.failed(flaw.reason, &flaw.remedy),
+            _ => stage,
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use lapin::{
     Connection,
-    options::{BasicConsumeOptions, ExchangeDeleteOptions, QueueDeclareOptions},
+    options::{BasicConsumeOptions, BasicGetOptions, ExchangeDeleteOptions, QueueDeclareOptions},
     types::{AMQPValue, FieldTable, ShortString},
     uri::{AMQPScheme, AMQPUri},
 };
@@ -16,24 +16,24 @@ use tokio::time::timeout;
 
 use super::{
     REPLY_TIMEOUT, address, dial,
+    failure::Failure,
     link::close,
     mark, probe,
     topology::{ACCESS_REFUSED, MISMATCH_REMEDY, MISSING_REMEDY, NOT_FOUND, PRECONDITION_FAILED, Topology},
-    topology::{code, count, declare_one, explain},
+    topology::{code, count, declare_one, explain, inspect},
     version,
 };
 use crate::{
     broker::BrokerError,
-    finding::{Finding, sentence},
+    finding::{Finding, Flaw, sentence},
     tls::Tls,
 };
 
 /// Longest time for all requests after the login.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Reply code for a virtual host that is missing, or closed to the account.
-const NOT_ALLOWED: u16 = 530;
-
+const ADDRESS_REMEDY: &str =
+    "Check that RabbitMQ runs, and check scheme, host and port in `broker.url`. For amqps, check `tls.ca`.";
 const HEALTH_REMEDY: &str = "Check that most nodes of RabbitMQ run, and read their logs.";
 
 /// See [`crate::broker::check::check`].
@@ -78,12 +78,9 @@ fn login(uri: &AMQPUri, error: Option<&lapin::Error>, any_works: bool) -> Findin
         let way = if uri.scheme == AMQPScheme::AMQPS { "with TLS" } else { "without TLS" };
         return Finding::works(format!("logged in to {host} as {user}, {way}"));
     };
-    let remedy = match code(error) {
-        Some(ACCESS_REFUSED) => "Correct user and password in `broker.url`. The user guest works only on localhost.",
-        Some(NOT_ALLOWED) => "Correct the virtual host in `broker.url`, or give the account permissions in it.",
-        _ => "Check that RabbitMQ runs, and check scheme, host and port in `broker.url`. For amqps, check `tls.ca`.",
-    };
-    let reason = format!("{host}: {}", explain(error));
+    let Failure { reason, remedy } = Failure::from_login(error);
+    let reason = format!("{host}: {reason}");
+    let remedy = remedy.unwrap_or(ADDRESS_REMEDY);
     if any_works { Finding::warning(reason, remedy) } else { Finding::fault(reason, remedy) }
 }
 
@@ -92,6 +89,11 @@ async fn rights(connection: &Connection, topology: &Topology, consumes: bool, fi
         findings.push(queue(connection, name, arguments).await);
         if consumes {
             findings.push(reading(connection, name).await);
+        }
+        if consumes && let Some(Flaw { reason, remedy }) = why_down(connection, name).await {
+            findings.push(Finding::fault(reason, remedy));
+            // RabbitMQ has ended the connection.
+            return;
         }
     }
     if consumes {
@@ -139,7 +141,20 @@ async fn reading(connection: &Connection, name: &ShortString) -> Finding {
     }
 }
 
-/// Tries the queue of requests. A manager that cannot use it does all its other work.
+/// Returns why a queue is down. Such a queue looks like an empty one without consumers, until somebody reads it.
+async fn why_down(connection: &Connection, name: &ShortString) -> Option<Flaw> {
+    let channel = connection.create_channel().await.ok()?;
+    let queue = inspect(&channel, name).await.ok()?;
+    if queue.message_count() > 0 || queue.consumer_count() > 0 {
+        return None;
+    }
+    let error = channel.basic_get(name.clone(), BasicGetOptions::default()).await.err();
+    // If a message has arrived just now, this returns it to the head of the queue.
+    let _ = channel.close(200, "done".into()).await;
+    Failure::from_reading(name.as_str(), &error?).flaw()
+}
+
+/// Tries the queue of requests. A manager that cannot use it reports a fault, and does all its other work.
 async fn answering(connection: &Connection, topology: &Topology) -> Finding {
     let name = topology.requests();
     let tried = async {

@@ -2,7 +2,13 @@
 
 pub(super) mod sole;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use futures_util::{FutureExt as _, StreamExt as _, future::BoxFuture};
 use lapin::{
@@ -21,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT,
     confirms::CONFIRM_TIMEOUT,
+    failure::Failure,
     headers,
     link::{Link, OpenConnection},
     publisher::Publisher,
@@ -57,8 +64,15 @@ impl AmqpConsumer {
         // Room for the whole prefetch, so that the receiver finds everything that the broker has sent without waiting.
         let (sender, deliveries) = mpsc::channel(usize::from(prefetch.max(1)));
         let dropped = CancellationToken::new();
-        let subscriber =
-            Subscriber { link, topology, publisher, prefetch, deliveries: sender, dropped: dropped.clone() };
+        let subscriber = Subscriber {
+            link,
+            topology,
+            publisher,
+            prefetch,
+            deliveries: sender,
+            dropped: dropped.clone(),
+            has_received: AtomicBool::new(false),
+        };
         (Self { deliveries, dropped }, subscriber)
     }
 }
@@ -168,6 +182,8 @@ struct Subscriber {
     prefetch: u16,
     deliveries: mpsc::Sender<ReceivedMessage>,
     dropped: CancellationToken,
+    /// Set by each delivery. The watch of a sole consumer resets it.
+    has_received: AtomicBool,
 }
 
 struct Subscription {
@@ -208,7 +224,7 @@ impl Subscriber {
                     }
                     End::Failed(error) => explain(&error),
                 },
-                Err(reason) => reason,
+                Err(failure) => failure.reason,
             };
             if since.elapsed() > BACKOFF_MAX {
                 backoff.reset();
@@ -222,27 +238,30 @@ impl Subscriber {
         }
     }
 
-    /// Declares the queue, because it may have been deleted, and subscribes to it on a new channel. The error is the
-    /// reason in words.
-    async fn subscribe(&self, connection: &OpenConnection) -> Result<Subscription, String> {
+    /// Declares the queue, because it may have been deleted, and subscribes to it on a new channel.
+    async fn subscribe(&self, connection: &OpenConnection) -> Result<Subscription, Failure> {
         reply(self.topology.declare(&connection.connection).map(Ok)).await??;
         self.open(connection, Return::Singly).await
     }
 
-    async fn open(&self, connection: &OpenConnection, returns: Return) -> Result<Subscription, String> {
+    async fn open(&self, connection: &OpenConnection, returns: Return) -> Result<Subscription, Failure> {
         // Somebody else may have declared the queue again, without its binding.
         reply(self.topology.bind(&connection.connection).map(Ok)).await??;
         let channel = reply(connection.open_channel()).await?;
-        match reply(self.consume(&channel)).await {
+        let consumed = match reply(self.consume(&channel).map(Ok)).await {
+            Ok(answer) => answer.map_err(|error| Failure::from_reading(self.topology.queue().as_str(), &error)),
+            Err(late) => Err(late.into()),
+        };
+        match consumed {
             Ok(consumer) => {
                 let unsettled = Arc::new(Unsettled::new(channel.clone(), self.dropped.clone(), returns));
                 Ok(Subscription { unsettled, channel, consumer })
             }
-            Err(reason) => {
+            Err(failure) => {
                 // After a timeout the broker may still accept the subscription, and send messages that nobody reads.
                 // Closing the channel returns them to the queue. Dropping it would not.
                 let _ = reply(channel.close(200, "not subscribed".into())).await;
-                Err(reason)
+                Err(failure)
             }
         }
     }
@@ -262,6 +281,7 @@ impl Subscriber {
             };
             match received {
                 Some(Ok(received)) => {
+                    self.has_received.store(true, Ordering::Relaxed);
                     if let Some(received) = self.check(received, &subscription.unsettled)
                         && self.deliveries.send(received).await.is_err()
                     {

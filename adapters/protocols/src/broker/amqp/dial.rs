@@ -43,12 +43,16 @@ impl SocketGuard {
     pub(super) fn version(&self) -> Option<Version> {
         self.version.get().copied()
     }
+
+    pub(super) fn shut_down(&self) {
+        // It fails if the socket is closed already.
+        let _ = self.socket.shutdown(Shutdown::Both);
+    }
 }
 
 impl Drop for SocketGuard {
     fn drop(&mut self) {
-        // It fails if the socket is closed already.
-        let _ = self.socket.shutdown(Shutdown::Both);
+        self.shut_down();
     }
 }
 

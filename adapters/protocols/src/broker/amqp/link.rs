@@ -14,9 +14,10 @@ use super::{
     BACKOFF_MAX, BACKOFF_MIN, NAME, REPLY_TIMEOUT, address,
     confirms::Confirms,
     dial::{self, SocketGuard},
+    failure::Failure,
     topology::{Topology, explain},
 };
-use crate::{backoff::Backoff, broker::BrokerError, task, tls::Tls};
+use crate::{backoff::Backoff, broker::BrokerError, finding::Flaw, task, tls::Tls};
 
 /// Time between checks whether a connection is still open. lapin does not announce every end.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -25,7 +26,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) struct Link {
     state: watch::Receiver<LinkState>,
     /// Why a consumer cannot subscribe although there is a connection.
-    pub(super) refusal: watch::Sender<Option<String>>,
+    pub(super) refusal: watch::Sender<Option<Failure>>,
     stop: CancellationToken,
     _stop_on_drop: DropGuard,
 }
@@ -42,7 +43,10 @@ pub(super) struct OpenConnection {
 }
 
 enum LinkState {
-    Down(String),
+    /// The latest attempt to connect has failed, or the first is under way.
+    Down(Failure),
+    /// The connection was lost for this reason, and no attempt has failed since.
+    Lost(String),
     Up(Arc<OpenConnection>),
     Closed,
 }
@@ -50,7 +54,7 @@ enum LinkState {
 impl Link {
     /// Starts to connect and returns at once. RabbitMQ shows `purpose` in its list of connections.
     pub(super) fn spawn(uris: Vec<AMQPUri>, topology: Topology, tls: Tls, purpose: &'static str) -> Self {
-        let (sender, state) = watch::channel(LinkState::Down("connecting".into()));
+        let (sender, state) = watch::channel(LinkState::Down("connecting".to_owned().into()));
         let stop = CancellationToken::new();
         let supervisor = Supervisor { uris, topology, tls, purpose, state: sender, stop: stop.clone() };
         task::spawn(supervisor.run());
@@ -62,7 +66,9 @@ impl Link {
         match &*self.state.borrow() {
             LinkState::Up(connection) if connection.is_open() => Ok(connection.clone()),
             LinkState::Up(_) => Err(BrokerError::Disconnected("the connection was lost".into())),
-            LinkState::Down(reason) => Err(BrokerError::Disconnected(reason.clone())),
+            LinkState::Down(Failure { reason, .. }) | LinkState::Lost(reason) => {
+                Err(BrokerError::Disconnected(reason.clone()))
+            }
             LinkState::Closed => Err(BrokerError::Disconnected("closed".into())),
         }
     }
@@ -85,7 +91,17 @@ impl Link {
     /// Returns an error while there is no connection, and while RabbitMQ blocks publishers or refuses consumers.
     pub(super) fn health(&self) -> Result<(), BrokerError> {
         self.connection()?.check_blocked()?;
-        self.refusal.borrow().clone().map_or(Ok(()), |reason| Err(BrokerError::Disconnected(reason)))
+        self.refusal.borrow().clone().map_or(Ok(()), |refusal| Err(BrokerError::Disconnected(refusal.reason)))
+    }
+
+    /// Returns the present failure, if its kind is known.
+    pub(super) fn diagnosis(&self) -> Option<Flaw> {
+        match &*self.state.borrow() {
+            LinkState::Down(failure) => failure.flaw(),
+            // RabbitMQ ends the connection at each attempt to read a queue that is down.
+            LinkState::Up(_) | LinkState::Lost(_) => self.refusal.borrow().as_ref()?.flaw(),
+            LinkState::Closed => None,
+        }
     }
 
     /// Closes the connection, and returns when it is closed or after twice [`REPLY_TIMEOUT`].
@@ -117,6 +133,11 @@ impl OpenConnection {
         })
     }
 
+    /// Ends the connection without waiting for the server. The link then connects to the next host.
+    pub(super) fn abandon(&self) {
+        self.socket.shut_down();
+    }
+
     pub(super) fn is_open(&self) -> bool {
         self.connection.status().connected()
     }
@@ -138,7 +159,7 @@ impl Supervisor {
         let mut is_first = true;
         let mut turn = 0;
         while let Some(attempt) = self.stop.run_until_cancelled(self.connect_to_any(&mut turn)).await {
-            let reason = match attempt {
+            let (reason, state) = match attempt {
                 Ok(connection) => {
                     if !std::mem::replace(&mut is_first, false) {
                         metrics::counter!("symphony_broker_reconnects_total", "broker" => NAME).increment(1);
@@ -153,13 +174,13 @@ impl Supervisor {
                     if since.elapsed() > BACKOFF_MAX {
                         backoff.reset();
                     }
-                    reason
+                    (reason.clone(), LinkState::Lost(reason))
                 }
-                Err(reason) => reason,
+                Err(failure) => (failure.reason.clone(), LinkState::Down(failure)),
             };
             let wait = backoff.next_wait();
             tracing::warn!(purpose = self.purpose, reason, ?wait, "no connection to the broker");
-            self.state.send_replace(LinkState::Down(reason));
+            self.state.send_replace(state);
             if self.stop.run_until_cancelled(sleep(wait)).await.is_none() {
                 break;
             }
@@ -168,28 +189,31 @@ impl Supervisor {
     }
 
     /// Tries each host once, from the one whose `turn` it is. After a lost connection, that is the next host.
-    async fn connect_to_any(&self, turn: &mut usize) -> Result<OpenConnection, String> {
-        let mut reasons = Vec::new();
+    async fn connect_to_any(&self, turn: &mut usize) -> Result<OpenConnection, Failure> {
+        let mut failures = Vec::new();
         for (index, uri) in self.uris.iter().enumerate().cycle().skip(*turn).take(self.uris.len()) {
             *turn = index + 1;
             let host = address::host_and_port(uri);
             match self.connect(uri).await {
                 Ok(connection) => {
-                    reasons.iter().for_each(|reason| tracing::warn!(reason, "a host of the broker cannot be used"));
+                    for Failure { reason, .. } in &failures {
+                        tracing::warn!(reason, "a host of the broker cannot be used");
+                    }
                     tracing::info!(purpose = self.purpose, host, "connected to the broker");
                     return Ok(connection);
                 }
-                Err(reason) if self.uris.len() == 1 => return Err(reason),
-                Err(reason) => reasons.push(format!("{host}: {reason}")),
+                Err(failure) if self.uris.len() == 1 => return Err(failure),
+                Err(failure) => failures.push(Failure { reason: format!("{host}: {}", failure.reason), ..failure }),
             }
         }
-        Err(reasons.join("; "))
+        Err(Failure::join(failures))
     }
 
-    /// Connects and declares the queues. The error is the reason in words.
-    async fn connect(&self, uri: &AMQPUri) -> Result<OpenConnection, String> {
+    /// Connects and declares the queues.
+    async fn connect(&self, uri: &AMQPUri) -> Result<OpenConnection, Failure> {
         let name = format!("symphony {} {}", self.topology.queue(), self.purpose);
-        let (connection, socket) = dial::connect(uri, &name, &self.tls).await.map_err(|error| explain(&error))?;
+        let dialled = dial::connect(uri, &name, &self.tls).await;
+        let (connection, socket) = dialled.map_err(|error| Failure::from_login(&error))?;
         let declared = timeout(REPLY_TIMEOUT, self.topology.declare(&connection));
         let reason = match declared.await {
             Ok(Ok(())) => {
@@ -206,7 +230,7 @@ impl Supervisor {
             Err(_) => "the broker did not declare the queues in time".into(),
         };
         close(&connection).await;
-        Err(reason)
+        Err(reason.into())
     }
 }
 

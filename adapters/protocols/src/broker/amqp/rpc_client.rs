@@ -79,6 +79,9 @@ impl Asker {
                             answer = channel.receive(&id) => answer,
                             () = caller.closed() => Err(AskError::Unanswered("cancelled".into())),
                         },
+                        // A channel of RabbitMQ 3.10 may remember a node that is down, and refuse every later request.
+                        // So the channel is not kept.
+                        Err(refused @ AskError::Unanswered(_)) => return Err(refused),
                         Err(error) => Err(error),
                     };
                     asker.idle().push(channel);

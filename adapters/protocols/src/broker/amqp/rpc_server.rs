@@ -6,24 +6,26 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use lapin::{
     Channel,
     message::Delivery as Received,
-    options::{BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, QueueDeclareOptions},
-    types::FieldTable,
+    options::{BasicAckOptions, BasicPublishOptions},
 };
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, timeout},
+};
 
 use super::{
     BACKOFF_MAX, BACKOFF_MIN, REPLY_TIMEOUT,
+    failure::Failure,
     link::{Link, OpenConnection},
     reply::{self, REPLY_TO},
-    topology::{ACCESS_REFUSED, NOT_FOUND, Topology, code, declare_one, explain},
+    request_queue::{RequestQueue, Subscription},
+    topology::{ACCESS_REFUSED, code},
 };
 use crate::{
     backoff::Backoff,
     broker::request::{Ask, AskError},
+    finding::{Flaw, sentence},
 };
-
-/// Requests that are handled at once. It is also the prefetch, so a frozen process holds no more.
-const CONCURRENCY: u16 = 8;
 
 /// Longest time for one answer, even if its request allows more.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(300);
@@ -31,60 +33,97 @@ const ANSWER_TIME_MAX: Duration = Duration::from_secs(300);
 /// Wait before the next attempt of an account that lacks a right. RabbitMQ logs each refusal.
 const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
-/// See [`crate::broker::server::QueueServer::answer`].
-pub(super) async fn serve(link: &Link, topology: &Topology, answerer: &dyn Ask) -> Infallible {
+const UNAVAILABLE_REMEDY: &str = "Start the nodes of RabbitMQ that are missing, and read their logs. Until then, \
+                                  scrapers read only the sites of their files. With all nodes of a cluster in \
+                                  `broker.url`, managers make this queue survive the loss of one.";
+
+/// Why a manager has stopped answering, or could not begin.
+enum End {
+    /// The account lacks a right.
+    Refused(lapin::Error),
+    /// The server has answered with another error, or has ended the subscription.
+    Failed(lapin::Error),
+    /// The server says nothing, so the state of the subscription is unknown.
+    Silent(&'static str),
+}
+
+/// See [`crate::broker::server::QueueServer::answer`]. Keeps `flaw` up to date. Nothing else may use `link`.
+pub(super) async fn serve(
+    link: &Link,
+    queue: RequestQueue<'_>,
+    answerer: &dyn Ask,
+    flaw: &watch::Sender<Option<Flaw>>,
+) -> Infallible {
+    let name = queue.topology.requests();
+    let report = |reason: &str, remedy: String| {
+        flaw.send_replace(Some(Flaw { reason: format!("it cannot answer scrapers through {name}: {reason}"), remedy }))
+    };
     let mut backoff = Backoff::new(BACKOFF_MIN, BACKOFF_MAX);
     let mut was_refused = false;
-    let queue = topology.requests();
     loop {
-        let connection = link.connected().await;
+        let Ok(connection) = timeout(REPLY_TIMEOUT, link.connected()).await else {
+            if let Err(error) = link.connection() {
+                report(&error.to_string(), UNAVAILABLE_REMEDY.to_owned());
+            }
+            continue;
+        };
         let since = Instant::now();
-        let ended = answer_all(&connection, topology, answerer).await;
+        let end = answer_all(&connection, queue, answerer, flaw).await;
         if since.elapsed() > BACKOFF_MAX {
             backoff.reset();
         }
-        let is_refused = ended.as_ref().is_err_and(|error| code(error) == Some(ACCESS_REFUSED));
-        let reason = ended.err().as_ref().map(explain);
+
+        let is_refused = matches!(end, End::Refused(_));
+        let reason = match end {
+            End::Refused(error) | End::Failed(error) => Failure::from_reading(name.as_str(), &error).reason,
+            End::Silent(reason) => {
+                // The server may yet accept a late subscription, and pass requests to a consumer that nobody reads.
+                // Only the end of the connection is sure to remove it.
+                connection.abandon();
+                reason.to_owned()
+            }
+        };
+        let remedy = if is_refused { sentence(&queue.topology.requests_remedy()) } else { UNAVAILABLE_REMEDY.into() };
         let wait = if is_refused { REFUSED_WAIT } else { backoff.next_wait() };
-        if !is_refused {
-            tracing::warn!(%queue, reason, ?wait, "not answering requests");
-        } else if !was_refused {
-            tracing::warn!(%queue, reason, "not answering requests: {}", topology.requests_remedy());
+        if !(is_refused && was_refused) {
+            tracing::warn!(queue = %name, reason, remedy, ?wait, "not answering requests");
         }
         was_refused = is_refused;
+        report(&reason, remedy);
         sleep(wait).await;
     }
 }
 
 /// Answers requests until the subscription ends.
-async fn answer_all(connection: &OpenConnection, topology: &Topology, answerer: &dyn Ask) -> lapin::Result<()> {
-    // The queue is declared only if it is missing and the account may read it. So an existing queue may have any
-    // arguments, and no request waits in a queue that nobody can read.
-    let subscribed = async {
-        match subscribe(connection, topology).await {
-            Err(error) if code(&error) == Some(NOT_FOUND) => {
-                let options = QueueDeclareOptions::durable();
-                let arguments = Topology::request_arguments();
-                declare_one(&connection.connection, topology.requests(), options, arguments).await?;
-                subscribe(connection, topology).await
-            }
-            subscribed => subscribed,
-        }
+async fn answer_all(
+    connection: &OpenConnection,
+    queue: RequestQueue<'_>,
+    answerer: &dyn Ask,
+    flaw: &watch::Sender<Option<Flaw>>,
+) -> End {
+    let Subscription { channel, requests } = match timeout(REPLY_TIMEOUT, queue.subscribe(connection)).await {
+        Ok(Ok(subscription)) => subscription,
+        Ok(Err(error)) => return End::from(error),
+        Err(_) => return End::Silent("the broker did not answer in time"),
     };
-    let (channel, requests) = timeout(REPLY_TIMEOUT, subscribed).await.map_err(io::Error::from)??;
-    tracing::info!(queue = %topology.requests(), "answering requests");
+    tracing::info!(queue = %queue.topology.requests(), "answering requests");
+    flaw.send_replace(None);
+
     // The error cancels the answers in progress, which would delay the next subscription.
-    let end = stream::iter([Err(io::Error::other("the queue was deleted, or the connection was closed").into())]);
-    requests.chain(end).try_for_each_concurrent(None, |request| answer(&channel, request, answerer)).await
+    let cancelled = || io::Error::other("the queue was deleted, or the connection was closed").into();
+    let requests = requests.chain(stream::once(async { Err(cancelled()) }));
+    tokio::select! {
+        ended = requests.try_for_each_concurrent(None, |request| answer(&channel, request, answerer)) => {
+            End::from(ended.err().unwrap_or_else(cancelled))
+        }
+        () = queue.forgets_consumers(connection) => End::Silent("the queue no longer shows this consumer"),
+    }
 }
 
-async fn subscribe(connection: &OpenConnection, topology: &Topology) -> lapin::Result<(Channel, lapin::Consumer)> {
-    let channel = connection.open_channel().await?;
-    channel.basic_qos(CONCURRENCY, BasicQosOptions { global: false }).await?;
-    let queue = topology.requests().clone();
-    let options = BasicConsumeOptions::default();
-    let requests = channel.basic_consume(queue, "".into(), options, FieldTable::default()).await?;
-    Ok((channel, requests))
+impl From<lapin::Error> for End {
+    fn from(error: lapin::Error) -> Self {
+        if code(&error) == Some(ACCESS_REFUSED) { Self::Refused(error) } else { Self::Failed(error) }
+    }
 }
 
 /// Answers one request. A message that is no request is dropped: its answer could land in any queue.

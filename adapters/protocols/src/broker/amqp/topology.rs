@@ -42,6 +42,9 @@ const REQUESTS_EXPIRE_MS: i64 = 24 * 3600 * 1000;
 pub(super) const ACCESS_REFUSED: u16 = 403;
 pub(super) const NOT_FOUND: u16 = 404;
 pub(super) const PRECONDITION_FAILED: u16 = 406;
+/// A virtual host that is missing, or closed to the account.
+pub(super) const NOT_ALLOWED: u16 = 530;
+pub(super) const INTERNAL_ERROR: u16 = 541;
 
 /// What to do about a missing queue that the account may not declare.
 pub(super) const MISSING_REMEDY: &str = "create the queue as docs/servers.md shows, or give the account the \
@@ -54,6 +57,15 @@ pub(super) const MISMATCH_REMEDY: &str = "set broker.queue to another name, dele
 /// What to do about a binding that cannot be made.
 const BINDING_REMEDY: &str = "Create the exchange, and give the account the permissions read for it and write for the \
                               queue. Or remove `broker.exchange`. Without a binding, messages to the exchange are lost.";
+
+/// The type of the queue of requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum QueueKind {
+    /// For a single server. Its disk is spared a write for each poll of each scraper.
+    Classic,
+    /// For a cluster, where a classic queue would be down whenever its node is.
+    Quorum,
+}
 
 /// The names of the queues.
 #[derive(Clone, Debug)]
@@ -97,10 +109,14 @@ impl Topology {
         &self.requests
     }
 
-    /// Returns the arguments of the queue of requests. It is a classic queue, so a request waits for no disk.
-    pub(super) fn request_arguments() -> FieldTable {
+    /// Returns the arguments of the queue of requests.
+    pub(super) fn request_arguments(kind: QueueKind) -> FieldTable {
+        let kind = match kind {
+            QueueKind::Classic => "classic",
+            QueueKind::Quorum => "quorum",
+        };
         table([
-            ("x-queue-type", text("classic")),
+            ("x-queue-type", text(kind)),
             ("x-max-length", AMQPValue::LongLongInt(REQUESTS_MAX)),
             ("x-max-length-bytes", AMQPValue::LongLongInt(REQUESTS_SIZE_MAX)),
             ("x-overflow", text("reject-publish")),

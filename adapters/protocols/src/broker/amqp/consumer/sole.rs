@@ -6,7 +6,10 @@
 //! The subscription is never cancelled, and no message is requeued: the next consumer could begin before all are back,
 //! and some versions put them at the end of the queue. Closing the channel returns them in one step and in order.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use tokio::{sync::oneshot, time::sleep};
 
@@ -28,6 +31,10 @@ use crate::{
 /// Time between checks whether the queue has got another consumer, such as a manager of an earlier release.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Checks in a row after which a subscription counts as lost, if the queue shows no consumer and delivers nothing. A queue
+/// that is busy, or elects its leader, also shows none for a moment.
+const UNSEEN_CHECKS_MAX: u32 = 10;
+
 const NOT_ALONE: &str = "the queue has another consumer";
 
 /// See [`crate::broker::server::QueueServer::occupancy`].
@@ -48,7 +55,7 @@ pub(in crate::broker::amqp) async fn occupancy(
         Err(error) if code(&error) == Some(NOT_FOUND) => {
             // This declares the queue again.
             let declared = publisher.depth(&connection).await;
-            link.refusal.send_replace(declared.as_ref().err().map(ToString::to_string));
+            link.refusal.send_replace(declared.as_ref().err().map(|error| error.to_string().into()));
             declared.map(|_| Occupancy::Idle)
         }
         Err(error) => Err(BrokerError::Disconnected(explain(&error))),
@@ -80,7 +87,7 @@ impl Subscriber {
         self.link.refusal.send_replace(subscription.as_ref().err().cloned());
         let mut subscription = match subscription {
             Ok(subscription) => subscription,
-            Err(reason) => return drop(begun.send(Err(reason))),
+            Err(failure) => return drop(begun.send(Err(failure.reason))),
         };
         let consumers = self.consumers(connection).await;
         if consumers.is_none_or(|consumers| consumers <= expected) && begun.send(Ok(())).is_ok() {
@@ -101,25 +108,34 @@ impl Subscriber {
         connection: &OpenConnection,
         expected: Option<u32>,
     ) -> Option<String> {
-        let joined = async {
-            let Some(mut expected) = expected else { return std::future::pending().await };
-            loop {
-                sleep(WATCH_INTERVAL).await;
-                match self.consumers(connection).await {
-                    None | Some(0) => {}
-                    Some(consumers) if consumers > expected => return,
-                    Some(consumers) => expected = consumers,
-                }
-            }
-        };
         tokio::select! {
             end = self.forward(subscription) => match end {
                 End::Dropped => None,
                 End::Cancelled => Some("the connection was closed, or the queue was deleted".into()),
                 End::Failed(error) => Some(explain(&error)),
             },
-            () = joined => Some(NOT_ALONE.into()),
+            reason = self.watch_consumers(connection, expected) => Some(reason.into()),
         }
+    }
+
+    /// Returns a reason to end the subscription: the queue has more consumers than `expected`, or has forgotten this one.
+    /// `expected` is none if the account may not count them.
+    async fn watch_consumers(&self, connection: &OpenConnection, expected: Option<u32>) -> &'static str {
+        let Some(mut expected) = expected else { return std::future::pending().await };
+        let mut unseen_checks = 0;
+        // RabbitMQ does not tell the consumers of a queue that goes down. Only the next subscription gets an error.
+        while unseen_checks < UNSEEN_CHECKS_MAX {
+            sleep(WATCH_INTERVAL).await;
+            let consumers = self.consumers(connection).await;
+            let has_received = self.has_received.swap(false, Ordering::Relaxed);
+            unseen_checks = if consumers == Some(0) && !has_received { unseen_checks + 1 } else { 0 };
+            match consumers {
+                None | Some(0) => {}
+                Some(consumers) if consumers > expected => return NOT_ALONE,
+                Some(consumers) => expected = consumers,
+            }
+        }
+        "the queue no longer shows this consumer"
     }
 
     /// Returns the number of consumers, or 0 if there is no answer. Returns none if the account may not ask.
