@@ -137,7 +137,10 @@ services:
       ERL_EPMD_ADDRESS: 127.0.0.1
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "-kernel inet_dist_use_interface {127,0,0,1}"
       MEMORY_MAX: ${RABBITMQ_MEMORY:-512m}
-    configs: [{ source: rabbitmq, target: /etc/rabbitmq/conf.d/90-symphony.conf }]
+    command: [bash, /etc/rabbitmq/start.sh]
+    configs:
+      - { source: rabbitmq, target: /etc/rabbitmq/conf.d/90-symphony.conf }
+      - { source: rabbitmq-start, target: /etc/rabbitmq/start.sh }
     volumes: [rabbitmq:/var/lib/rabbitmq, secrets-rabbitmq:/run/symphony:ro]
     tmpfs: [/tmp, /var/log/rabbitmq]
     networks: [queue]
@@ -459,6 +462,7 @@ configs:
   symphony: { file: "${SYMPHONY_TOML:-./deploy/compose/symphony.toml}" }
   demo-supplier: { file: ./node-linux/shop/demo-supplier.csv }
   rabbitmq: { file: ./deploy/compose/rabbitmq.conf }
+  rabbitmq-start: { file: ./deploy/compose/rabbitmq-start.sh }
   postgres-access: { file: ./deploy/compose/pg_hba.conf }
   postgres-start: { file: ./deploy/compose/postgres-start.sh }
   prometheus: { file: ./deploy/observability/prometheus.yml }
