@@ -19,6 +19,7 @@ mod pipeline {
     pub(crate) mod fleet;
     pub(crate) mod frozen;
     pub(crate) mod journal;
+    pub(crate) mod losses;
     pub(crate) mod lost_states;
     pub(crate) mod notices;
     pub(crate) mod order;
@@ -93,6 +94,7 @@ fn main() -> ExitCode {
         pipeline::fleet::trials(),
         pipeline::frozen::trials(),
         pipeline::journal::trials(),
+        pipeline::losses::trials(),
         pipeline::lost_states::trials(),
         pipeline::notices::trials(),
         pipeline::order::trials(),

@@ -2,7 +2,7 @@
 
 use std::{
     fs::{self, File},
-    io::{self, Write as _},
+    io::{self, Read as _, Write as _},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
 };
@@ -93,6 +93,14 @@ impl Disk {
                 }
             }
         }
+    }
+
+    /// Fills it until this many bytes are free.
+    pub fn fill_until(&self, free: u64) {
+        let counts = rustix::fs::statvfs(self.path()).expect("the size of the disk");
+        let excess = (counts.f_bavail * counts.f_frsize).saturating_sub(free);
+        let mut file = File::options().create(true).append(true).open(self.filler()).expect("a file on the disk");
+        io::copy(&mut io::repeat(0).take(excess), &mut file).expect("room on the disk");
     }
 
     /// Gives the space back.

@@ -31,6 +31,7 @@ pub struct RabbitMq {
     server: Option<(Child, Guard)>,
     port_mapper: (Child, Guard),
     folder: TempDir,
+    data: PathBuf,
     address: IpAddr,
     port: u16,
     tls_port: Option<u16>,
@@ -64,6 +65,7 @@ impl RabbitMq {
         Self {
             server: None,
             port_mapper,
+            data: folder.path().join("data"),
             folder,
             address: Ipv4Addr::LOCALHOST.into(),
             port: free_port(),
@@ -114,6 +116,11 @@ impl RabbitMq {
         let path = self.folder.path().join("definitions.json");
         fs::write(&path, definitions.to_string()).expect("a file of definitions");
         self.configure(&format!("load_definitions = {}\n", path.display()));
+    }
+
+    /// Puts the data of a node that has not run yet into another folder.
+    pub fn keep_data_in(&mut self, folder: &Path) {
+        self.data = folder.join("data");
     }
 
     /// Runs `rabbitmqctl`.
@@ -235,7 +242,7 @@ impl RabbitMq {
             .env("RABBITMQ_NODE_IP_ADDRESS", self.address.to_string())
             .env("RABBITMQ_NODE_PORT", self.port.to_string())
             .env("RABBITMQ_DIST_PORT", self.distribution_port.to_string())
-            .env("RABBITMQ_MNESIA_BASE", folder.join("data"))
+            .env("RABBITMQ_MNESIA_BASE", &self.data)
             .env("RABBITMQ_LOG_BASE", folder.join("log"))
             .env("RABBITMQ_CONFIG_FILE", folder.join("settings"))
             .env("RABBITMQ_CONF_ENV_FILE", folder.join("none.conf"))

@@ -150,19 +150,24 @@ async fn refuse_one_write(database: &str) {
     setup.mail_with("Resolved: Database\n").await;
 }
 
-/// A cluster with an embedded queue, whose faults are mailed soon.
-struct Installation {
-    cluster: Cluster,
+/// A cluster whose faults are mailed soon.
+pub(crate) struct Installation {
+    pub(crate) cluster: Cluster,
     queue: String,
     mailbox: Mailbox,
-    visitor: Visitor,
+    pub(crate) visitor: Visitor,
     _folder: TempDir,
 }
 
 impl Installation {
-    async fn new(nodes: u16, database: &str) -> Self {
+    /// The queue is an embedded one.
+    pub(crate) async fn new(nodes: u16, database: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let queue = format!("sqlite:{}", folder.path().join("queue.db").display());
+        Self::with_queue(nodes, database, queue, folder).await
+    }
+
+    pub(crate) async fn with_queue(nodes: u16, database: &str, queue: String, folder: TempDir) -> Self {
         let mailbox = Mailbox::start().await;
         let mail = format!(
             "[mail]\nurl = \"smtp://127.0.0.1:{}\"\nto = [\"operator@example.org\"]\nfault_after = \"3s\"\n",
@@ -172,7 +177,7 @@ impl Installation {
         Self { cluster, queue, mailbox, visitor: Visitor::new(), _folder: folder }
     }
 
-    async fn node_json(&self, path: &str) -> Option<Value> {
+    pub(crate) async fn node_json(&self, path: &str) -> Option<Value> {
         self.visitor.try_json(&format!("{}{path}", self.cluster.urls()[&1])).await
     }
 
@@ -187,7 +192,7 @@ impl Installation {
         history.to_string().matches(HANDED_OVER).count()
     }
 
-    async fn mail_with(&self, text: &str) -> Mail {
+    pub(crate) async fn mail_with(&self, text: &str) -> Mail {
         let has_text = |mail: &Mail| mail.text.replace('\r', "").contains(text);
         until(text, async || self.mailbox.mails_after(0).into_iter().find(has_text)).await
     }

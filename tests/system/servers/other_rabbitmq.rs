@@ -1,6 +1,7 @@
 //! RabbitMQ as other people set it up. Each test has a virtual host of its own.
 
 mod alarm;
+mod broken;
 mod cluster;
 mod losses;
 mod policies;
@@ -58,6 +59,10 @@ pub(crate) fn trials() -> Vec<Trial> {
         shared!(rights::existing_queues_need_no_right_to_configure),
         shared!(rights::a_missing_right_makes_the_manager_unready_with_the_reason),
         shared!(rights::the_check_names_what_is_missing_and_changes_nothing),
+        shared!(rights::a_manager_that_may_not_answer_scrapers_is_a_fault),
+        shared!(rights::a_refusal_is_not_repeated_when_the_number_of_its_channel_returns),
+        shared!(broken::a_refused_login_is_named_with_its_remedy),
+        shared!(broken::a_queue_that_goes_down_is_named_and_works_after_the_recovery),
         shared!(requests::each_of_many_requests_gets_its_own_answer),
         shared!(requests::a_request_without_an_answer_says_why),
         shared!(requests::answers_go_on_after_a_lost_connection_and_a_deleted_queue),
@@ -80,6 +85,8 @@ fn start() -> RabbitMq {
         "unreadable",
         "empty",
         "requests",
+        "broken",
+        "mute",
     ];
     let grant = |user, vhost, [configure, write, read]: [&str; 3]| {
         json!({
@@ -88,7 +95,8 @@ fn start() -> RabbitMq {
     };
     let mut permissions = open.map(|vhost| grant("guest", vhost, [".*"; 3])).to_vec();
     let (publish, read) = (r"^amq\.default$", r"^symphony\.items(\.dead)?$");
-    permissions.extend(["outage", "existing", "empty"].map(|vhost| grant("limited", vhost, ["", publish, read])));
+    permissions
+        .extend(["outage", "existing", "empty", "mute"].map(|vhost| grant("limited", vhost, ["", publish, read])));
     permissions.push(grant("limited", "unreadable", ["", "", ""]));
     permissions.push(grant("limited", "requests", ["", publish, r"^given\.requests$"]));
     let limit = |vhost| {
@@ -109,7 +117,7 @@ fn start() -> RabbitMq {
     let users = ["guest", "limited"].map(|name| json!({"name": name, "password": PASSWORD, "tags": ""}));
     let vhosts = open.map(|name| json!({"name": name}));
     let (policies, queues) =
-        (["reading", "revived", "outage"].map(limit), ["outage", "existing", "unreadable"].map(plain));
+        (["reading", "revived", "outage"].map(limit), ["outage", "existing", "unreadable", "mute"].map(plain));
     let mut node = RabbitMq::new();
     node.define(&json!({
         "users": users, "vhosts": vhosts, "permissions": permissions, "policies": policies, "queues": queues.concat(),
@@ -157,6 +165,22 @@ impl Roles {
         until(&format!("{count} dead letters"), async || self.visitor.try_json(&url).await.filter(is_whole))
             .await
             .entries
+    }
+
+    /// Returns reason and advice of a stage that has failed, as one text; the empty text if the stage works.
+    async fn failure_of(&self, stage: &str) -> Option<String> {
+        let report: Value = self.visitor.try_json(&format!("{}/v1/pipeline", self.cluster.manager)).await?;
+        let diagnosis = &report["stages"].as_array()?.iter().find(|it| it["name"] == stage)?["diagnosis"];
+        Some(["reason", "advice"].map(|key| diagnosis[key].as_str().unwrap_or_default()).concat())
+    }
+
+    /// Waits until a stage has failed with `reason`, and returns the text with its advice.
+    async fn fails(&self, stage: &str, reason: &str) -> String {
+        until(reason, async || self.failure_of(stage).await.filter(|text| text.contains(reason))).await
+    }
+
+    async fn works(&self, stage: &str) {
+        until(&format!("a {stage} that works"), async || self.failure_of(stage).await.filter(String::is_empty)).await;
     }
 
     /// Returns the sum of a counter of the role at `url`.

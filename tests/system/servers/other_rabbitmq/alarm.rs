@@ -31,8 +31,7 @@ pub(super) fn run() {
         let manager = roles.start_manager();
         roles.stores(1).await;
         assert!(roles.letters(1).await[0].reason.starts_with("not an item"));
-        let is_told = async || queue_failure(&roles).await?.as_str()?.contains("low on disk").then_some(());
-        until("the server's reason in the queue's stage", is_told).await;
+        roles.fails("queue", "low on disk").await;
         manager
     });
     node.control(&["set_disk_free_limit", "1MB"]);
@@ -41,13 +40,6 @@ pub(super) fn run() {
         assert!(letters[1..].iter().all(|letter| letter.reason.contains("message_id")), "{letters:?}");
         let delivered = roles.counter(&roles.cluster.manager, "symphony_broker_delivered_total").await;
         assert_eq!(delivered, 2, "{}", manager.log());
-        until("a queue that works", async || queue_failure(&roles).await.filter(Value::is_null)).await;
+        roles.works("queue").await;
     });
-}
-
-/// Returns the reason why the queue's stage has failed; null if it works.
-async fn queue_failure(roles: &Roles) -> Option<Value> {
-    let report: Value = roles.visitor.try_json(&format!("{}/v1/pipeline", roles.cluster.manager)).await?;
-    let stage = report["stages"].as_array()?.iter().find(|stage| stage["name"] == "queue")?;
-    Some(stage["diagnosis"]["reason"].clone())
 }

@@ -21,7 +21,7 @@ use super::*;
 
 /// Answers a request with itself, except for a few words.
 #[derive(Default)]
-struct Echo {
+pub(super) struct Echo {
     /// The number of requests `hang` that it has got.
     hanging: AtomicUsize,
 }
@@ -43,7 +43,7 @@ impl Ask for Echo {
     }
 }
 
-async fn answer(url: &str, queue: &str) -> (Arc<Echo>, JoinHandle<()>) {
+pub(super) async fn answer(url: &str, queue: &str) -> (Arc<Echo>, JoinHandle<()>) {
     let (broker, echo) = (ready(url, queue).await, Arc::new(Echo::default()));
     (Arc::clone(&echo), tokio::spawn(async move { match broker.server().unwrap().answer(&*echo).await {} }))
 }
@@ -56,7 +56,7 @@ async fn ask_briefly(broker: &Arc<dyn Broker>, request: &'static str) -> Result<
     broker.server().unwrap().ask(request.into(), Duration::from_millis(500)).await
 }
 
-async fn is_answered(broker: &Arc<dyn Broker>) {
+pub(super) async fn is_answered(broker: &Arc<dyn Broker>) {
     assert_eq!(until("an answer", async || ask_briefly(broker, "there?").await.ok()).await, "there?");
 }
 

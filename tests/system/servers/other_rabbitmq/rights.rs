@@ -30,6 +30,27 @@ pub(super) async fn a_missing_right_makes_the_manager_unready_with_the_reason(no
     }
 }
 
+pub(super) async fn a_manager_that_may_not_answer_scrapers_is_a_fault(node: &RabbitMq) {
+    let roles = Roles::new(&node.url_of("limited", "mute"));
+    let _manager = roles.start_manager();
+    let failure = roles.fails("manager", "cannot answer scrapers").await;
+    assert!(failure.contains("configure and read for symphony.items.requests"), "{failure}");
+    roles.works("queue").await;
+}
+
+pub(super) async fn a_refusal_is_not_repeated_when_the_number_of_its_channel_returns(node: &RabbitMq) {
+    const CHANNELS: usize = 8;
+    let url = format!("{}?channel_max={CHANNELS}", node.url_of("guest", "requests"));
+    let queue = symphony_tests::queue::ready(&url, "numbers").await;
+    let server = queue.server().unwrap();
+    // RabbitMQ closes the channel of each question about a missing mark.
+    for _ in 0..2 * CHANNELS {
+        assert!(!server.has_mark("one").await.unwrap());
+    }
+    server.set_mark("one").await.unwrap();
+    assert!(server.has_mark("one").await.unwrap());
+}
+
 pub(super) async fn the_check_names_what_is_missing_and_changes_nothing(node: &RabbitMq) {
     let tls = Tls::new(None).unwrap();
     // Returns the numbers of warnings and of faults.
