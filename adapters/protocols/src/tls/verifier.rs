@@ -3,6 +3,8 @@
 //! A certificate is accepted if a trusted authority has signed it, or if it is itself a trusted one, byte for byte.
 //! webpki knows only the first way, and refuses the self-signed certificates of `openssl req -x509`, because they are
 //! marked as authorities. Either way, dates and name are checked, and the server must prove that it has the key.
+//!
+//! webpki lets every root sign, whatever the root's certificate says. So only authorities become roots.
 
 use std::time::Duration;
 
@@ -16,13 +18,14 @@ use rustls::{
     pki_types::{CertificateDer, ServerName, UnixTime},
     server::ParsedCertificate,
 };
-use x509_parser::{certificate::X509Certificate, parse_x509_certificate, time::ASN1Time};
+use x509_parser::{certificate::X509Certificate, parse_x509_certificate, time::ASN1Time, x509::X509Version};
 
 /// The certificates that a client trusts.
 #[derive(Debug)]
 pub(crate) struct Verifier {
-    /// Those of `roots` that a server may also present as its own.
+    /// The certificates that a server may present as its own.
     trusted: Vec<CertificateDer<'static>>,
+    /// The authorities, which may sign the certificates of servers.
     roots: RootCertStore,
     verifies_name: bool,
     algorithms: WebPkiSupportedAlgorithms,
@@ -35,9 +38,12 @@ impl Verifier {
         Self { trusted: Vec::new(), roots: RootCertStore::empty(), verifies_name: true, algorithms }
     }
 
-    /// Trusts a certificate, as an authority and as a server's own.
+    /// Trusts a certificate as a server's own. If it is that of an authority, also trusts what it has signed.
     pub(crate) fn trust(&mut self, certificate: CertificateDer<'static>) -> Result<(), Error> {
-        self.roots.add(certificate.clone())?;
+        let (_, fields) = parse_x509_certificate(&certificate).map_err(|_| CertificateError::BadEncoding)?;
+        if is_authority(&fields) {
+            self.roots.add(certificate.clone())?;
+        }
         self.trusted.push(certificate);
         Ok(())
     }
@@ -132,6 +138,17 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
+/// Returns whether a certificate may sign others (RFC 5280, section 4.2.1.9). Like OpenSSL, it also accepts two older
+/// forms without basic constraints: a key for signing certificates, and a root of version 1, which has no extensions.
+fn is_authority(certificate: &X509Certificate<'_>) -> bool {
+    match certificate.basic_constraints() {
+        Ok(Some(constraints)) => constraints.value.ca,
+        Ok(None) if certificate.version() == X509Version::V1 => has_itself_as_issuer(certificate),
+        Ok(None) => matches!(certificate.key_usage(), Ok(Some(usage)) if usage.value.key_cert_sign()),
+        Err(_) => false,
+    }
+}
+
 fn verify_dates(certificate: &X509Certificate<'_>, time: UnixTime) -> Result<(), CertificateError> {
     let to_unix_time = |time: ASN1Time| {
         let seconds = u64::try_from(time.timestamp()).unwrap_or(0);
@@ -158,7 +175,11 @@ fn has_only_common_name(certificate: &X509Certificate<'_>, name: &ServerName<'_>
 }
 
 fn is_self_issued(certificate: &CertificateDer<'_>) -> bool {
-    parse_x509_certificate(certificate).is_ok_and(|(_, fields)| fields.subject().as_raw() == fields.issuer().as_raw())
+    parse_x509_certificate(certificate).is_ok_and(|(_, fields)| has_itself_as_issuer(&fields))
+}
+
+fn has_itself_as_issuer(certificate: &X509Certificate<'_>) -> bool {
+    certificate.subject().as_raw() == certificate.issuer().as_raw()
 }
 
 #[cfg(test)]
@@ -236,6 +257,26 @@ mod tests {
         let (authority, signed) = signed(params("box", &["box"]));
         let refusal = refusal(&authority, &signed, "box", 2025);
         assert!(matches!(&refusal, Some(Refusal::Certificate(reason)) if reason.contains("CA:FALSE")), "{refusal:?}");
+    }
+
+    #[test]
+    fn only_the_certificate_of_an_authority_vouches_for_others() {
+        for (is_ca, expected) in [
+            (IsCa::Ca(BasicConstraints::Constrained(0)), None),
+            (IsCa::ExplicitNoCa, Some(Refusal::Authority)),
+            (IsCa::NoCa, Some(Refusal::Authority)),
+        ] {
+            let mut supplier = params("supplier", &["supplier.example"]);
+            supplier.is_ca = is_ca;
+            let key = KeyPair::generate().unwrap();
+            let trusted = supplier.self_signed(&key).unwrap().into();
+            let mut bank = params("bank", &["bank.example"]);
+            bank.is_ca = IsCa::ExplicitNoCa;
+            let signed = bank.signed_by(&KeyPair::generate().unwrap(), &Issuer::new(supplier, key)).unwrap().into();
+
+            assert_eq!(refusal(&trusted, &trusted, "supplier.example", 2025), None);
+            assert_eq!(refusal(&trusted, &signed, "bank.example", 2025), expected);
+        }
     }
 
     /// Returns an authority, and a certificate that it has signed.
