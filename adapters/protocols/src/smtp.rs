@@ -292,6 +292,22 @@ mod tests {
         }
     }
 
+    #[tokio::test]
+    async fn a_reply_that_cannot_be_read_is_named_as_such() {
+        for (greeting, expected) in [(&b"220\r\n"[..], "only a code"), (b"220 Gr\xfc\xdfe\r\n", "not UTF-8")] {
+            let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let mailer = Mailer::new(&settings(&format!("smtp://{}", listener.local_addr().unwrap()))).unwrap();
+            let greet = async {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                tokio::io::AsyncWriteExt::write_all(&mut stream, greeting).await.unwrap();
+                stream
+            };
+            let mail = mail();
+            let (sent, _open) = tokio::join!(mailer.send(&mail), greet);
+            assert!(matches!(&sent, Err(MailError::Transient(reason)) if reason.contains(expected)), "{sent:?}");
+        }
+    }
+
     #[test]
     fn addresses_are_checked_before_the_first_mail() {
         let wrong = MailSettings { from: "nobody".to_owned(), ..settings("file:x") };

@@ -4,6 +4,8 @@
 //! allowed, a missing login. They end when a day passes or an operator changes a setting, and then the same mail can be
 //! sent.
 
+use std::{error::Error as _, io};
+
 use lettre::transport::smtp::Error as SmtpError;
 
 use super::{MailError, explain};
@@ -24,6 +26,12 @@ const LATE_ACCOUNT_WORDS: &str = "access denied|account|activat|alias|billing|do
 /// Words with which servers refuse the content.
 const CONTENT_WORDS: &str = "attachment|content|malware|phish|spam|virus";
 
+const UNREADABLE_REPLY: &str = "the server's reply cannot be read: it has broken off, is only a code without a text, or is \
+    no SMTP; check host and port, or use another mail server";
+
+const REPLY_IS_NO_UTF_8: &str =
+    "the server's reply cannot be read: it is not UTF-8; check host and port, or use another mail server";
+
 /// What the client had sent when the server refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
@@ -35,11 +43,21 @@ pub(super) enum Step {
 
 /// Returns the error for a failed step.
 pub(super) fn classify(step: Step, error: &SmtpError) -> MailError {
-    let message = explain(error);
+    let message = why_unreadable(error).map_or_else(|| explain(error), str::to_owned);
     match error.status().map(u16::from) {
         Some(code) if error.is_permanent() && is_final(step, code, &message) => MailError::Permanent { code, message },
         _ => MailError::Transient(message),
     }
+}
+
+/// Returns why lettre could not read a reply. Its own messages quote its parser, or blame the network.
+fn why_unreadable(error: &SmtpError) -> Option<&'static str> {
+    if error.is_response() {
+        return Some(UNREADABLE_REPLY);
+    }
+    let cause = error.source()?.downcast_ref::<io::Error>()?;
+    // The errors of TLS and of a reply that is too long have this kind too, but carry a cause.
+    (cause.kind() == io::ErrorKind::InvalidData && cause.get_ref().is_none()).then_some(REPLY_IS_NO_UTF_8)
 }
 
 /// Returns whether a 5xx reply concerns the mail or its recipient.
