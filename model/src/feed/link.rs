@@ -73,6 +73,8 @@ pub struct LinkValidators {
 pub struct LinkFile {
     /// The bytes, without the codings of HTTP.
     pub content: Vec<u8>,
+    /// The number of responses that were joined.
+    pub pages: usize,
     /// What the next request asks with.
     pub validators: LinkValidators,
 }

@@ -98,7 +98,7 @@ impl Links {
     async fn deliver(
         &self,
         state: &mut LinkState,
-        LinkFile { content, validators }: LinkFile,
+        LinkFile { content, validators, .. }: LinkFile,
     ) -> Result<Result<&'static str, LinkFailure>, RoundError> {
         let (content, sha256) = with_sha256(content).await?;
         let is_new = state.sha256.as_ref() != Some(&sha256);

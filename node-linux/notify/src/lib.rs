@@ -32,7 +32,7 @@ pub use self::{
     list_notices::{describe_list_state, list_page},
     notices::{Notices, VerdictsById},
     product_notices::product_page,
-    text::{encoded, many},
+    text::{describe_pages, encoded, many},
     verdict::{verdict_label, verdict_reasons},
 };
 

@@ -8,6 +8,14 @@ pub fn many(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", with_separators(&count.to_string()), if count == 1 { "" } else { "s" })
 }
 
+/// Returns how many pages of a list were fetched, for its preview. Only the user can tell whether one page is all.
+pub fn describe_pages(pages: usize) -> String {
+    match pages {
+        1 => "Fetched 1 page, which names no next page. If the list has more, their items are not tracked.".to_owned(),
+        _ => format!("Fetched {}.", many(pages as u64, "page")),
+    }
+}
+
 /// Encodes a part of a path or a query.
 pub fn encoded(text: &str) -> String {
     byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")

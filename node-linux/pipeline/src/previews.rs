@@ -18,6 +18,9 @@ pub struct Upload {
     pub sha256: String,
     /// Its path in the list of files.
     pub path: String,
+    /// The number of pages in which the list has come. Only a list from a URL has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pages: Option<usize>,
 }
 
 /// The recipient of a test alert.

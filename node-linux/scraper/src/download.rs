@@ -6,7 +6,7 @@
 //!
 //! - `list_page`, `json_page`, `xml_page`: find the rows of a page.
 //! - `paging`: what a page says about further ones.
-//! - `row_count`: whether the rows reach a stated total.
+//! - `row_count`: whether the rows reach a stated total. `seen_rows`: which of them an earlier page had.
 //! - `joined_list`: joins the pages.
 
 mod joined_list;
@@ -14,6 +14,7 @@ mod json_page;
 mod list_page;
 mod paging;
 mod row_count;
+mod seen_rows;
 mod xml_page;
 
 use std::{collections::HashSet, sync::Arc};
@@ -29,12 +30,14 @@ use self::{
     joined_list::JoinedList,
     list_page::{Format, ListPage},
     paging::Paging,
+    row_count::RowCount,
+    seen_rows::SeenRows,
 };
 use crate::{
     fetch::client::{FetchOutcome, Fetcher, LIST_SIZE_MAX, Resource},
     page::{FetchedPage, Validators},
     plan::SitePlan,
-    urls::normalize,
+    urls::{is_same_site, normalize},
 };
 
 /// Redirects that are followed.
@@ -48,6 +51,15 @@ const PAGES_REMEDY: &str = "give a URL with the whole list, or with larger pages
 
 /// Retries of a request. Other links wait meanwhile, and the caller tries again later.
 const RETRIES: u32 = 1;
+
+/// Fetches and reads the pages of one list.
+struct Pages {
+    fetcher: Fetcher,
+    /// Whether the list begins with https. A link or a redirect often repeats the key in its query.
+    needs_tls: bool,
+    requested: HashSet<Url>,
+    seen: SeenRows,
+}
 
 /// A page, and how the list goes on.
 struct Response {
@@ -73,17 +85,23 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
     let plan = SitePlan::compile(&site).map_err(|_| invalid_url())?;
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default()).map_err(|error| error.to_string())?;
     let start = plan.start.first().cloned().ok_or_else(invalid_url)?;
-    let Some(first) = fetch(&fetcher, start.clone(), known).await? else { return Ok(None) };
+    let mut pages = Pages {
+        fetcher,
+        needs_tls: start.scheme() == "https",
+        requested: HashSet::from([start.clone()]),
+        seen: SeenRows::default(),
+    };
+    let Some(first) = pages.fetch(start, known).await? else { return Ok(None) };
     let Response { page, url, validators: Validators { etag, last_modified }, mut continuation } =
-        Response::read(first, None).await?;
+        pages.read(first, None).await?;
+    pages.requested.insert(url.clone());
 
     let mut list = JoinedList::new(page);
-    let mut requested = HashSet::from([start, url.clone()]);
     while let Some(next) = continuation.next {
         let number = list.pages + 1;
         let earlier = continuation.paging;
         let rows_before = list.rows.clone();
-        let added = add_page(&fetcher, &mut list, next, &earlier, &mut requested).await;
+        let added = pages.add_next(&mut list, next, &earlier).await;
         continuation = added.map_err(|LinkFailure { reason, pause }| LinkFailure {
             reason: format!("the list has several pages, and page {number} fails: {reason}"),
             pause,
@@ -96,75 +114,72 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
     }
     let announced = continuation.paging.announces_more(list.pages, &list.rows).filter(|_| !link.ignores_totals);
     if let Some(name) = announced {
-        let rows = list.rows.outer;
-        let problem = format!("{name:?} announces further pages after {rows} rows, but no link leads to the next page");
-        return Err(format!("{problem}: {PAGES_REMEDY}. If the list is whole, set `ignore_totals = true`").into());
+        return Err(missing_rows(name, &list.rows).into());
     }
 
     let validators = LinkValidators { url: url.into(), etag, last_modified, is_whole_list: list.pages == 1 };
-    Ok(Some(LinkFile { content: list.into_file(), validators }))
+    Ok(Some(LinkFile { pages: list.pages, content: list.into_file(), validators }))
 }
 
-/// Fetches the next page, and adds it to the list.
-async fn add_page(
-    fetcher: &Fetcher,
-    list: &mut JoinedList,
-    url: Result<Url, String>,
-    earlier: &Paging,
-    requested: &mut HashSet<Url>,
-) -> Result<Continuation, LinkFailure> {
-    let refuse = |problem: &str| Err(format!("{problem}: {PAGES_REMEDY}").into());
-    let url = url?;
-    if list.format() == Format::Other {
-        return refuse("only valid pages of JSON, XML and CSV can be joined");
-    } else if list.pages >= PAGES_MAX {
-        return refuse(&format!("the limit is {PAGES_MAX} pages"));
-    } else if !requested.insert(url.clone()) {
-        return refuse("its link leads back to an earlier page");
-    }
-
-    let fetched = fetch(fetcher, url, &LinkValidators::default()).await?;
-    let fetched = fetched.ok_or_else(|| "the answer is empty".to_owned())?;
-    let Response { page, continuation, .. } = Response::read(fetched, Some(list.format())).await?;
-    // Some APIs send a member such as `"errorCode": "none"` with every page.
-    if continuation.paging.has_error() && (page.structure.rows.outer == 0 || !earlier.has_error()) {
-        return Err("it has an error in place of rows".to_owned().into());
-    } else if !list.is_continued_by(&page) {
-        return refuse("it is cut off, or has no rows like the first page");
-    }
-    list.add(&page);
-    if list.size() > LIST_SIZE_MAX {
-        return Err(too_large().into());
-    }
-    Ok(continuation)
-}
-
-/// Follows redirects to a page, and returns it with its URL; none if it is still the one with the `known` validators.
-async fn fetch(
-    fetcher: &Fetcher,
-    mut url: Url,
-    known: &LinkValidators,
-) -> Result<Option<(Url, FetchedPage)>, LinkFailure> {
-    for _ in 0..=REDIRECTS_MAX {
-        let validators = validators_for(url.as_str(), known);
-        match fetcher.get(&url, &validators, Resource::List).await.outcome {
-            FetchOutcome::Page(page) => return Ok(Some((url, page))),
-            FetchOutcome::NotModified if validators.is_empty() => {
-                return Err("304 without having been asked".to_owned().into());
-            }
-            FetchOutcome::NotModified => return Ok(None),
-            FetchOutcome::Redirect(redirect) => url = redirect.to,
-            FetchOutcome::Refused(status) => return Err(refusal(status).into()),
-            FetchOutcome::Failed(reason) => return Err(LinkFailure { reason, pause: fetcher.pace.delay_left() }),
-            FetchOutcome::Paused(paused) => return Err(LinkFailure { reason: paused.to_string(), pause: paused.0 }),
+impl Pages {
+    /// Fetches the next page, and adds it to the list.
+    async fn add_next(
+        &mut self,
+        list: &mut JoinedList,
+        url: Result<Url, String>,
+        earlier: &Paging,
+    ) -> Result<Continuation, LinkFailure> {
+        let refuse = |problem: &str| Err(format!("{problem}: {PAGES_REMEDY}").into());
+        let url = url?;
+        if list.format() == Format::Other {
+            return refuse("only valid pages of JSON, XML and CSV can be joined");
+        } else if list.pages >= PAGES_MAX {
+            return refuse(&format!("the limit is {PAGES_MAX} pages"));
+        } else if !self.requested.insert(url.clone()) {
+            return refuse("its link leads back to an earlier page");
         }
-    }
-    Err(format!("it redirects more than {REDIRECTS_MAX} times").into())
-}
 
-impl Response {
+        let fetched = self.fetch(url, &LinkValidators::default()).await?;
+        let fetched = fetched.ok_or_else(|| "the answer is empty".to_owned())?;
+        let Response { page, continuation, .. } = self.read(fetched, Some(list.format())).await?;
+        // Some APIs send a member such as `"errorCode": "none"` with every page.
+        if continuation.paging.has_error() && (page.structure.rows.is_empty() || !earlier.has_error()) {
+            return Err("it has an error in place of rows".to_owned().into());
+        } else if !list.is_continued_by(&page) {
+            return refuse("it is cut off, or has no rows like the first page");
+        }
+        list.add(&page);
+        if list.size() > LIST_SIZE_MAX {
+            return Err(too_large().into());
+        }
+        Ok(continuation)
+    }
+
+    /// Follows redirects to a page, and returns it with its URL; none if it is still the one with the `known` validators.
+    async fn fetch(&self, mut url: Url, known: &LinkValidators) -> Result<Option<(Url, FetchedPage)>, LinkFailure> {
+        let fetcher = &self.fetcher;
+        for _ in 0..=REDIRECTS_MAX {
+            let validators = validators_for(url.as_str(), known);
+            match fetcher.get(&url, &validators, Resource::List).await.outcome {
+                FetchOutcome::Page(page) => return Ok(Some((url, page))),
+                FetchOutcome::NotModified if validators.is_empty() => {
+                    return Err("304 without having been asked".to_owned().into());
+                }
+                FetchOutcome::NotModified => return Ok(None),
+                FetchOutcome::Redirect(redirect) if self.needs_tls => url = with_tls(&url, redirect.to)?,
+                FetchOutcome::Redirect(redirect) => url = redirect.to,
+                FetchOutcome::Refused(status) => return Err(refusal(status).into()),
+                FetchOutcome::Failed(reason) => return Err(LinkFailure { reason, pause: fetcher.pace.delay_left() }),
+                FetchOutcome::Paused(paused) => {
+                    return Err(LinkFailure { reason: paused.to_string(), pause: paused.0 });
+                }
+            }
+        }
+        Err(format!("it redirects more than {REDIRECTS_MAX} times").into())
+    }
+
     /// Finds the rows of a page. `first` is the format of the list's first page.
-    async fn read((url, fetched): (Url, FetchedPage), first: Option<Format>) -> Result<Self, String> {
+    async fn read(&mut self, (url, fetched): (Url, FetchedPage), first: Option<Format>) -> Result<Response, String> {
         let FetchedPage { body, cut, validators, next_link, list_headers, .. } = fetched;
         if cut {
             return Err(too_large());
@@ -172,17 +187,53 @@ impl Response {
             return Err("the answer is empty".to_owned());
         }
 
-        let mut page = task::blocking(move || ListPage::parse(body, first)).await.map_err(|error| error.to_string())?;
+        let mut seen = std::mem::take(&mut self.seen);
+        let parsed = task::blocking(move || (ListPage::parse(body, first, &mut seen), seen));
+        let (mut page, seen) = parsed.await.map_err(|error| error.to_string())?;
+        self.seen = seen;
+
         let mut paging = std::mem::take(&mut page.structure.paging);
         // The rows of a workbook or an archive are not counted, so no total can be compared with them.
         if page.format != Format::Other {
             list_headers.iter().for_each(|(name, value)| paging.note_header(name, value));
         }
 
-        let unusable = || format!("its link is no URL of a web server, or too long: {PAGES_REMEDY}");
-        let next = next_link.as_deref().or(paging.next_url()).map(|link| normalize(&url, link).ok_or_else(unusable));
-        Ok(Self { page, url, validators, continuation: Continuation { next, paging } })
+        let next = next_link.as_deref().or(paging.next_url()).map(|link| self.next_url(&url, link));
+        Ok(Response { page, url, validators, continuation: Continuation { next, paging } })
     }
+
+    /// Returns the URL of the link from a page to the next, or why it cannot be used.
+    fn next_url(&self, page: &Url, link: &str) -> Result<Url, String> {
+        let unusable = || format!("its link is no URL of a web server, or too long: {PAGES_REMEDY}");
+        let url = normalize(page, link).ok_or_else(unusable)?;
+        if self.needs_tls { with_tls(page, url) } else { Ok(url) }
+    }
+}
+
+/// Returns the https URL for the `target` of a link or a redirect from an encrypted page. A server behind a proxy often
+/// names itself with http. Any other unencrypted target is refused.
+fn with_tls(page: &Url, mut target: Url) -> Result<Url, String> {
+    if target.scheme() == "https" {
+        return Ok(target);
+    }
+    let origin = target.origin().ascii_serialization();
+    if is_same_site(page, &target) && target.set_scheme("https").is_ok() && target != *page {
+        return Ok(target);
+    }
+    Err(format!("it leads from https to {origin}, which is not encrypted: ask the supplier for links with https"))
+}
+
+/// Explains why a list fails whose last page announces more by the statement `name`.
+fn missing_rows(name: &str, RowCount { outer, repeated, .. }: &RowCount) -> String {
+    let problem = if *repeated == 0 {
+        format!("{name:?} announces further pages after {outer} rows, but no link leads to the next page:")
+    } else {
+        format!(
+            "{name:?} announces more than the {outer} different rows, and the pages repeat {repeated}, probably in \
+             place of others: let `url` sort by a unique key such as the id, or"
+        )
+    };
+    format!("{problem} {PAGES_REMEDY}. If the list is whole, set `ignore_totals = true`")
 }
 
 /// Returns the validators that say something about the file at `url`. A redirect may lead to another file each time. A
@@ -294,6 +345,7 @@ mod tests {
         *api.pages.lock().unwrap() = vec![("/1", next("2"), "[1]"), ("/2", String::new(), "[2]")];
         let grown = get(&api.link(), &single.validators).await.unwrap().unwrap();
         assert_eq!(grown.content, b"[1,2]");
+        assert_eq!((single.pages, grown.pages), (1, 2));
         assert!(validators_for(&api.link().url, &grown.validators).is_empty());
     }
 
@@ -322,6 +374,46 @@ mod tests {
         ] {
             let api = Api::start(vec![("/1", next("/2"), first), ("/2", String::new(), second)]).await;
             assert_eq!(get(&api.link(), &LinkValidators::default()).await.is_ok(), is_whole, "{second}");
+        }
+    }
+
+    #[tokio::test]
+    async fn only_different_rows_count_towards_a_total_of_four() {
+        for [first, repeating, overlapping] in [
+            ["[1,2]", "[2,4]", "[2,3,4]"],
+            // The list itself has a row twice.
+            ["[1,1]", "[1,4]", "[3,4]"],
+            [r#"[{"a":1},{"a":2}]"#, r#"[ {"a":2}, {"a":4} ]"#, r#"[{"a":2},{"a":3},{"a":4}]"#],
+            [
+                r#"[{"goods":[{"a":1},{"a":2}]}]"#,
+                r#"[{"goods":[{"a":2},{"a":4}]}]"#,
+                r#"[{"goods":[{"a":2},{"a":3},{"a":4}]}]"#,
+            ],
+            ["{\"a\":1}\r\n{\"a\":2}", "{\"a\":2}\r\n{\"a\":4}", "{\"a\":2}\n{\"a\":3}\n{\"a\":4}"],
+            ["a;b\n1;x\n2;x", "a;b\n2;x\n4;x", "a;b\n2;x\n3;x\n4;x"],
+            ["<l><p a='1'/><p a='2'/></l>", "<l><p a='2'/><p a='4'/></l>", "<l><p a='2'/><p a='3'/><p a='4'/></l>"],
+        ] {
+            for (second, is_whole) in [(repeating, false), (overlapping, true)] {
+                let api = Api::start(vec![("/1", next("/2"), first), ("/2", "x-total-count: 4".into(), second)]).await;
+                let failure = get(&api.link(), &LinkValidators::default()).await.err();
+                assert_eq!(failure.is_none(), is_whole, "{second}: {failure:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_link_from_an_encrypted_page_is_encrypted_or_refused() {
+        for (page, target, expected) in [
+            ("https://a.example/1", "https://b.example/2", Some("https://b.example/2")),
+            ("https://a.example/1", "http://a.example/2?key=hush", Some("https://a.example/2?key=hush")),
+            ("https://a.example:8443/1", "http://a.example:8443/2", Some("https://a.example:8443/2")),
+            ("https://a.example/1", "http://a.example:8080/2?key=hush", None),
+            ("https://a.example/1", "http://b.example/2?key=hush", None),
+            ("https://a.example/1", "http://a.example/1", None),
+        ] {
+            let url = with_tls(&page.parse().unwrap(), target.parse().unwrap());
+            assert_eq!(url.as_ref().ok().map(Url::as_str), expected, "{target}");
+            assert!(!url.is_err_and(|reason| reason.contains("hush")));
         }
     }
 

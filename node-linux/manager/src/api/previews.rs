@@ -18,7 +18,7 @@ use symphony_model::{
     definition::{Kind, SettingsRequest},
     feed::{
         FeedSettings,
-        link::{LinkValidators, file_name, upload_path},
+        link::{LinkFile, LinkValidators, file_name, upload_path},
     },
     preview::SitePreview,
     records::FileState,
@@ -148,7 +148,7 @@ async fn link(
     let _permit = LINKS.acquire().await;
     let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
     let fetched = fetched.map_err(|_| failed("it takes too long"))?.map_err(|failure| failed(&failure.reason))?;
-    let content = fetched.ok_or_else(|| failed("the answer is empty"))?.content;
+    let LinkFile { content, pages, .. } = fetched.ok_or_else(|| failed("the answer is empty"))?;
     let (content, sha256) = with_sha256(content).await.map_err(|error| unavailable(error.to_string()))?;
     let path = upload_path("", &file_name(&link.url));
     let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
@@ -156,7 +156,7 @@ async fn link(
         Delivery::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
         Delivery::Refused(reason) => return Err(failed(&reason)),
     }
-    Ok(Json(Upload { sha256, path: file.path }))
+    Ok(Json(Upload { sha256, path: file.path, pages: Some(pages) }))
 }
 
 async fn send(

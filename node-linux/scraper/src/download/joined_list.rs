@@ -86,13 +86,14 @@ fn is_like_row(names: &[String], first: &[String]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::seen_rows::SeenRows, *};
 
     /// Returns the joined pages; none if one does not continue the list.
     fn joined(pages: &[&str]) -> Option<String> {
-        let mut list = JoinedList::new(ListPage::parse(pages[0].into(), None));
+        let mut seen = SeenRows::default();
+        let mut list = JoinedList::new(ListPage::parse(pages[0].into(), None, &mut seen));
         for page in &pages[1..] {
-            let page = ListPage::parse((*page).into(), Some(list.format()));
+            let page = ListPage::parse((*page).into(), Some(list.format()), &mut seen);
             list.is_continued_by(&page).then(|| list.add(&page))?;
         }
         String::from_utf8(list.into_file()).ok()

@@ -8,6 +8,7 @@ use serde_json::{Value, value::RawValue};
 use super::{
     list_page::{Part, Structure},
     row_count::RowCount,
+    seen_rows::SeenRows,
 };
 
 /// Most objects around an array, as in the reader of lists.
@@ -20,20 +21,20 @@ const MEMBERS_MAX: usize = 1000;
 const STATEMENT_SIZE_MAX: usize = 16 << 10;
 
 /// Returns none unless the text is one valid document with an array.
-pub(super) fn parse(text: &[u8]) -> Option<Structure> {
+pub(super) fn parse(text: &[u8], seen: &mut SeenRows) -> Option<Structure> {
     let document: &RawValue = serde_json::from_slice(text).ok()?;
-    let mut structure = Structure::default();
-    add(&mut structure, text, "", 0, document.get())?;
-    Some(structure).filter(|structure| !structure.parts.is_empty())
+    let mut walk = Walk { text, seen, structure: Structure::default() };
+    walk.add("", 0, document.get())?;
+    Some(walk.structure).filter(|structure| !structure.parts.is_empty())
 }
 
 /// Returns none unless the first line is an object.
-pub(super) fn parse_lines(text: &[u8]) -> Option<Structure> {
+pub(super) fn parse_lines(text: &[u8], seen: &mut SeenRows) -> Option<Structure> {
     first_names(text.split(|byte| *byte == b'\n').next()?)?;
-    let rows = text.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty()).count();
+    let lines = text.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
     Some(Structure {
         parts: vec![Part { name: Vec::new(), range: 0..text.len() }],
-        rows: RowCount::new(rows),
+        rows: RowCount::from_lines(lines, seen),
         ..Structure::default()
     })
 }
@@ -44,63 +45,99 @@ pub(super) fn first_names(rows: &[u8]) -> Option<Vec<String>> {
     Some(members.into_iter().map(|(name, _)| name).collect())
 }
 
-/// Adds a value, which is a part of `text`.
-fn add(structure: &mut Structure, text: &[u8], path: &str, depth: usize, json: &str) -> Option<()> {
-    if json.starts_with('{') && depth < DEPTH_MAX {
-        for (name, value) in members(json).unwrap_or_default() {
-            let path = if path.is_empty() { name } else { format!("{path}/{name}") };
-            add(structure, text, &path, depth + 1, value.get())?;
+/// A walk through the values of a page.
+struct Walk<'a> {
+    text: &'a [u8],
+    seen: &'a mut SeenRows,
+    structure: Structure,
+}
+
+/// The number of elements in an array.
+#[derive(Default)]
+struct Elements {
+    new: usize,
+    /// Those that an earlier page had.
+    repeated: usize,
+}
+
+impl Walk<'_> {
+    /// Adds a value, which is a part of `text`.
+    fn add(&mut self, path: &str, depth: usize, json: &str) -> Option<()> {
+        let is_small = json.len() <= STATEMENT_SIZE_MAX;
+        if json.starts_with('{') && depth < DEPTH_MAX {
+            for (name, value) in members(json).unwrap_or_default() {
+                let path = if path.is_empty() { name } else { format!("{path}/{name}") };
+                self.add(&path, depth + 1, value.get())?;
+            }
+        } else if json.starts_with('[') && path.to_ascii_lowercase().ends_with("links") && is_small {
+            for link in serde_json::from_str::<Vec<Value>>(json).ok()? {
+                let member = |name| link.get(name).and_then(Value::as_str);
+                if let (Some("next"), Some(target)) = (member("rel"), member("href")) {
+                    self.structure.paging.note("links/next", target);
+                }
+            }
+        } else if json.starts_with('[') {
+            self.add_part(path, depth, json)?;
+        } else if is_small {
+            self.structure.paging.note(path, &serde_json::from_str(json).unwrap_or_else(|_| json.to_owned()));
         }
-    } else if json.starts_with('[') && path.to_ascii_lowercase().ends_with("links") && json.len() <= STATEMENT_SIZE_MAX
-    {
-        for link in serde_json::from_str::<Vec<Value>>(json).ok()? {
-            let member = |name| link.get(name).and_then(Value::as_str);
-            if let (Some("next"), Some(target)) = (member("rel"), member("href")) {
-                structure.paging.note("links/next", target);
+        (self.structure.parts.len() <= MEMBERS_MAX).then_some(())
+    }
+
+    /// Adds an array that is within no other array.
+    fn add_part(&mut self, path: &str, depth: usize, array: &str) -> Option<()> {
+        let elements = self.count_array(path.rsplit('/').next()?, depth, array, |_| true)?;
+        let Structure { parts, rows, .. } = &mut self.structure;
+        // The array with the most bytes has the rows. Another one, such as the names of all brands, may be longer.
+        if parts.iter().all(|part| part.range.len() < array.len() - 2) {
+            rows.outer = elements.new;
+            rows.repeated = elements.repeated;
+        }
+        let start = array.as_ptr().addr() - self.text.as_ptr().addr();
+        parts.push(Part { name: path.into(), range: start + 1..start + array.len() - 1 });
+        Some(())
+    }
+
+    /// Counts the objects in an array, and those in their arrays. Returns the number of the elements that may be rows.
+    fn count_array(&mut self, name: &str, depth: usize, array: &str, may_be_row: fn(&str) -> bool) -> Option<Elements> {
+        let mut elements = Elements::default();
+        let mut new_objects = 0;
+        let count = EachElement(|element: &str| {
+            if !may_be_row(element) {
+                return;
+            }
+            if self.seen.note(name, element.as_bytes()) {
+                elements.repeated += 1;
+            } else {
+                elements.new += 1;
+                new_objects += usize::from(is_object(element));
+                self.count_within(depth, element);
+            }
+        });
+        serde_json::Deserializer::from_str(array).deserialize_seq(count).ok()?;
+
+        if new_objects > 0 {
+            self.structure.rows.add_records(name, Some(depth), new_objects);
+        }
+        Some(elements)
+    }
+
+    fn count_within(&mut self, depth: usize, json: &str) {
+        if depth >= DEPTH_MAX || !is_object(json) || !json.contains('[') {
+            return;
+        }
+        for (name, value) in members(json).unwrap_or_default() {
+            if value.get().starts_with('[') {
+                self.count_array(&name, depth + 1, value.get(), is_object);
+            } else {
+                self.count_within(depth + 1, value.get());
             }
         }
-    } else if json.starts_with('[') {
-        let len = count_array(&mut structure.rows, path.rsplit('/').next()?, depth, json)?;
-        // The array with the most bytes has the rows. Another one, such as the names of all brands, may be longer.
-        if structure.parts.iter().all(|part| part.range.len() < json.len() - 2) {
-            structure.rows.outer = len;
-        }
-        let start = json.as_ptr().addr() - text.as_ptr().addr();
-        structure.parts.push(Part { name: path.into(), range: start + 1..start + json.len() - 1 });
-    } else if json.len() <= STATEMENT_SIZE_MAX {
-        structure.paging.note(path, &serde_json::from_str(json).unwrap_or_else(|_| json.to_owned()));
     }
-    (structure.parts.len() <= MEMBERS_MAX).then_some(())
 }
 
-/// Counts the objects in an array, and those in their arrays. Returns the length of the array.
-fn count_array(rows: &mut RowCount, name: &str, depth: usize, array: &str) -> Option<usize> {
-    let mut len = 0;
-    let mut objects = 0;
-    let count = EachElement(|element: &str| {
-        len += 1;
-        objects += usize::from(element.starts_with('{'));
-        count_within(rows, depth, element);
-    });
-    serde_json::Deserializer::from_str(array).deserialize_seq(count).ok()?;
-
-    if objects > 0 {
-        rows.add_records(name, Some(depth), objects);
-    }
-    Some(len)
-}
-
-fn count_within(rows: &mut RowCount, depth: usize, json: &str) {
-    if depth >= DEPTH_MAX || !json.starts_with('{') || !json.contains('[') {
-        return;
-    }
-    for (name, value) in members(json).unwrap_or_default() {
-        if value.get().starts_with('[') {
-            count_array(rows, &name, depth + 1, value.get());
-        } else {
-            count_within(rows, depth + 1, value.get());
-        }
-    }
+fn is_object(json: &str) -> bool {
+    json.starts_with('{')
 }
 
 fn members(object: &str) -> Option<Vec<(String, &RawValue)>> {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{json_page, paging::Paging, row_count::RowCount, xml_page};
+use super::{json_page, paging::Paging, row_count::RowCount, seen_rows::SeenRows, xml_page};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
@@ -46,20 +46,21 @@ pub(super) struct Part {
 
 impl ListPage {
     /// Finds the rows. `first` is the format of the list's first page, because one line of JSON fits two formats.
-    pub(super) fn parse(body: Vec<u8>, first: Option<Format>) -> Self {
+    pub(super) fn parse(body: Vec<u8>, first: Option<Format>, seen: &mut SeenRows) -> Self {
+        seen.begin_page();
         let text = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&body).trim_ascii_start();
         let start = body.len() - text.len();
         let is_binary = text.iter().take(HEAD_SIZE).any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
 
-        let document = || json_page::parse(text).map(|found| (Format::Json, found));
-        let lines = || json_page::parse_lines(text).map(|found| (Format::JsonLines, found));
+        let document = |seen: &mut SeenRows| json_page::parse(text, seen).map(|found| (Format::Json, found));
+        let lines = |seen: &mut SeenRows| json_page::parse_lines(text, seen).map(|found| (Format::JsonLines, found));
         let found = match text.first() {
             _ if is_binary => None,
-            Some(b'{') if first == Some(Format::JsonLines) => lines(),
-            Some(b'{') => document().or_else(lines),
-            Some(b'[') => document(),
-            Some(b'<') => xml_page::parse(text).map(|found| (Format::Xml, found)),
-            _ => Some((Format::Text, parse_text(text))),
+            Some(b'{') if first == Some(Format::JsonLines) => lines(seen),
+            Some(b'{') => document(seen).or_else(|| lines(seen)),
+            Some(b'[') => document(seen),
+            Some(b'<') => xml_page::parse(text, seen).map(|found| (Format::Xml, found)),
+            _ => Some((Format::Text, parse_text(text, seen))),
         };
 
         let (format, mut structure) = found.unwrap_or((Format::Other, Structure::default()));
@@ -75,13 +76,13 @@ impl ListPage {
     }
 }
 
-fn parse_text(text: &[u8]) -> Structure {
+fn parse_text(text: &[u8], seen: &mut SeenRows) -> Structure {
     let headings = text.split(|byte| matches!(byte, b'\r' | b'\n')).next().unwrap_or_default();
     let is_line_end = |byte: &&u8| matches!(byte, b'\r' | b'\n');
     let start = headings.len() + text.iter().skip(headings.len()).take_while(is_line_end).count();
-    let rows = text.split(|byte| matches!(byte, b'\r' | b'\n')).skip(1).filter(|line| !line.is_empty()).count();
+    let lines = text.split(|byte| matches!(byte, b'\r' | b'\n')).skip(1).filter(|line| !line.is_empty());
     let part = Part { name: headings.to_vec(), range: start..text.len() };
-    Structure { parts: vec![part], rows: RowCount::new(rows), ..Structure::default() }
+    Structure { parts: vec![part], rows: RowCount::from_lines(lines, seen), ..Structure::default() }
 }
 
 #[cfg(test)]
@@ -89,7 +90,7 @@ mod tests {
     use super::*;
 
     fn structure(body: &str) -> Structure {
-        ListPage::parse(body.into(), None).structure
+        ListPage::parse(body.into(), None, &mut SeenRows::default()).structure
     }
 
     #[test]
@@ -125,7 +126,11 @@ mod tests {
 
     #[test]
     fn xml_in_latin_1_names_its_next_page() {
-        let page = ListPage::parse(b"<l><next>/2</next><p><name>T\xfcr</name></p></l>".to_vec(), None);
+        let page = ListPage::parse(
+            b"<l><next>/2</next><p><name>T\xfcr</name></p></l>".to_vec(),
+            None,
+            &mut SeenRows::default(),
+        );
         assert_eq!(page.structure.paging.next_url(), Some("/2"));
     }
 

@@ -1,11 +1,11 @@
 //! Counts the rows of a list, to compare them with the total that it states.
 //!
 //! Only the reader of lists knows which records are products. They may be within categories, or in several arrays. So the
-//! records of each name and of each depth are counted too.
+//! records of each name and of each depth are counted too. Rows and records that an earlier page had do not count.
 
 use std::collections::HashMap;
 
-use super::paging::is_in;
+use super::{paging::is_in, seen_rows::SeenRows};
 
 /// Most kinds of records that are counted.
 const KINDS_MAX: usize = 5000;
@@ -21,6 +21,8 @@ const DETAILS: &str = "image images picture pictures tag tags param attribute at
 pub(super) struct RowCount {
     /// The lines, the elements of the largest array, or the largest repeated elements of XML.
     pub(super) outer: usize,
+    /// The rows that `outer` leaves out, because an earlier page had them.
+    pub(super) repeated: usize,
     by_kind: HashMap<RecordKind, usize>,
 }
 
@@ -32,7 +34,25 @@ enum RecordKind {
 
 impl RowCount {
     pub(super) fn new(outer: usize) -> Self {
-        Self { outer, by_kind: HashMap::new() }
+        Self { outer, ..Self::default() }
+    }
+
+    /// Counts the rows of a page that has one on each line.
+    pub(super) fn from_lines<'a>(lines: impl Iterator<Item = &'a [u8]>, seen: &mut SeenRows) -> Self {
+        let mut rows = Self::default();
+        for line in lines {
+            if seen.note("", line.trim_ascii()) {
+                rows.repeated += 1;
+            } else {
+                rows.outer += 1;
+            }
+        }
+        rows
+    }
+
+    /// Returns whether the pages have no row, not even a repeated one.
+    pub(super) fn is_empty(&self) -> bool {
+        self.outer == 0 && self.repeated == 0
     }
 
     /// Counts elements of XML, or the objects in an array of JSON.
@@ -47,6 +67,7 @@ impl RowCount {
 
     pub(super) fn add_page(&mut self, page: &Self) {
         self.outer += page.outer;
+        self.repeated += page.repeated;
         for (kind, count) in &page.by_kind {
             self.add(kind.clone(), *count);
         }

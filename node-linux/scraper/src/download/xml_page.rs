@@ -12,6 +12,7 @@ use super::{
     list_page::{Part, Structure},
     paging::{Paging, is_about_list, is_about_pages, is_error, may_hold_list},
     row_count::RowCount,
+    seen_rows::SeenRows,
 };
 
 /// Most levels, and most different names of elements, as in the reader of lists.
@@ -37,6 +38,8 @@ struct Element<'a> {
 #[derive(Default)]
 struct Occurrences {
     count: usize,
+    /// How many of them an earlier page had.
+    repeated: usize,
     /// The number of elements around the last one.
     depth: usize,
     /// In bytes.
@@ -44,8 +47,8 @@ struct Occurrences {
 }
 
 /// Returns none unless the text is one well-formed document, and no web page.
-pub(super) fn parse(text: &[u8]) -> Option<Structure> {
-    let text = &*as_text(text);
+pub(super) fn parse(bytes: &[u8], seen: &mut SeenRows) -> Option<Structure> {
+    let text = &*as_text(bytes);
     let mut reader = Reader::from_str(text);
     reader.config_mut().allow_dangling_amp = true;
     reader.config_mut().expand_empty_elements = true;
@@ -91,8 +94,10 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
                     }
                     open.last_mut().into_iter().for_each(|parent| parent.has_records = true);
                     let end = usize::try_from(reader.buffer_position()).ok()?;
+                    let is_repeated = seen.note(&name, bytes.get(tag_start..end)?);
                     let occurrences = counts.entry(name).or_default();
                     occurrences.count += 1;
+                    occurrences.repeated += usize::from(is_repeated);
                     occurrences.depth = open.len();
                     occurrences.size += end - tag_start;
                     if open.len() == 1 {
@@ -109,10 +114,11 @@ pub(super) fn parse(text: &[u8]) -> Option<Structure> {
 fn count_rows(counts: &HashMap<String, Occurrences>) -> RowCount {
     // Of the repeated elements, a product is larger than its parts, such as its images.
     let largest = counts.values().max_by_key(|it| (it.count > 1, it.size));
-    let mut rows = RowCount::new(largest.map_or(0, |it| it.count));
-    for (name, Occurrences { count, depth, .. }) in counts {
+    let mut rows = RowCount::new(largest.map_or(0, |it| it.count - it.repeated));
+    rows.repeated = largest.map_or(0, |it| it.repeated);
+    for (name, Occurrences { count, repeated, depth, .. }) in counts {
         // A single element beside the products, such as `<shop>`, does not add to their depth.
-        rows.add_records(name, Some(*depth).filter(|_| *count > 1), *count);
+        rows.add_records(name, Some(*depth).filter(|_| *count > 1), count - repeated);
     }
     rows
 }

@@ -100,5 +100,5 @@ async fn store(
         let file = FetchedFile { path: file.path, sha256: file.sha256, modified_at_ms, stored_at_ms: modified_at_ms };
         web.database.add_price_list(&fence, feed, &file).await.map_err(failed)?;
     }
-    Ok(Json(Upload { sha256, path }))
+    Ok(Json(Upload { sha256, path, pages: None }))
 }

@@ -9,6 +9,7 @@ use symphony_model::feed::{
     FeedSettings,
     link::{LinkValidators, file_name},
 };
+use symphony_notify::describe_pages;
 use symphony_scraper::preview::may_get_secrets;
 use url::Url;
 
@@ -20,6 +21,13 @@ const SHARED_ENDINGS: [&str; 3] = [".xml", ".txt", ".gz"];
 
 /// Bytes that tell a list from a web page.
 const HEAD_SIZE: usize = 4096;
+
+/// A list from a URL.
+struct FetchedList {
+    settings: FeedSettings,
+    content: Bytes,
+    pages: usize,
+}
 
 /// Shows the list that the arguments name, by a flag, a feed or the ending of the URL. Returns none for a site.
 pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitCode> {
@@ -36,7 +44,7 @@ pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitC
         }
     }
     Some(match fetch(options, config) {
-        Ok((settings, content)) => price_list::show(content, &settings, options, &config.feeds),
+        Ok(list) => show(list, options, config),
         Err(error) => output::fail(one_line(&error)),
     })
 }
@@ -44,15 +52,24 @@ pub(super) fn by_name(options: &PreviewOptions, config: &Config) -> Option<ExitC
 /// Shows the list at a URL. Returns none if there is none.
 pub(super) fn by_content(options: &PreviewOptions, config: &Config) -> Option<ExitCode> {
     name(options)?;
-    let (settings, content) = fetch(options, config).ok()?;
-    if !symphony_feed::is_list("", content.get(..HEAD_SIZE).unwrap_or(&content)) {
+    let list = fetch(options, config).ok()?;
+    let FetchedList { settings, content, .. } = &list;
+    if !symphony_feed::is_list("", content.get(..HEAD_SIZE).unwrap_or(content)) {
         return None;
     }
-    let (report, _) = symphony_feed::check(content.clone(), &settings, Scope::Whole);
+    let (report, _) = symphony_feed::check(content.clone(), settings, Scope::Whole);
     let is_markup = content.trim_ascii_start().starts_with(b"<");
     // A table whose columns are not known gets the advice of a list. Other XML may list the pages of a site.
     let is_table = report.first_rows.iter().filter(|row| row.cells.len() > 1).count() > 1 && !is_markup;
-    (!report.columns.is_empty() || is_table).then(|| price_list::show(content, &settings, options, &config.feeds))
+    (!report.columns.is_empty() || is_table).then(|| show(list, options, config))
+}
+
+fn show(FetchedList { settings, content, pages }: FetchedList, options: &PreviewOptions, config: &Config) -> ExitCode {
+    // With `--json`, the output has only items.
+    if !options.json {
+        let _ = output::print(&format!("{}\n", describe_pages(pages)));
+    }
+    price_list::show(content, &settings, options, &config.feeds)
 }
 
 /// Returns the last segment of the URL in lower case, unless it names a sitemap.
@@ -69,7 +86,7 @@ fn configured<'a>(options: &PreviewOptions, config: &'a Config) -> Option<&'a Fe
     })
 }
 
-fn fetch(options: &PreviewOptions, config: &Config) -> Result<(FeedSettings, Bytes), String> {
+fn fetch(options: &PreviewOptions, config: &Config) -> Result<FetchedList, String> {
     let mut settings = configured(options, config).cloned().unwrap_or_default();
     if let Some(source) = &options.source {
         let url = page_url(source)?;
@@ -93,5 +110,6 @@ fn fetch(options: &PreviewOptions, config: &Config) -> Result<(FeedSettings, Byt
         .map_err(|error| error.to_string())?
         .block_on(symphony_scraper::download(&link, &LinkValidators::default(), &tls))
         .map_err(|failure| format!("cannot fetch the list: {}", failure.reason))?;
-    Ok((settings, fetched.map(|file| file.content.into()).unwrap_or_default()))
+    let file = fetched.ok_or("cannot fetch the list: the answer is empty")?;
+    Ok(FetchedList { settings, content: file.content.into(), pages: file.pages })
 }

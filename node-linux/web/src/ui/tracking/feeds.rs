@@ -13,7 +13,7 @@ use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest, State},
     feed::ListState,
 };
-use symphony_notify::{describe_list_state, encoded, list_page};
+use symphony_notify::{describe_list_state, describe_pages, encoded, list_page};
 use symphony_pipeline::{previews::Upload, problem::read_failed};
 use symphony_protocols::http::Problem;
 
@@ -67,14 +67,15 @@ pub(crate) async fn begin(SubmittedFile { operator, mut data, file, permit }: Su
     let stored = stored.await;
     drop(permit);
     match stored {
-        Ok(Upload { sha256, path }) => {
+        Ok(Upload { sha256, path, pages }) => {
             let file_name = path.rsplit('/').next().unwrap_or_default();
             let start = file_name.split(|char: char| char.is_ascii_digit() || char == '.').next().unwrap_or_default();
             data.set("name", start.trim_end_matches(|char: char| !char.is_alphabetic()).to_lowercase());
             data.set("file_name", file_name);
             data.set("sha256", sha256);
             data.set("every", "1day");
-            Box::pin(columns::show(&operator, &data, None, Ok(html! {}))).await.into_response()
+            let notice = html! { @if let Some(pages) = pages { p.muted { (describe_pages(pages)) } } };
+            Box::pin(columns::show(&operator, &data, None, Ok(notice))).await.into_response()
         }
         Err(problem) => show(&operator, None, &data, Err(problem)).await.into_response(),
     }
