@@ -106,7 +106,7 @@ pub struct Fault {
     pub id: String,
     /// What kind of thing has failed.
     pub subject: Subject,
-    /// What has failed, such as "Node 2".
+    /// What has failed, such as "Node 2 (web2)".
     pub title: String,
     /// The latest error.
     pub cause: String,

@@ -68,7 +68,7 @@ async fn lose_database(database: &str) {
     let first = until("a leader", || setup.writing_leader()).await;
     links[usize::from(first) - 1].cut();
     until("another leader", async || setup.writing_leader().await.filter(|next| *next != first)).await;
-    let mail = setup.mail_with(&format!("Problem: Node {first}\n")).await;
+    let mail = setup.mail_with(&format!("Problem: Node {first} (127.0.0.1)\n")).await;
     assert!(mail.text.contains("database"), "{}", mail.text);
 
     let handovers = setup.handovers().await;

@@ -106,7 +106,7 @@ async fn play(database: &str, part: Part, failure: Failure, restart: Restart) {
     let mut site = Installation::start(database, part).await;
     let title = match part {
         Part::Database => "Database".to_owned(),
-        Part::Node(id) => format!("Node {id}"),
+        Part::Node(id) => format!("Node {id} (127.0.0.1)"),
         Part::Manager => "Manager".to_owned(),
         Part::Standby => "Lost manager".to_owned(),
     };

@@ -46,10 +46,19 @@ impl Findings {
             Some(cluster) => {
                 seen.faults.extend(cluster.member_faults(seen.has(Subject::Database), now_ms));
                 certificates.extend(cluster.certificate_alarms());
+                add_hosts(&mut seen.faults, cluster);
             }
             None => seen.unknown.extend([Subject::Member, Subject::Certificate, Subject::Failovers]),
         }
         seen.faults.extend(Fault::from_certificates(certificates, now_ms));
         seen
+    }
+}
+
+/// Adds the members' hosts to the faults of leaders, whose causes name nodes only by their ids.
+fn add_hosts(faults: &mut [Fault], cluster: &ClusterHealth) {
+    let Some(hosts) = cluster.describe_hosts() else { return };
+    for fault in faults.iter_mut().filter(|fault| matches!(fault.subject, Subject::Leader | Subject::Failovers)) {
+        fault.remedy = format!("{} {hosts}", fault.remedy);
     }
 }

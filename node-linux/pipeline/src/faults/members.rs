@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use url::Url;
 
 use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, STORAGE_RECOVERY, Subject};
 
@@ -34,6 +35,10 @@ struct LeaderHealth {
 #[derive(Clone, Debug, Deserialize)]
 struct MemberHealth {
     id: u16,
+    /// `host:port` of its UDP socket.
+    address: Option<String>,
+    /// A board has none.
+    url: Option<String>,
     state: MemberState,
     /// Why it does not answer over HTTP.
     error: Option<String>,
@@ -59,6 +64,19 @@ enum MemberState {
     Other,
 }
 
+impl MemberHealth {
+    /// Returns its id and its host, as in `5 (web4)`. A node that joins gets the next free id, whatever its host is called.
+    fn id_and_host(&self) -> String {
+        self.host().map_or_else(|| self.id.to_string(), |host| format!("{} ({host})", self.id))
+    }
+
+    fn host(&self) -> Option<String> {
+        let url = self.url.as_deref().and_then(|url| Url::parse(url).ok());
+        let host_of_address = || Some(self.address.as_deref()?.rsplit_once(':')?.0);
+        url.as_ref().and_then(Url::host_str).or_else(host_of_address).map(str::to_owned)
+    }
+}
+
 impl ClusterHealth {
     /// Returns the term of the leader, if there is one.
     #[must_use]
@@ -78,7 +96,14 @@ impl ClusterHealth {
         let leader = self.leader_row()?;
         let kinds = [DATABASE, STORAGE, STORAGE_RECOVERY];
         let alarm = leader.alarm_details.iter().find(|alarm| kinds.contains(&alarm.kind.as_str()))?;
-        Some(format!("the leader, node {}, reports {}", leader.id, alarm.text))
+        Some(format!("the leader, node {}, reports {}", leader.id_and_host(), alarm.text))
+    }
+
+    /// Returns a sentence with the host of each member, for faults whose causes have only ids.
+    pub(super) fn describe_hosts(&self) -> Option<String> {
+        let with_host = self.members.iter().filter(|member| member.host().is_some());
+        let nodes: Vec<_> = with_host.map(MemberHealth::id_and_host).collect();
+        (!nodes.is_empty()).then(|| format!("The nodes are {}.", nodes.join(", ")))
     }
 
     /// Returns the alarms about certificates.
@@ -96,7 +121,8 @@ impl ClusterHealth {
                 MemberState::Other => (self.alarms_about(member, has_database_failed)?, ALARM_REMEDY),
             };
             let id = format!("member-{}", member.id);
-            Some(Fault::new(&id, Subject::Member, &format!("Node {}", member.id), &cause, remedy, now_ms))
+            let title = format!("Node {}", member.id_and_host());
+            Some(Fault::new(&id, Subject::Member, &title, &cause, remedy, now_ms))
         };
         self.members.iter().filter_map(fault).collect()
     }
@@ -173,6 +199,21 @@ mod tests {
             assert_eq!(faults(&cluster, false), ["member-2"]);
             assert_eq!(cluster.member_faults(false, 0)[0].cause, REDUNDANCY);
         }
+    }
+
+    #[test]
+    fn a_member_is_named_by_its_host_too() {
+        let members = json!([
+            {"id": 5, "state": "unreachable", "address": "web4.election:7400", "url": "https://web4:8080"},
+            {"id": 100, "state": "unreachable", "address": "[fd00::1]:7400", "url": null},
+            {"id": 7, "state": "unreachable"},
+        ]);
+        let cluster: ClusterHealth = serde_json::from_value(json!({"members": members})).unwrap();
+
+        let titles: Vec<_> = cluster.member_faults(false, 0).into_iter().map(|fault| fault.title).collect();
+        assert_eq!(titles, ["Node 5 (web4)", "Node 100 ([fd00::1])", "Node 7"]);
+        assert_eq!(faults(&cluster, false), ["member-5", "member-100", "member-7"]);
+        assert_eq!(cluster.describe_hosts().unwrap(), "The nodes are 5 (web4), 100 ([fd00::1]).");
     }
 
     #[test]
