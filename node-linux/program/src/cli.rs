@@ -20,7 +20,7 @@ use crate::{
         definitions::{self, DefinitionCommand, SiteCommand},
         export::{self, ExportOptions},
         generate::GenerateCommand,
-        health::HealthOptions,
+        health::{self, HealthOptions},
         init::InitOptions,
         key::KeyCommand,
         member::{self, MemberCommand, ValueCommand},
@@ -114,7 +114,8 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: ConfigCommand,
     },
-    /// Check whether a role is ready: exit code 0 if so, 1 if not
+    /// Check whether a role is ready, or the pipeline stores: exit code 0 if so, 1 if not
+    #[command(after_help = health::EXAMPLES)]
     Health(HealthOptions),
     /// List, add, remove or replace members of the election; changes need api.token
     #[command(after_help = member::EXAMPLES)]

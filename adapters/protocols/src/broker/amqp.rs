@@ -20,6 +20,7 @@ mod mark;
 mod probe;
 mod publisher;
 mod reactor;
+pub(super) mod refusal;
 mod reply;
 mod rpc_client;
 mod rpc_server;

@@ -18,3 +18,11 @@ pub async fn check(url: &str, queue: &str, tls: &Tls, consumes: bool) -> Vec<Fin
     };
     findings.unwrap_or_else(|error| vec![Finding::fault(error.to_string(), "Correct `broker.url`.")])
 }
+
+/// Returns why all hosts of a RabbitMQ refuse a role's login or its queues. Returns none if waiting may help: a host does
+/// not answer, or accepts both. Like a role, it declares queues that are missing.
+#[cfg(feature = "amqp")]
+#[doc(hidden)]
+pub async fn refusal(url: &str, queue: &str, tls: &Tls) -> Option<String> {
+    super::amqp::refusal::refusal(url, queue, tls).await
+}

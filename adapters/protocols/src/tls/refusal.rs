@@ -65,6 +65,13 @@ impl Refusal {
         None
     }
 
+    /// Returns whether the error that another process reports has the text of a refusal.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_quoted_in(error: &str) -> bool {
+        error.contains("the server's certificate") || error.contains(&Self::Plain.to_string())
+    }
+
     fn from_rustls(error: &RustlsError) -> Option<Self> {
         let error = match error {
             RustlsError::InvalidCertificate(error) => error,
@@ -193,6 +200,22 @@ mod tests {
             error.starts_with("expired: the server's certificate expired at 2026-11-23T22:16:03Z; renew"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn each_refusal_is_recognised_in_a_longer_error() {
+        for refusal in [
+            Refusal::Authority,
+            Refusal::Name { expected: "a".into(), presented: Vec::new() },
+            Refusal::Name { expected: "a".into(), presented: vec!["b".into()] },
+            Refusal::Expired { at: String::new() },
+            Refusal::NotYetValid { at: String::new() },
+            Refusal::Certificate(IS_OUTDATED.into()),
+            Refusal::Plain,
+        ] {
+            assert!(Refusal::is_quoted_in(&format!("db1:5432: {refusal}")), "{refusal}");
+        }
+        assert!(!Refusal::is_quoted_in("db1:5432: connection refused"));
     }
 
     #[test]

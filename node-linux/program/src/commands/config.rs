@@ -1,6 +1,6 @@
 //! `symphony config`: checks and shows the configuration.
 
-mod connect;
+pub(super) mod connect;
 
 use std::{fmt::Write as _, process::ExitCode};
 

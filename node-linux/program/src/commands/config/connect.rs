@@ -25,7 +25,7 @@ enum Server {
 }
 
 /// Tries the servers of `role`, or else all that have settings. Fails if one has a fault.
-pub(super) fn run(loaded: &Loaded, role: Option<Role>) -> ExitCode {
+pub(in crate::commands) fn run(loaded: &Loaded, role: Option<Role>) -> ExitCode {
     let servers = [Server::Broker, Server::Database, Server::Ftp, Server::Mail];
     let servers: Vec<_> = servers.into_iter().filter(|server| server.is_used(loaded, role)).collect();
     if servers.is_empty() {
