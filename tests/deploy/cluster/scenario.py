@@ -161,6 +161,9 @@ def install():
     # Longer timeouts, so that a busy machine causes no election.
     settings = pathlib.Path("deploy/kubernetes/symphony.toml")
     settings.write_text(settings.read_text().replace('"600ms"', '"3s"').replace('"1200ms"', '"4s"'))
+    # The shop runs beside the cluster.
+    with_host = settings.read_text().replace("private_hosts = []", 'private_hosts = ["shop"]')
+    settings.write_text(with_host + (ROOT / "tests/deploy/shop.toml").read_text())
     obey("Install")
     subprocess.run([HERE / "servers"], check=True)
     until("RabbitMQ", lambda: socket.create_connection(("servers", 5671)).close() or True)
