@@ -56,8 +56,8 @@ fn why_unreadable(error: &SmtpError) -> Option<&'static str> {
         return Some(UNREADABLE_REPLY);
     }
     let cause = error.source()?.downcast_ref::<io::Error>()?;
-    // The errors of TLS and of a reply that is too long have this kind too, but carry a cause.
-    (cause.kind() == io::ErrorKind::InvalidData && cause.get_ref().is_none()).then_some(REPLY_IS_NO_UTF_8)
+    // The errors of TLS have this kind too, so only tokio's text tells them apart.
+    (cause.kind() == io::ErrorKind::InvalidData && cause.to_string().contains("UTF-8")).then_some(REPLY_IS_NO_UTF_8)
 }
 
 /// Returns whether a 5xx reply concerns the mail or its recipient.

@@ -92,11 +92,13 @@ impl Refusal {
                 Self::NotYetValid { at: moment(not_before.as_secs()) }
             }
             CertificateError::NotValidYet => Self::NotYetValid { at: String::new() },
-            CertificateError::Other(fault) => Self::Certificate(match fault.0.downcast_ref() {
-                Some(webpki::Error::CaUsedAsEndEntity) => IS_AUTHORITY.to_owned(),
-                Some(webpki::Error::UnsupportedCertVersion) => IS_OUTDATED.to_owned(),
-                _ => format!("{error}; give the server another one"),
-            }),
+            CertificateError::Other(fault) => match fault.0.downcast_ref() {
+                // The signer is no authority.
+                Some(webpki::Error::EndEntityUsedAsCa) => Self::Authority,
+                Some(webpki::Error::CaUsedAsEndEntity) => Self::Certificate(IS_AUTHORITY.to_owned()),
+                Some(webpki::Error::UnsupportedCertVersion) => Self::Certificate(IS_OUTDATED.to_owned()),
+                _ => Self::Certificate(format!("{error}; give the server another one")),
+            },
             error => Self::Certificate(error.to_string()),
         })
     }
