@@ -1,7 +1,7 @@
 //! Tells a RabbitMQ that refuses a role from one that is not there yet.
 
 use futures_util::future::join_all;
-use lapin::uri::AMQPUri;
+use lapin::{ErrorKind, uri::AMQPUri};
 use tokio::time::timeout;
 
 use super::{
@@ -14,6 +14,8 @@ use crate::tls::Tls;
 /// Reply codes for a wrong account, and for a virtual host that is missing or closed to the account. A virtual host that
 /// is still starting has another.
 const REFUSED_LOGIN: [u16; 2] = [403, 530];
+
+const NO_AMQP: &str = "the answer is no AMQP; check the port, and write amqps:// for one with TLS";
 
 /// See [`crate::broker::check::refusal`].
 pub(in crate::broker) async fn refusal(url: &str, queue: &str, tls: &Tls) -> Option<String> {
@@ -37,6 +39,7 @@ async fn refusal_of_host(uri: &AMQPUri, topology: &Topology, tls: &Tls) -> Optio
             declared.ok()?.err().filter(|_| has_answered)?
         }
         Err(error) if code(&error).is_some_and(|code| REFUSED_LOGIN.contains(&code)) => explain(&error),
+        Err(error) if matches!(error.kind(), ErrorKind::ParsingError(_)) => NO_AMQP.to_owned(),
         Err(_) => return None,
     };
     Some(format!("{}: {reason}", address::host_and_port(uri)))
