@@ -33,11 +33,16 @@ x-role: &role
     start_period: 60s
 
 # The check of a service that is not ready without RabbitMQ or PostgreSQL. `up --wait` fails as soon as one container is
-# unhealthy, so the retries outlast a server's stop, its slowest start and the reconnection. A longer `start_period` would
-# not do: it ends with the first success, and a server can restart later. A broken server is itself unhealthy within seconds.
+# unhealthy, so the three waits outlast a server's stop, its slowest start and the reconnection. A refusal, such as of a wrong
+# password, ends each wait at once. A long `start_period` would hide that, and ends with the first success although a server can
+# restart later. A broken server is itself unhealthy within seconds.
 x-client-check: &client-check
-  <<: *role-check
-  retries: 90
+  test: [CMD, sh, -c, 'exec symphony health --wait 150s "$$SYMPHONY_HEALTH"']
+  interval: 5s
+  timeout: 160s
+  retries: 3
+  # With 0s, that of the image would count.
+  start_period: 1s
 
 x-environment: &environment
   SYMPHONY_CONFIG: /etc/symphony/symphony.toml
@@ -282,7 +287,7 @@ services:
     # Each page has a process with many threads.
     pids_limit: 1024
 
-  manager:
+  manager: &manager
     <<: *role
     command: [manager]
     environment:
@@ -316,6 +321,15 @@ services:
       web1: { condition: service_started }
       web2: { condition: service_started }
       web3: { condition: service_started }
+
+  # The standby of deploy/compose/standby.yml. As a service of its own, it leaves the first manager its port.
+  manager2:
+    <<: *manager
+    profiles: [standby]
+    volumes: [manager2:/var/lib/symphony, secrets-manager:/run/symphony:ro, *outside-ca]
+    # The web nodes find both managers under one name, in each network that they share with them.
+    networks: { users: {}, web: { aliases: [manager, manager.web] }, data: { aliases: [manager] }, queue: {}, files: {}, mail: {} }
+    ports: ["${SYMPHONY_BIND:-127.0.0.1}:${MANAGER2_PORT:-8001}:8000"]
 
   web1:
     <<: *web
@@ -452,7 +466,7 @@ services:
     networks: { election: { aliases: [board.election] } }
     mem_limit: ${BOARD_MEMORY:-128m}
     # The board is healthy while it knows a leader, and the web nodes wait for PostgreSQL.
-    healthcheck: { <<: *client-check, test: [CMD, grep, -q, Some, /run/board/leader] }
+    healthcheck: { <<: *role-check, test: [CMD, grep, -q, Some, /run/board/leader], retries: 90 }
     depends_on: { init: { condition: service_completed_successfully } }
 
 configs:
@@ -502,6 +516,7 @@ volumes:
   ftp:
   scraper:
   manager:
+  manager2:
   mail:
   web1:
   web2:

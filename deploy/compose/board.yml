@@ -13,3 +13,4 @@ services:
   web3: !reset null
   board: { profiles: !reset [] }
   manager: { depends_on: { web3: !reset null } }
+  manager2: { depends_on: { web3: !reset null } }

@@ -14,7 +14,8 @@ services:
   web3: { environment: *members }
   web4: { environment: *members, profiles: !reset [] }
   web5: { environment: *members, profiles: !reset [] }
-  manager:
+  manager: &manager
     environment:
       SYMPHONY_MANAGER__WEB: >-
         ["https://web1:8080","https://web2:8080","https://web3:8080","https://web4:8080","https://web5:8080"]
+  manager2: *manager

@@ -13,6 +13,7 @@ x-client: &client
 services:
   postgres: !reset null
   manager: { <<: *client, depends_on: { postgres: !reset null } }
+  manager2: { <<: *client, depends_on: { postgres: !reset null } }
   web1: { <<: *client, depends_on: { postgres: !reset null } }
   web2: { <<: *client, depends_on: { postgres: !reset null } }
   web3: { <<: *client, depends_on: { postgres: !reset null } }

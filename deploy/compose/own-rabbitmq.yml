@@ -4,10 +4,14 @@ x-environment: &environment
   SYMPHONY_BROKER__URL: ${RABBITMQ_URL:?put the URL of your RabbitMQ into .env}
   SYMPHONY_BROKER__URL_FILE: ""
 
-# Both reach the outside already, and have the file of SYMPHONY_OUTSIDE_CA.
+# They reach the outside already, and have the file of SYMPHONY_OUTSIDE_CA.
 services:
   rabbitmq: !reset null
   manager:
+    environment: *environment
+    extra_hosts: ["host.docker.internal:host-gateway"]
+    depends_on: { rabbitmq: !reset null }
+  manager2:
     environment: *environment
     extra_hosts: ["host.docker.internal:host-gateway"]
     depends_on: { rabbitmq: !reset null }

@@ -5,8 +5,9 @@ services:
     configs: [{ source: rabbitmq-publish, target: /etc/rabbitmq/conf.d/91-publish.conf }]
     networks: [publishers]
     ports: ["${QUEUE_ADDRESS:-127.0.0.1}:${QUEUE_PORT:-5671}:5671"]
-  # Either may declare a deleted queue again, and must then bind it to the exchange of that account.
+  # Each may declare a deleted queue again, and must then bind it to the exchange of that account.
   manager: { environment: { SYMPHONY_BROKER__EXCHANGE: items } }
+  manager2: { environment: { SYMPHONY_BROKER__EXCHANGE: items } }
   scraper: { environment: { SYMPHONY_BROKER__EXCHANGE: items } }
 
 configs:

@@ -56,6 +56,8 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/compose.md", "Add a product", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Send real mail", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Upload a price list", Reads("tests/browser/compose.py")),
+    ("docs/compose.md", "Without the demonstration", Reads("tests/compose/no-demo")),
+    ("docs/compose.md", "Look into the servers", Reads("tests/compose/no-demo")),
     ("docs/compose.md", "Your own servers", Reads("tests/compose/own-servers")),
     ("docs/compose.md", "", Reads("tests/compose/run")),
     ("docs/configuration.md", "", Here(&["curl", "openssl"], reader::configures)),
