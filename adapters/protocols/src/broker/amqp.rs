@@ -21,6 +21,7 @@ mod mark;
 mod probe;
 mod publisher;
 mod reactor;
+pub(super) mod refusal;
 mod reply;
 mod request_queue;
 mod rpc_client;

@@ -65,6 +65,13 @@ impl Refusal {
         None
     }
 
+    /// Returns whether the error that another process reports has the text of a refusal.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_quoted_in(error: &str) -> bool {
+        error.contains("the server's certificate") || error.contains(&Self::Plain.to_string())
+    }
+
     fn from_rustls(error: &RustlsError) -> Option<Self> {
         let error = match error {
             RustlsError::InvalidCertificate(error) => error,
@@ -85,11 +92,13 @@ impl Refusal {
                 Self::NotYetValid { at: moment(not_before.as_secs()) }
             }
             CertificateError::NotValidYet => Self::NotYetValid { at: String::new() },
-            CertificateError::Other(fault) => Self::Certificate(match fault.0.downcast_ref() {
-                Some(webpki::Error::CaUsedAsEndEntity) => IS_AUTHORITY.to_owned(),
-                Some(webpki::Error::UnsupportedCertVersion) => IS_OUTDATED.to_owned(),
-                _ => format!("{error}; give the server another one"),
-            }),
+            CertificateError::Other(fault) => match fault.0.downcast_ref() {
+                // The signer is no authority.
+                Some(webpki::Error::EndEntityUsedAsCa) => Self::Authority,
+                Some(webpki::Error::CaUsedAsEndEntity) => Self::Certificate(IS_AUTHORITY.to_owned()),
+                Some(webpki::Error::UnsupportedCertVersion) => Self::Certificate(IS_OUTDATED.to_owned()),
+                _ => Self::Certificate(format!("{error}; give the server another one")),
+            },
             error => Self::Certificate(error.to_string()),
         })
     }
@@ -193,6 +202,22 @@ mod tests {
             error.starts_with("expired: the server's certificate expired at 2026-11-23T22:16:03Z; renew"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn each_refusal_is_recognised_in_a_longer_error() {
+        for refusal in [
+            Refusal::Authority,
+            Refusal::Name { expected: "a".into(), presented: Vec::new() },
+            Refusal::Name { expected: "a".into(), presented: vec!["b".into()] },
+            Refusal::Expired { at: String::new() },
+            Refusal::NotYetValid { at: String::new() },
+            Refusal::Certificate(IS_OUTDATED.into()),
+            Refusal::Plain,
+        ] {
+            assert!(Refusal::is_quoted_in(&format!("db1:5432: {refusal}")), "{refusal}");
+        }
+        assert!(!Refusal::is_quoted_in("db1:5432: connection refused"));
     }
 
     #[test]
