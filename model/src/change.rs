@@ -95,6 +95,9 @@ pub struct ChangedValues {
     /// The fields that have changed, by name. A new item has all of its fields here.
     #[serde(default)]
     pub fields: BTreeMap<String, FieldChange>,
+    /// The numbers in those changed cells of a table that only their column explains, such as 1250 for `"1.250"`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub numbers: BTreeMap<String, NumberChange>,
     /// Price after the change, also if it is the same. A gone item has its last price.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<Money>,
@@ -156,6 +159,17 @@ pub struct FieldChange {
     pub new: Option<Value>,
 }
 
+/// A number before and after a change.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NumberChange {
+    /// Number before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old: Option<f64>,
+    /// Number after.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new: Option<f64>,
+}
+
 impl ChangedValues {
     /// Compares two states of an item. `old` is none for a new item.
     pub fn between(old: Option<&Item>, new: &Item) -> Self {
@@ -176,6 +190,7 @@ impl ChangedValues {
             old_title: old.filter(|old| old.title != new.title).map(|old| old.title.clone()),
             old_url: old.filter(|old| old.url != new.url).map(|old| old.url.clone()),
             fields,
+            numbers: BTreeMap::new(),
             price: new
                 .price()
                 .filter(|(field, _)| !old.is_some_and(|old| is_other_amount(old, field)))

@@ -6,6 +6,7 @@
 //! - `change`: whether a state of an item is a change, and which items are one product.
 //! - `alert`: which rules report a change. `update` applies both to a batch of items.
 //! - `feed`: whether a price list is stored, held or outdated.
+//! - `number`: which number a text or a cell of a table means.
 //! - `definition`: how requests and files change sites, feeds and rules.
 //! - `schedule`, `run`: when a site is due, which scraper reads it, and what a message about a run means.
 //! - `health`: whether a site, a feed or a product is up to date.
@@ -36,6 +37,8 @@ pub mod lease;
 pub mod listing;
 #[doc(hidden)]
 pub mod notice;
+#[doc(hidden)]
+pub mod number;
 #[doc(hidden)]
 pub mod page_url;
 pub mod pipeline;

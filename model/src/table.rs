@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::item::{Item, Money};
+use crate::{
+    item::{Item, Money},
+    number::NumberColumns,
+};
 
 /// Starts a CSV file. Without it, Excel reads the file in the system's code page.
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
@@ -94,18 +97,22 @@ impl FieldColumns {
         self.fields.iter().any(|(known, _)| known == name)
     }
 
-    /// Returns the cells of an item.
-    pub fn cells(&self, item: &Item) -> Vec<Cell> {
+    /// Returns the cells of an item. `numbers` are the columns of its feed whose texts are numbers.
+    pub fn cells(&self, item: &Item, numbers: &NumberColumns) -> Vec<Cell> {
         let mut cells = Vec::new();
         for (name, is_money) in &self.fields {
             let value = item.fields.get(name).unwrap_or(&Value::Null);
+            let plain = || {
+                let number = value.as_str().and_then(|text| numbers.exported(name, text));
+                number.map_or_else(|| Cell::from_value(value), Cell::Number)
+            };
             match is_money.then(|| Money::of(value)) {
                 Some(Some(price)) => match value.get("amount").filter(|amount| amount.is_number()) {
                     Some(number) => cells.extend([Cell::from_value(number), Cell::Text(price.currency)]),
                     None => cells.extend(Cell::money(Some(&price))),
                 },
-                Some(None) => cells.extend([Cell::from_value(value), Cell::Empty]),
-                None => cells.push(Cell::from_value(value)),
+                Some(None) => cells.extend([plain(), Cell::Empty]),
+                None => cells.push(plain()),
             }
         }
         cells

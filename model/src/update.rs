@@ -17,6 +17,7 @@ use crate::{
     },
     definition::Names,
     item::Item,
+    number::ListNumbers,
     text,
 };
 
@@ -39,6 +40,8 @@ pub struct Update<'a> {
     pub export_times: Vec<String>,
     /// The fields that an item keeps if its row lacks them, because their columns have damaged cells.
     pub damaged_fields: Vec<String>,
+    /// How the numbers in the cells of a list are read.
+    pub numbers: ListNumbers,
     rules: &'a Rules,
     /// The watches of the items, as rules.
     watches: HashMap<String, Vec<Rule>>,
@@ -131,6 +134,7 @@ impl<'a> Update<'a> {
             moves: Vec::new(),
             export_times: Vec::new(),
             damaged_fields: Vec::new(),
+            numbers: ListNumbers::default(),
             rules,
             watches: by_item,
             last_id,
@@ -195,7 +199,8 @@ impl<'a> Update<'a> {
                 Some(change)
             }
         };
-        let Some(change) = change.and_then(|change| reading.judge(change)) else { return };
+        let Some(mut change) = change.and_then(|change| reading.judge(change)) else { return };
+        change.values.numbers = self.numbers.of_changed(&change.values.fields);
         if change.corrects_price() {
             self.states.get_mut(&change.item_id).into_iter().for_each(ItemState::forget_old_price);
         }

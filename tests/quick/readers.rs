@@ -38,7 +38,7 @@ fn the_version_of_the_page_reader_follows_its_code() {
 
 #[test]
 fn the_version_of_the_list_reader_follows_its_code() {
-    assert_version("LIST_READER", LIST_READER, &["node-linux/feed/src"]);
+    assert_version("LIST_READER", LIST_READER, &["node-linux/feed/src", "model/src/number"]);
 }
 
 fn assert_version(name: &str, version: u32, own: &[&str]) {

@@ -2,11 +2,8 @@
 
 use super::{Event, Rule};
 use crate::{
-    item::{
-        Item,
-        kind::ItemKind,
-        nested::{self, number},
-    },
+    item::{Item, kind::ItemKind, nested},
+    number::NumberColumns,
     stock::Stock,
 };
 
@@ -26,13 +23,13 @@ pub enum Need {
 }
 
 impl Need {
-    /// Returns whether an item has it, or may well have it after its next change.
-    pub fn is_met_by(&self, item: &Item) -> bool {
+    /// Returns whether an item has it, or may well have it after its next change. `columns` are those of its feed.
+    pub fn is_met_by(&self, item: &Item, columns: &NumberColumns) -> bool {
         match self {
             Self::Field(path) => nested::get(item, path).is_some(),
             // A sensor may send null while it has no reading.
             Self::Number(path) => {
-                nested::get(item, path).is_some_and(|value| value.is_null() || number(value).is_some())
+                nested::get(item, path).is_some_and(|value| value.is_null() || columns.number(path, value).is_some())
             }
             Self::Price => ItemKind::from_item(item).is_offer(),
             Self::PriceIn(currency) => match ItemKind::from_item(item) {
@@ -91,7 +88,7 @@ mod tests {
     fn can_fire(rule: &Rule, fields: &Value) -> bool {
         let item = json!({"id": "a", "site": "s", "url": "", "title": "t", "fields": fields, "scraped_at_ms": 1});
         let item = serde_json::from_value(item).unwrap();
-        rule.needs().iter().all(|group| group.iter().any(|need| need.is_met_by(&item)))
+        rule.needs().iter().all(|group| group.iter().any(|need| need.is_met_by(&item, NumberColumns::NONE)))
     }
 
     #[test]

@@ -3,10 +3,9 @@
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::Event;
-use crate::{change::ChangedValues, item::nested};
+use crate::{change::ChangedValues, item::nested, number::NumberColumns};
 
 /// A limit for a number. Settings and the database have it as a text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +28,8 @@ enum Side {
 impl NumberLimit {
     /// Returns whether a change brings the field beyond the limit. A first number that is beyond it counts too.
     pub fn is_crossed_by(&self, values: &ChangedValues) -> bool {
-        values.field(&self.field).is_some_and(|field| self.is_beyond(field.new) && !self.is_beyond(field.old))
+        let number = values.number(&self.field, NumberColumns::NONE);
+        number.is_some_and(|number| self.is_beyond(number.new) && !self.is_beyond(number.old))
     }
 
     /// Returns the limit without its field, such as "above 30".
@@ -48,12 +48,21 @@ impl NumberLimit {
         }
     }
 
-    fn is_beyond(&self, value: Option<&Value>) -> bool {
-        let numbers = value.and_then(nested::number).zip(nested::parse_number(&self.level));
-        numbers.is_some_and(|(number, level)| match self.side {
-            Side::Above => number > level,
-            Side::Below => number < level,
+    pub(super) fn level(&self) -> Option<f64> {
+        nested::parse_number(&self.level)
+    }
+
+    /// Returns how far a number is beyond the limit. The result is negative for a number on the other side.
+    pub(super) fn excess(&self, number: f64) -> Option<f64> {
+        let level = self.level()?;
+        Some(match self.side {
+            Side::Above => number - level,
+            Side::Below => level - number,
         })
+    }
+
+    fn is_beyond(&self, number: Option<f64>) -> bool {
+        number.and_then(|number| self.excess(number)).is_some_and(|excess| excess > 0.0)
     }
 }
 
@@ -102,7 +111,7 @@ impl From<NumberLimit> for String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::item::Item;
@@ -124,6 +133,8 @@ mod tests {
             ("tank.level above 30", json!(30), json!(31), true),
             ("tank.level above 30", json!(null), json!(31), true),
             ("tank.level above 30", json!("9.5"), json!("100"), true),
+            ("tank.level above 8", json!("4,5"), json!("12,5"), true),
+            ("tank.level above 8", json!("12,5"), json!("13"), false),
             ("tank.level above 30", euros("20"), euros("120"), true),
             ("tank.level below -2.5", json!(0), json!(-3), true),
             ("tank.level above 30", json!(29), json!(30), false),

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::{ChangedValues, FieldChange, is_same};
+use super::{ChangedValues, FieldChange, NumberChange, is_same};
 use crate::{
     item::{kind::ItemKind, nested},
+    number::NumberColumns,
     stock,
 };
 
@@ -25,6 +26,18 @@ impl ChangedValues {
         nested::splits(path).find_map(|(name, rest)| {
             let values = ValueChange::from(self.fields.get(name)?);
             Some(values.map(|value| nested::within(value, rest))).filter(|values| rest.is_none() || values.differ())
+        })
+    }
+
+    /// Returns the numbers at a [path](nested::get), if the values there differ. `columns` read the cells for which the
+    /// change has recorded no number, as those of earlier releases.
+    pub fn number(&self, path: &str, columns: &NumberColumns) -> Option<NumberChange> {
+        let values = self.field(path)?;
+        let recorded = self.numbers.get(path).copied().unwrap_or_default();
+        let read = |value: Option<&Value>| columns.number(path, value?);
+        Some(NumberChange {
+            old: recorded.old.or_else(|| read(values.old)),
+            new: recorded.new.or_else(|| read(values.new)),
         })
     }
 

@@ -20,9 +20,16 @@ use std::collections::{BTreeMap, HashMap};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Number, Value};
 
 use super::{Change, ChangeKind};
-use crate::{api::ItemsRequest, item::Money, records::Incoming, stock};
+use crate::{
+    api::ItemsRequest,
+    item::Money,
+    number::{Decimal, NumberText},
+    records::Incoming,
+    stock,
+};
 
 /// Version of the reader of pages.
 pub const PAGE_READER: u32 = 0xb9ad_234a;
@@ -131,6 +138,10 @@ pub(crate) fn without_recognised(change: &Change) -> Change {
             (None, Some(new)) => has_other_price && values.price.is_some() && Money::of(new) == values.price,
             // A phrase that is now understood moves from `stock` to `availability`.
             (Some(_), None) if is_stock => has_other_stock || values.stock.is_none(),
+            // Release 0.2.5 has stored a stock of `12.500` kg as 12500.
+            (Some(Value::Number(old)), Some(Value::String(new))) if is_stock => {
+                has_other_stock || !is_misread_count(old, new)
+            }
             _ => true,
         }
     });
@@ -143,9 +154,16 @@ pub(crate) fn without_recognised(change: &Change) -> Change {
     change
 }
 
+/// Returns whether a cell gives this count if its decimal separator is taken for one of thousands.
+fn is_misread_count(count: &Number, cell: &str) -> bool {
+    let without_unit = cell.trim_end_matches(|char: char| !char.is_ascii_digit());
+    let Some(number) = NumberText::parse(without_unit).filter(NumberText::is_ambiguous) else { return false };
+    [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| number.to_json(Some(decimal)) == Some(count.to_string()))
+}
+
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::{
@@ -241,6 +259,13 @@ mod tests {
             }
             assert_eq!(update.alerts.len(), alerts, "{cause:?}");
         }
+    }
+
+    #[test]
+    fn a_stock_that_was_read_as_thousands_raises_no_alert_beside_a_change() {
+        let stock = |old: Value, new: &str| reread(json!({"stock": old}), json!({"stock": new}), Cause::Unknown);
+        assert_eq!(stock(json!(12500), "12.500"), Verdict::Correction);
+        assert_eq!(stock(json!(12500), "11.500"), Verdict::ReadingChanged(vec![Event::Changed]));
     }
 
     #[test]

@@ -43,6 +43,9 @@ impl LastList {
                     reading.divisor = before.divisor;
                     reading.outline.clone_from(&before.outline);
                 }
+                if let Some((numbers, earlier)) = reading.numbers.as_mut().zip(before.numbers.as_ref()) {
+                    numbers.add_earlier(earlier);
+                }
                 reading.headings = before.headings.clone().into_iter().chain(reading.headings).collect();
                 reading.inferred = before.inferred.clone().into_iter().chain(reading.inferred).collect();
             }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{ColumnRole, outline::ListOutline};
+use crate::number::NumberColumns;
 
 /// The choices that were made for a whole list. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub struct ListReading {
     pub key: ListKey,
     /// The decimal separator of the prices; none if no cell tells it, as in a workbook.
     pub decimal: Option<String>,
+    /// The other columns with numbers, of all sheets; none if release 0.2.5 or an earlier one has read the list.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub numbers: Option<NumberColumns>,
     /// The number by which all prices are divided, such as 100 for cents; none if they count as they are.
     pub divisor: Option<u32>,
     /// The sheets with prices that were left out.
@@ -131,5 +135,36 @@ impl ListReading {
     /// Returns whether the list has a doubt that the `last` one did not have.
     pub fn has_new_doubt(&self, last: Option<&Self>) -> bool {
         self.doubts.iter().any(|doubt| last.is_none_or(|last| !last.doubts.contains(doubt)))
+            || self.has_newly_ambiguous_column(last)
+    }
+
+    fn has_newly_ambiguous_column(&self, last: Option<&Self>) -> bool {
+        let known = match last.map(|last| last.numbers.as_ref()) {
+            None => NumberColumns::NONE,
+            Some(Some(known)) => known,
+            // An earlier release has not looked for such columns, and an upgrade causes no mail.
+            Some(None) => return false,
+        };
+        let mut problems = self.numbers.iter().flat_map(NumberColumns::problems);
+        problems.any(|(field, _)| known.problems().all(|(other, _)| other != field))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn an_ambiguous_column_is_news_once_and_not_after_an_upgrade() {
+        let reading = |numbers: Value| serde_json::from_value::<ListReading>(json!({"numbers": numbers})).unwrap();
+        let ambiguous = reading(json!({"weight": {"problem": "set `decimal`"}}));
+        let clear = reading(json!({"weight": {"decimal": "."}}));
+        let of_earlier_release = reading(Value::Null);
+
+        let is_news =
+            [None, Some(&clear), Some(&ambiguous), Some(&of_earlier_release)].map(|last| ambiguous.has_new_doubt(last));
+        assert_eq!(is_news, [true, true, false, false]);
     }
 }

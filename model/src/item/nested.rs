@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 
 use super::{Item, Money};
+use crate::number::{NumberColumns, NumberText};
 
 /// Longest path that is built, in bytes. Each member of an object repeats the path of that object.
 pub const PATH_SIZE_MAX: usize = 200;
@@ -37,11 +38,15 @@ pub fn members(value: &Value) -> Option<&Map<String, Value>> {
     value.as_object().filter(|_| Money::of(value).is_none())
 }
 
-/// Reads a number, the amount of money, or a text that is a number with a decimal point, as in the cells of CSV.
+/// Reads a number, the amount of money, or a text that is a number, as in the cells of CSV.
+///
+/// Without [their column](crate::number::NumberColumns), `1.250` has a decimal point, and `1,250` is no number.
 pub fn number(value: &Value) -> Option<f64> {
     match value {
         Value::Number(number) => number.as_f64(),
-        Value::String(text) => parse_number(text),
+        Value::String(text) => {
+            parse_number(text).or_else(|| NumberText::parse(text.trim())?.to_json(None)?.parse().ok())
+        }
         Value::Object(_) => parse_number(&Money::of(value)?.amount),
         Value::Null | Value::Bool(_) | Value::Array(_) => None,
     }
@@ -52,15 +57,18 @@ pub fn parse_number(text: &str) -> Option<f64> {
     text.trim().replace('−', "-").parse().ok().filter(|number: &f64| number.is_finite())
 }
 
-/// Returns the values that are a [`number`] among some fields and within their objects, by their paths.
-pub fn numbers<'a>(fields: impl Iterator<Item = (&'a str, &'a Value)>) -> BTreeMap<String, &'a Value> {
+/// Returns the values that are numbers among some fields and within their objects, by their paths.
+pub fn numbers<'a>(
+    fields: impl Iterator<Item = (&'a str, &'a Value)>,
+    columns: &NumberColumns,
+) -> BTreeMap<String, &'a Value> {
     let mut found = BTreeMap::new();
     let mut pending: Vec<_> = fields.map(|(name, value)| (name.to_owned(), value)).collect();
     while let Some((path, value)) = pending.pop() {
         if let Some(members) = members(value) {
             let named = members.iter().filter(|(name, _)| path.len() + name.len() < PATH_SIZE_MAX);
             pending.extend(named.map(|(name, member)| (format!("{path}.{name}"), member)));
-        } else if number(value).is_some() {
+        } else if columns.number(&path, value).is_some() {
             found.insert(path, value);
         }
     }
@@ -91,17 +99,17 @@ mod tests {
     #[test]
     fn a_long_name_is_not_repeated_for_each_member() {
         let item = item(&json!({"n".repeat(PATH_SIZE_MAX): {"a": 1}, "short": {"a": 2}}));
-        assert_eq!(numbers(item.values()).into_keys().collect::<Vec<_>>(), ["short.a"]);
+        assert_eq!(numbers(item.values(), NumberColumns::NONE).into_keys().collect::<Vec<_>>(), ["short.a"]);
     }
 
     #[test]
     fn numbers_are_found_in_texts_amounts_and_objects() {
         let item = item(&json!({
-            "a": {"cell": "-2.50", "fee": {"amount": "3", "currency": "EUR"}}, "b": 1e3,
+            "a": {"cell": "-2.50", "fee": {"amount": "3", "currency": "EUR"}}, "b": 1e3, "c": "4,5",
             "others": {"comma": "1,299", "infinite": "inf", "unknown": "NaN", "empty": "", "on": true, "list": [1]},
         }));
-        let found = numbers(item.values());
+        let found = numbers(item.values(), NumberColumns::NONE);
         let found: Vec<_> = found.iter().map(|(path, value)| (path.as_str(), number(value).unwrap())).collect();
-        assert_eq!(found, [("a.cell", -2.5), ("a.fee", 3.0), ("b", 1000.0)]);
+        assert_eq!(found, [("a.cell", -2.5), ("a.fee", 3.0), ("b", 1000.0), ("c", 4.5)]);
     }
 }

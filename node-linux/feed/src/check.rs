@@ -9,6 +9,7 @@ use bytes::Bytes;
 use symphony_model::{
     feed::{FeedMemory, FeedSettings, KeylessRows, ListReading, ListReport, ListSample, RowProblem},
     item::Item,
+    number::NumberColumns,
 };
 use time::OffsetDateTime;
 
@@ -21,7 +22,7 @@ use crate::{
     },
     formats::table::Table,
     refusal::Refusal,
-    remarks::{Remarks, add_new},
+    remarks::{Remarks, add_new, on_sheet},
     rows::{
         diff::{ChangedLine, Diff, StoredItems},
         duplicates::Keys,
@@ -124,7 +125,9 @@ fn read(
     }
     remarks.report(None, report);
     for sheet in &mut list.sheets {
-        std::mem::take(&mut sheet.remarks).report(sheet.label.as_deref(), report);
+        let label = sheet.label.as_deref();
+        report.warnings.extend(sheet.layout.numbers.problems().map(|(_, problem)| on_sheet(label, problem)));
+        std::mem::take(&mut sheet.remarks).report(label, report);
     }
     match report.problems.first().zip(list.sheets.first()) {
         Some((first, sheet)) if report.items == 0 => Err(refusal_of_all_rows(first, &sheet.layout)),
@@ -208,7 +211,10 @@ impl CheckedList {
     /// Returns what the feed remembers of the list.
     fn reading(&self) -> Option<ListReading> {
         let (first, further) = self.sheets.split_first()?;
+        let mut numbers = NumberColumns::default();
+        self.sheets.iter().for_each(|sheet| numbers.add_sheet(&sheet.layout.numbers));
         Some(ListReading {
+            numbers: Some(numbers),
             valid_until_ms: self.sheets.iter().filter_map(|sheet| sheet.layout.calendar.next_change_ms()).min(),
             export_times: self.export_times.clone(),
             has_variants: self.table.has_variants(),

@@ -4,5 +4,6 @@ mod amount;
 pub(crate) mod currency;
 pub(crate) mod date;
 pub(crate) mod identifier;
+pub(crate) mod number;
 pub(crate) mod price;
 pub(crate) mod stock;

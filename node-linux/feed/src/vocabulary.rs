@@ -127,6 +127,10 @@ pub(crate) const QUANTITY: &str = "qty quantity menge quantite qte cantidad aant
 pub(crate) const ORDER_VALUE: &str = "amount linetotal totalprice ordertotal ordervalue betrag gesamtpreis bestellwert \
                                       montant prixtotal totalht importe bedrag importo wartosc";
 
+/// Headings over digits that are no number, beside those of article numbers and EANs.
+pub(crate) const CODES: &str = "zip zipcode postcode postalcode plz postleitzahl codepostal phone telephone telefon tel fax \
+                                ip ipaddress ipadresse version firmware serial serialnumber serialno seriennummer";
+
 /// Headings over the unit in which an article is sold.
 pub(crate) const SALES_UNIT: &str = "unit uom unitofmeasure salesunit einheit me mengeneinheit unite unidad eenheid unita \
                                      unidade jm едизм одвим";
@@ -202,8 +206,20 @@ mod tests {
     #[test]
     fn every_word_is_in_the_form_that_is_looked_up() {
         let headings = HEADINGS.iter().flat_map(|(_, groups)| groups.iter().copied());
-        let others =
-            [ARTICLE, SALES_UNIT, VARIANT, SHOP, QUANTITY, ORDER_VALUE, DISCOUNT, PIECES, MEASURES, TOTALS, NO_PRICE];
+        let others = [
+            ARTICLE,
+            SALES_UNIT,
+            VARIANT,
+            SHOP,
+            QUANTITY,
+            ORDER_VALUE,
+            CODES,
+            DISCOUNT,
+            PIECES,
+            MEASURES,
+            TOTALS,
+            NO_PRICE,
+        ];
         for word in headings.chain(others).flat_map(|list| list.split(' ')).filter(|word| *word != "|") {
             assert_eq!(compact(word), word);
         }

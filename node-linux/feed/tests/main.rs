@@ -9,6 +9,7 @@ mod formats;
 mod json;
 mod lists;
 mod meaning;
+mod number_columns;
 mod number_formats;
 mod reading;
 mod samples;

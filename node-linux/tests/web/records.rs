@@ -4,6 +4,7 @@ use std::{pin::pin, time::Duration};
 
 use serde_json::{Value, json};
 use symphony_store::HeavyPermit;
+use symphony_test_support::until;
 use tokio::time::timeout;
 
 use crate::{
@@ -58,6 +59,29 @@ async fn the_numbers_of_a_record_have_charts_and_its_pages_have_no_words_of_a_sh
             assert!(!shown.to_lowercase().contains(word), "{word}: {shown}");
         }
     }
+}
+
+#[tokio::test]
+async fn an_ambiguous_column_is_a_problem_until_the_setting_gives_charts_and_exports_its_numbers() {
+    let leader = Node::start_leader(1).await;
+    let put_feed = async |decimal: Option<&str>| {
+        let feed = json!({"path": "*.csv", "columns": {"price": ""}, "decimal": decimal});
+        let response = signed(browser().put(format!("{}/v1/feeds/tanks", leader.url))).json(&feed).send().await;
+        assert!(response.unwrap().status().is_success());
+    };
+    let problems = async || leader.json("/v1/status").await["problems"]["entries"].to_string();
+
+    put_feed(None).await;
+    leader.store_file(1, "/a.csv", b"id;name;Level\nT1;Tank;-1.250\n").await.unwrap();
+    until("the problem", async || problems().await.contains("Level")).await;
+    put_feed(Some(",")).await;
+    until("the end of the problem", async || !problems().await.contains("Level")).await;
+
+    let item = &leader.json("/v1/items").await["rows"][0];
+    assert_eq!(item["fields"]["level"], "-1.250");
+    assert!(leader.get("/v1/export/items.csv").await.text().await.unwrap().contains(",-1250,"));
+    let page = leader.html(&format!("/app/items/{}", item["id"].as_str().unwrap())).await;
+    assert_eq!(texts(&page, "section:has(.chart) dd")[0].replace(',', ""), "-1250");
 }
 
 #[tokio::test]

@@ -72,15 +72,17 @@ pub(crate) async fn summary(web: &WebState) -> ProblemSummary {
 
 async fn read_stored(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
     let defined = web.definitions.current().await?;
+    let numbers = web.database.number_columns().await?;
 
     let mut entries = alerts::stuck_notices(web).await?;
     entries.extend(sources::products(web).await?);
     entries.extend(sites::read(&web.database, &defined).await?);
     entries.extend(sources::links(&web.database).await?);
     entries.extend(sources::lists(&web.database).await?);
+    entries.extend(sources::ambiguous_columns(&defined, &numbers));
     entries.extend(sources::shared_ids(&web.database).await?);
     entries.extend(alerts::rules(&web.database, &defined).await?);
-    entries.extend(silent_rules::read(web, &defined).await?);
+    entries.extend(silent_rules::read(web, &defined, &numbers).await?);
     entries.extend(storage::dead(web).await?);
     Ok(entries)
 }

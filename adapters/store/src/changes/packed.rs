@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 use symphony_model::{
-    change::{Change, ChangeKind, ChangedValues, FieldChange, Offer},
+    change::{Change, ChangeKind, ChangedValues, FieldChange, NumberChange, Offer},
     item::{Doubt, Money},
     stock::Stock,
 };
@@ -67,6 +67,8 @@ struct Rest<'a> {
     undercut_by: &'a [Offer],
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     doubts: &'a BTreeMap<String, Doubt>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    numbers: &'a BTreeMap<String, NumberChange>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     no_longer_sold_out: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -100,6 +102,7 @@ fn pack(
         undercuts,
         undercut_by,
         doubts,
+        numbers,
         no_longer_sold_out,
         reading_changed,
         correction,
@@ -125,6 +128,7 @@ fn pack(
         undercuts,
         undercut_by,
         doubts,
+        numbers,
         no_longer_sold_out: *no_longer_sold_out,
         reading_changed: *reading_changed,
         correction: *correction,

@@ -7,6 +7,7 @@ use serde_json::Value;
 use symphony_model::{
     feed::{ItemSummary, LastList, PriceList, link},
     item::Money,
+    number::NumberColumns,
     records::Token,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -55,10 +56,22 @@ struct NewestListRow {
     modified_at_ms: i64,
 }
 
+#[derive(Deserialize)]
+struct LastListRow {
+    feed: String,
+    list: LastList,
+}
+
 impl Store {
     /// Returns what a feed remembers of its last stored list.
     pub async fn last_list(&self, feed: &str) -> Result<Option<LastList>, DatabaseError> {
         self.read("SELECT list FROM last_lists WHERE feed = $1", &[&feed]).await?.value()
+    }
+
+    /// Returns the columns with numbers of each feed, by its name.
+    pub async fn number_columns(&self) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
+        let rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
+        Ok(rows.into_iter().filter_map(|row| Some((row.feed, row.list.reading.numbers?))).collect())
     }
 
     /// Returns the row of the list that a feed has stored last, for a feed of a release that remembered nothing.

@@ -12,6 +12,7 @@ use symphony_model::{
     feed::{LastList, ListFields, ListState, PriceList},
     item::Item,
     notice::Subject,
+    number::{ListNumbers, NumberColumns},
     records::Token,
     update::Arrival,
 };
@@ -46,6 +47,8 @@ pub struct ListStep<'a> {
     pub former: Option<&'a FormerList>,
     /// [`LastList::reader_since_ms`] of the list before this one.
     pub reader_since_ms: Option<i64>,
+    /// The columns with numbers of the list before this one.
+    pub old_numbers: Option<&'a NumberColumns>,
 }
 
 impl Store {
@@ -57,7 +60,7 @@ impl Store {
         &self,
         token: &Token,
         list: &mut PriceList,
-        ListStep { rows, gone, end, former, reader_since_ms }: ListStep<'_>,
+        ListStep { rows, gone, end, former, reader_since_ms, old_numbers }: ListStep<'_>,
         rules: &Rules,
         fields: Option<&ListFields>,
         mail: impl FnOnce(&PriceList) -> Option<Notice>,
@@ -84,7 +87,7 @@ impl Store {
         // A list of changes leaves most items as the other version has read them.
         let reader_since_ms =
             former.map(|_| list.started_at_ms).or(reader_since_ms).filter(|_| list.settings.changes_only);
-        let reading = ListReading { rules, fields, former, reader_since_ms };
+        let reading = ListReading { rules, fields, former, reader_since_ms, old_numbers };
         reading.store_rows(&mut write, list, rows).await?;
         if !gone.is_empty() {
             reading.mark_gone(&mut write, list, &gone).await?;
@@ -133,6 +136,7 @@ struct ListReading<'a> {
     fields: Option<&'a ListFields>,
     former: Option<&'a FormerList>,
     reader_since_ms: Option<i64>,
+    old_numbers: Option<&'a NumberColumns>,
 }
 
 impl ListReading<'_> {
@@ -143,7 +147,7 @@ impl ListReading<'_> {
         list: &mut PriceList,
         rows: Vec<(u32, Item)>,
     ) -> Result<(), DatabaseError> {
-        let &Self { rules, fields, former, reader_since_ms } = self;
+        let &Self { rules, fields, former, reader_since_ms, old_numbers } = self;
         list.stored_row = rows.last().map_or(list.stored_row, |(row, _)| (*row).into());
         let items: Vec<_> =
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
@@ -152,6 +156,10 @@ impl ListReading<'_> {
         if let Some(reading) = &list.report.reading {
             update.export_times.clone_from(&reading.export_times);
             update.damaged_fields.clone_from(&reading.damaged_fields);
+            update.numbers = ListNumbers {
+                new: reading.numbers.clone().unwrap_or_default(),
+                old: old_numbers.cloned().unwrap_or_default(),
+            };
         }
 
         let to_arrival = |mut item: Item| {

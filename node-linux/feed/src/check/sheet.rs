@@ -20,7 +20,10 @@ use crate::{
     outline,
     refusal::{Refusal, excerpt, quoted},
     remarks::{Doubt, Remarks, on_sheet},
-    rows::{diff::Place, parse::UNIT_FIELD},
+    rows::{
+        diff::Place,
+        parse::{STOCK_FIELD, UNIT_FIELD},
+    },
 };
 
 /// Rows that a report shows.
@@ -92,7 +95,7 @@ impl Sheet {
     /// Returns the names of the fields that it has columns for.
     pub(super) fn fields(&self) -> BTreeSet<String> {
         let roles = &self.layout.roles;
-        let details = [(ColumnRole::Availability, "stock"), (ColumnRole::Price, UNIT_FIELD)];
+        let details = [(ColumnRole::Availability, STOCK_FIELD), (ColumnRole::Price, UNIT_FIELD)];
         let details = details.into_iter().filter(|(role, _)| roles.contains_key(role)).map(|(_, name)| name);
         let names = roles.keys().map(|role| role.name()).chain(details).map(str::to_owned);
         names.chain(self.layout.others.values().cloned()).collect()

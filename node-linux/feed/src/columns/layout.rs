@@ -3,6 +3,7 @@
 //! The currency of a price comes from its cell, its number format or the column of currencies. Otherwise it comes from
 //! the heading, the setting, the title rows, a note, or the other cells, in this order.
 
+mod number_columns;
 pub(crate) mod skipped_rows;
 
 use std::{collections::BTreeMap, ops::ControlFlow};
@@ -10,9 +11,11 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 use symphony_extract::locale::{Separator, Sign};
 use symphony_model::{
     feed::{ColumnRole, FeedMemory, FeedSettings, ListColumn, ListReading},
+    number::NumberColumns,
     text::fold,
 };
 
+use self::number_columns::NumberSurvey;
 use super::{
     compat, currency_choice,
     dates::DateColumns,
@@ -58,6 +61,8 @@ pub(crate) struct Layout {
     pub(crate) key: Key,
     pub(crate) price: Option<PriceChoice>,
     pub(crate) prices: PriceColumn,
+    /// The other columns with numbers.
+    pub(crate) numbers: NumberColumns,
     /// The columns that may name the currency of the price, but are not used for that.
     pub(crate) possible_currencies: Vec<usize>,
     pub(crate) dates: DateColumns,
@@ -127,6 +132,7 @@ impl Layout {
             width_max: sample.shapes.width_max(&headings),
             has_blocks: block_len.is_some(),
             prices: PriceStatistics::default().decide(None, [].into_iter()),
+            numbers: NumberColumns::default(),
             others: BTreeMap::new(),
             possible_currencies: possible_currencies.unwrap_or_default(),
             dates,
@@ -144,8 +150,9 @@ impl Layout {
             price,
         };
         layout.check_ignored(settings, remarks)?;
-        layout.read_columns(table, view, context, row_limit, remarks)?;
+        let numbers = layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
+        layout.numbers = numbers.finish(&layout, context);
         Ok(layout)
     }
 
@@ -191,7 +198,7 @@ impl Layout {
             inferred: inferred.map(|it| (it.role.name().to_owned(), self.headings.setting(it.column))).collect(),
             headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
             key: self.key.describe(&self.headings),
-            decimal: self.prices.separator().map(|it| if it == Separator::Comma { "," } else { "." }.to_owned()),
+            decimal: self.decimal_of_prices().map(|it| it.mark().to_string()),
             divisor: self.price.as_ref().map(|it| it.scale.divisor()).filter(|divisor| *divisor > 1),
             confirmed_currency: self.confirmed_currency.clone(),
             ..ListReading::default()
@@ -226,6 +233,7 @@ impl Layout {
     }
 
     /// Finds out what only all rows can tell: the form of the prices, the columns in use, and where the table ends.
+    /// Returns the notations of the numbers.
     fn read_columns(
         &mut self,
         table: &mut Table,
@@ -233,7 +241,7 @@ impl Layout {
         Context { settings, memory, .. }: Context<'_>,
         row_limit: usize,
         remarks: &mut Remarks,
-    ) -> Result<(), Refusal> {
+    ) -> Result<NumberSurvey, Refusal> {
         let mut terms = std::mem::take(&mut self.terms);
         if let Some(price) = &self.price {
             terms.add_heading(self.headings.text(price.column));
@@ -241,6 +249,7 @@ impl Layout {
         let mut export_times = ExportTimes::default();
         let mut last_row = 0;
         let mut statistics = PriceStatistics::default();
+        let mut numbers = NumberSurvey::default();
         let mut lines = 0;
         let mut footer = None;
         let mut has_prices = false;
@@ -258,6 +267,7 @@ impl Layout {
                 terms.add_note(row);
             } else if is_in_place {
                 export_times.add(row, &self.calendar);
+                numbers.add(self, row);
                 for (_, cell) in self.price_cells(row) {
                     if let Some(written) = amount_of(cell) {
                         statistics.add(&written, self.cell(row, ColumnRole::Currency));
@@ -308,7 +318,7 @@ impl Layout {
                 self.headings.name_of(column)
             ));
         }
-        Ok(())
+        Ok(numbers)
     }
 
     /// Removes the columns that have a role from `used`. The rest become text fields.

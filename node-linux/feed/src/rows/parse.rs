@@ -37,6 +37,9 @@ use crate::{
 /// The field for the unit that follows a price in its cell.
 pub(crate) const UNIT_FIELD: &str = "price_per";
 
+/// The field for the number in stock.
+pub(crate) const STOCK_FIELD: &str = "stock";
+
 /// What became of a line.
 pub(crate) enum Outcome<T> {
     Item(T, Vec<Doubt>),
@@ -407,6 +410,7 @@ impl Layout {
 
     /// Passes the fields `availability` and `stock` of a row to `add`.
     fn read_stock<'r>(&self, row: &Row, mut add: impl FnMut(&'r str, Field<'r>)) -> Result<(), CellProblem> {
+        let decimal = self.numbers.0.get(STOCK_FIELD).and_then(|column| column.decimal);
         // The flag comes last, because it overrules the count.
         for role in [ColumnRole::Stock, ColumnRole::Availability] {
             let Some((column, cell)) = self.cell_with_column(row, role) else { continue };
@@ -415,7 +419,7 @@ impl Layout {
             }
             let day = self.serial_day(column, cell);
             let cell = day.as_ref().unwrap_or(cell);
-            let (mut stock, mut detail) = stock::read(cell, self.prices.separator());
+            let (mut stock, mut detail) = stock::read(cell, self.prices.separator(), decimal);
             let is_offered = stock.map_or_else(|| !date::find_all(&cell.text).is_empty(), |it| it == Stock::InStock);
             if is_offered && stock::names_later_day(&cell.text, &self.calendar) {
                 stock = Some(Stock::Preorder);
@@ -428,7 +432,7 @@ impl Layout {
             let is_count_given = role == ColumnRole::Availability && self.cell(row, ColumnRole::Stock).is_some();
             stock.into_iter().for_each(|stock| add("availability", Field::Text(stock.name().into())));
             let is_informative = |it: &Value| !(is_count_given || (is_flag && matches!(it.as_i64(), Some(0 | 1))));
-            detail.filter(is_informative).into_iter().for_each(|detail| add("stock", Field::Other(detail)));
+            detail.filter(is_informative).into_iter().for_each(|detail| add(STOCK_FIELD, Field::Other(detail)));
         }
         Ok(())
     }

@@ -3,7 +3,10 @@
 //! `1.234` may be 1.234 or 1234. The other cells of its column decide later which value counts.
 
 use symphony_extract::locale::Separator;
-use symphony_model::item::Money;
+use symphony_model::{
+    item::Money,
+    number::{Decimal, Digits},
+};
 
 /// Most decimal places of a price. A spreadsheet computes more.
 const PLACES_MAX: usize = 6;
@@ -21,13 +24,13 @@ pub(crate) struct Amount {
 impl Amount {
     /// Reads digits and separators. Returns none if they are no number either way.
     pub(crate) fn from_text(text: &str) -> Option<Self> {
-        let amount = Self { with_point: read(text, '.', ','), with_comma: read(text, ',', '.') };
+        let amount = Self { with_point: read(text, Decimal::Point), with_comma: read(text, Decimal::Comma) };
         (amount.with_point.is_some() || amount.with_comma.is_some()).then_some(amount)
     }
 
     /// Reads a number of a workbook.
     pub(crate) fn from_number(text: &str) -> Option<Self> {
-        let value = read(text, '.', ',')?;
+        let value = read(text, Decimal::Point)?;
         Some(Self { with_point: Some(value.clone()), with_comma: Some(value) })
     }
 
@@ -66,6 +69,17 @@ impl Amount {
         }
     }
 
+    /// Returns it as a whole number, if it is one in a column with this separator. Without one, it must not be ambiguous.
+    pub(crate) fn whole_in(&self, column: Option<Decimal>) -> Option<i64> {
+        let separator = match column {
+            Some(Decimal::Point) => Separator::Point,
+            Some(Decimal::Comma) => Separator::Comma,
+            None if self.with_point == self.with_comma => Separator::Point,
+            None => self.separator()?,
+        };
+        self.whole(Some(separator))
+    }
+
     /// Returns the value with a separator; without one, the value that both give.
     pub(crate) fn value(self, separator: Option<Separator>) -> Option<String> {
         match separator {
@@ -76,27 +90,10 @@ impl Amount {
     }
 }
 
-fn read(text: &str, decimal: char, thousands: char) -> Option<String> {
-    let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    let (whole, fraction) = text.split_once(decimal).unwrap_or((text, ""));
-    let groups: Vec<_> = whole.split([thousands, ' ', '\'', '’']).collect();
-    let is_grouped = match groups.as_slice() {
-        [] | [_] => true,
-        // India writes 12,34,567.
-        [first, middle @ .., last] => {
-            let has_len = |len| middle.iter().all(|group| group.len() == len);
-            let has_one_kind = !whole.contains(thousands) || !whole.contains([' ', '\'', '’']);
-            (1..=3).contains(&first.len())
-                && !first.starts_with('0')
-                && last.len() == 3
-                && has_one_kind
-                && (has_len(3) || (thousands == ',' && has_len(2)))
-        }
-    };
-    let whole = groups.concat();
-    if !is_grouped || !is_digits(&whole) || !is_digits(fraction) || whole.trim_start_matches('0').len() > DIGITS_MAX {
-        return None;
-    }
+fn read(text: &str, decimal: Decimal) -> Option<String> {
+    let digits = Digits::parse(text, decimal)?;
+    let whole = Some(digits.whole()).filter(|whole| whole.len() <= DIGITS_MAX)?;
+    let fraction = digits.fraction;
     let tenths_of_micros: u64 = format!("0{whole}{fraction:0<len$.len$}", len = PLACES_MAX + 1).parse().ok()?;
     Some(Money::of_micros(i64::try_from((tenths_of_micros + 5) / 10).ok()?, String::new()).amount)
 }

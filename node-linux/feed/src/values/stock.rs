@@ -3,6 +3,7 @@
 use serde_json::Value;
 use symphony_extract::locale::Separator;
 use symphony_model::{
+    number::{Decimal, without_minus},
     stock::Stock,
     text::{Phrases, fold},
 };
@@ -88,15 +89,18 @@ pub(crate) fn is_question(heading: &str) -> bool {
 }
 
 /// Returns the stock in a cell, and what the cell says beyond that: a number of pieces, or its text.
-pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>, Option<Value>) {
-    // An apostrophe keeps a spreadsheet from taking `-3` for a formula.
+///
+/// `prices` and `column` are the decimal separators of the list's prices and of the cell's own column.
+pub(crate) fn read(cell: &Cell, prices: Option<Separator>, column: Option<Decimal>) -> (Option<Stock>, Option<Value>) {
     let text = cell.text.strip_prefix('\'').unwrap_or(&cell.text);
-    let in_brackets = || text.strip_prefix('(')?.strip_suffix(')');
-    let negative = text.strip_prefix(['-', '−', '–']).or_else(|| text.strip_suffix('-')).or_else(in_brackets);
+    let negative = without_minus(text);
     let digits = negative.unwrap_or(text);
     if let Some(amount) = if cell.is_number { Amount::from_number(digits) } else { count(digits) } {
-        // Some programs write twelve pieces as `12,000`.
-        let pieces = amount.whole(separator).map(|pieces| if negative.is_some() { -pieces } else { pieces });
+        // Some programs write twelve pieces as `12,000`. Unless the prices explain that, the API has always given the text,
+        // and limits and exports read it by its column.
+        let is_given_as_number = amount.whole(prices).is_some();
+        let pieces = amount.whole_in(column).filter(|_| is_given_as_number);
+        let pieces = pieces.map(|pieces| if negative.is_some() { -pieces } else { pieces });
         let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
         return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
     }
@@ -121,6 +125,12 @@ pub(crate) fn read(cell: &Cell, separator: Option<Separator>) -> (Option<Stock>,
     }
 }
 
+/// Splits a text such as "12 pcs" before its unit, which may be empty. Returns none if it has other words.
+pub(crate) fn split_unit(text: &str) -> Option<(&str, &str)> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    (unit.is_empty() || is_unit(fold(unit).trim_end_matches('.'))).then_some((number.trim_end(), unit))
+}
+
 /// Cuts off a second clause that has another subject, as in "in stock (counted 12/10)".
 fn without_aside(text: &str) -> &str {
     let Some((statement, rest)) = text.split_once([',', ';', '(']) else { return text };
@@ -139,9 +149,10 @@ fn is_short_date(word: &str) -> bool {
 
 /// Reads a number that may have a unit, as in "12 pcs".
 fn count(text: &str) -> Option<Amount> {
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let has_unit = unit.is_empty() || is_unit(fold(unit).trim_end_matches('.'));
-    Amount::from_text(number.trim_end()).filter(|_| has_unit && text.starts_with(|char: char| char.is_ascii_digit()))
+    if !text.starts_with(|char: char| char.is_ascii_digit()) {
+        return None;
+    }
+    Amount::from_text(split_unit(text)?.0)
 }
 
 /// Reads a bound such as ">0", "<1", "10+" or "1-5". The inner value is none if the bound allows both.

@@ -2,7 +2,10 @@
 //!
 //! Importers rely on the number of columns. So a further column needs a parameter that asks for it.
 
-use std::{collections::BTreeMap, io, iter};
+use std::{
+    collections::{BTreeMap, HashMap},
+    io, iter,
+};
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -14,6 +17,7 @@ use symphony_model::{
         comparison::{ComparedProduct, ComparisonSelection, Grouping},
         sources::Staleness,
     },
+    number::NumberColumns,
     records::{Page, StoredFile},
     stock::Stock,
     table::{Cell, FieldColumns},
@@ -73,7 +77,13 @@ impl List for ItemSelection {
                 }
             }
         };
-        let scan = client.wait_for(database.scan_items(&self.without_blanks(), note_fields));
+        let mut numbers = HashMap::new();
+        let scan = client.wait_for(async {
+            let scan = database.scan_items(&self.without_blanks(), note_fields).await?;
+            // The scan comes first, because it may find the items of a list that is stored meanwhile.
+            numbers = database.number_columns().await?;
+            Ok::<_, DatabaseError>(scan)
+        });
         let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
         let batches = iter::from_fn(|| client.wait_for(scan.as_mut()?.next()).transpose());
         let columns = FieldColumns::new(fields.iter().map(|(name, is_money)| (name.as_str(), *is_money)));
@@ -83,7 +93,7 @@ impl List for ItemSelection {
             let others = item.values().filter(|(name, _)| !columns.has(name));
             let others: Map<_, _> = others.map(|(name, value)| (name.to_owned(), value.clone())).collect();
             let mut cells = Vec::from([&item.id, &item.site, &item.title, &item.url].map(Cell::text));
-            cells.extend(columns.cells(item));
+            cells.extend(columns.cells(item, numbers.get(&item.site).unwrap_or(NumberColumns::NONE)));
             cells.push(text(listed.stock.map(Stock::name)));
             cells.extend(Cell::money(listed.old_price.as_ref()));
             cells.push(percent(listed.price_change()));

@@ -19,7 +19,7 @@ pub(crate) enum ProblemKind {
     Site,
     /// The link of a price list fails.
     Link,
-    /// A price list is held or refused.
+    /// A price list is held or refused, or has a column of ambiguous numbers.
     List,
     /// Two sites use the same ids for their items.
     SharedIds,

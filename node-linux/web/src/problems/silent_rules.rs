@@ -5,7 +5,8 @@ use std::{collections::HashMap, time::Duration};
 use symphony_model::{
     alert::{Need, Rule},
     item::{kind::price_field, nested},
-    listing::{ItemSelection, ItemSort},
+    listing::{ItemSelection, ItemSort, ListedItem},
+    number::NumberColumns,
 };
 use symphony_notify::encoded;
 use symphony_store::{DatabaseError, Store};
@@ -26,14 +27,21 @@ const SEARCHES_MAX: usize = 100;
 /// A need among the items of one site, or of all.
 type SiteNeed = (Option<String>, Need);
 
+/// The columns with numbers of each feed.
+type FeedNumbers = HashMap<String, NumberColumns>;
+
 /// The needs that an item has met lately, with the time of the search. Clones share them.
 #[derive(Clone, Default)]
 pub(crate) struct MetNeeds(watch::Sender<HashMap<SiteNeed, Instant>>);
 
 /// Returns the active rules that cannot fire, and the sites whose prices no rule can see.
-pub(super) async fn read(web: &WebState, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
+pub(super) async fn read(
+    web: &WebState,
+    defined: &Defined,
+    numbers: &FeedNumbers,
+) -> Result<Vec<ProblemEntry>, DatabaseError> {
     web.met_needs.0.send_modify(|met| met.retain(|_, at| at.elapsed() < MET_FOR));
-    let mut searches = Searches { web, unmet: Vec::new(), count: 0 };
+    let mut searches = Searches { web, numbers, unmet: Vec::new(), count: 0 };
 
     let mut entries = Vec::new();
     // The watchlist tells the problems of tracked products.
@@ -56,6 +64,7 @@ pub(super) async fn read(web: &WebState, defined: &Defined) -> Result<Vec<Proble
 /// The searches of one reading.
 struct Searches<'a> {
     web: &'a WebState,
+    numbers: &'a FeedNumbers,
     unmet: Vec<SiteNeed>,
     count: usize,
 }
@@ -80,7 +89,7 @@ impl Searches<'_> {
 
         self.count += 1;
         let (site, need) = &key;
-        let evidence = Box::pin(search(&self.web.database, site.as_deref(), need)).await?;
+        let evidence = Box::pin(search(&self.web.database, self.numbers, site.as_deref(), need)).await?;
         match evidence {
             Evidence::Met => self.web.met_needs.0.send_modify(|met| met.extend([(key, Instant::now())])),
             Evidence::Unmet => self.unmet.push(key),
@@ -99,13 +108,22 @@ enum Evidence {
 }
 
 /// Looks at the latest items, and then at those that an index finds for the need.
-async fn search(database: &Store, site: Option<&str>, need: &Need) -> Result<Evidence, DatabaseError> {
+async fn search(
+    database: &Store,
+    numbers: &FeedNumbers,
+    site: Option<&str>,
+    need: &Need,
+) -> Result<Evidence, DatabaseError> {
+    let meets_need = |row: &ListedItem| {
+        let item = &row.stored.item;
+        need.is_met_by(item, numbers.get(&item.site).unwrap_or(NumberColumns::NONE))
+    };
     let all = ItemSelection { site: site.map(str::to_owned), ..ItemSelection::default() };
     let latest = database.items(&all, None, SAMPLE_LEN).await?.rows;
     if latest.is_empty() {
         return Ok(Evidence::NoItems);
     }
-    if latest.iter().any(|row| need.is_met_by(&row.stored.item)) {
+    if latest.iter().any(meets_need) {
         return Ok(Evidence::Met);
     }
 
@@ -125,7 +143,7 @@ async fn search(database: &Store, site: Option<&str>, need: &Need) -> Result<Evi
             page => page?,
         };
         let is_cut_short = page.rows.is_empty() && page.next.is_some();
-        if is_cut_short || page.rows.iter().any(|row| need.is_met_by(&row.stored.item)) {
+        if is_cut_short || page.rows.iter().any(meets_need) {
             return Ok(Evidence::Met);
         }
     }

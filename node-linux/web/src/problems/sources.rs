@@ -1,11 +1,13 @@
-//! Products and price lists that are not read, and sites whose items replace each other.
+//! Products and price lists that are not read or are ambiguous, and sites whose items replace each other.
 
-use symphony_model::feed::ListState;
+use std::collections::HashMap;
+
+use symphony_model::{feed::ListState, number::NumberColumns};
 use symphony_notify::{describe_list_state, encoded, list_page, many, product_page};
 use symphony_store::{DatabaseError, ItemMoves, Store};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
-use crate::{WebState, watchlist};
+use crate::{WebState, definitions::Defined, watchlist};
 
 pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
     let entries = watchlist::with_problems(web).await?.into_iter().filter_map(|product| {
@@ -56,6 +58,29 @@ pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, Databas
         }
     });
     Ok(entries.collect())
+}
+
+/// Returns the columns whose numbers have two meanings. `numbers` has the columns of each feed.
+pub(super) fn ambiguous_columns(defined: &Defined, numbers: &HashMap<String, NumberColumns>) -> Vec<ProblemEntry> {
+    let mut entries = Vec::new();
+    for feed in defined.feeds.active().map(|feed| &feed.name) {
+        let problems = numbers.get(feed).into_iter().flat_map(NumberColumns::problems);
+        entries.extend(problems.map(|(field, problem)| {
+            ProblemEntry {
+                kind: ProblemKind::List,
+                title: format!("Ambiguous numbers in “{field}” ({feed})"),
+                cause: format!("In the last list, {problem}."),
+                remedy: "Open the list, and set its decimal separator. Until then, limits and charts take 1.250 for a \
+                     fraction, and 1,250 for no number."
+                    .to_owned(),
+                page: format!("/app/lists/{}", encoded(feed)),
+                count: 1,
+                since_ms: None,
+                detail: None,
+            }
+        }));
+    }
+    entries
 }
 
 pub(super) async fn shared_ids(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {

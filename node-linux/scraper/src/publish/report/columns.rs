@@ -2,6 +2,7 @@
 
 use symphony_model::{
     item::Item,
+    number::NumberColumns,
     table::{Cell, FieldColumns},
 };
 
@@ -21,6 +22,10 @@ impl Columns {
 
     pub(super) fn cells(&self, item: &Item) -> impl Iterator<Item = String> {
         let fixed = [&item.id, &item.title, &item.url].map(Cell::text);
-        fixed.into_iter().chain([Cell::Time(item.scraped_at_ms)]).chain(self.0.cells(item)).map(Cell::into_csv)
+        fixed
+            .into_iter()
+            .chain([Cell::Time(item.scraped_at_ms)])
+            .chain(self.0.cells(item, NumberColumns::NONE))
+            .map(Cell::into_csv)
     }
 }

@@ -162,7 +162,8 @@ impl Import<'_> {
                 let gone = if steps.has_more() { Vec::new() } else { missing.take(BATCH_ITEMS) };
                 let end = (!steps.has_more() && missing.is_empty()).then(|| LastList::new(&list, last.as_ref()));
                 let reader_since_ms = last.as_ref().and_then(|last| last.reader_since_ms);
-                let step = ListStep { rows, gone, end, former, reader_since_ms };
+                let old_numbers = last.as_ref().and_then(|last| last.reading.numbers.as_ref());
+                let step = ListStep { rows, gone, end, former, reader_since_ms, old_numbers };
                 let begun = Instant::now();
                 let defined = definitions.current().await?;
                 let mail = |list: &PriceList| alerting.notices().price_list(list, self.earlier());

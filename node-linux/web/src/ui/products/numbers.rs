@@ -12,6 +12,7 @@ use symphony_model::{
         nested,
     },
     listing::ListedItem,
+    number::NumberColumns,
     watchlist::PriceStep,
 };
 use symphony_store::{DatabaseError, Store};
@@ -65,13 +66,15 @@ impl Numbers {
         let item = &row.stored.item;
         let mut query = ChangeQuery { item: Some(item.id.clone()), limit: PAGE_LEN, ..ChangeQuery::default() };
         let mut page = database.latest_changes(&query).await?;
-        let mut readings = present_readings(row, &page.rows);
+        let last_list = database.last_list(&item.site).await?;
+        let columns = &last_list.and_then(|list| list.reading.numbers).unwrap_or_default();
+        let mut readings = present_readings(row, &page.rows, columns);
 
         let mut count = 0;
         loop {
             count += page.rows.len();
             for (path, readings) in &mut readings {
-                page.rows.iter().for_each(|change| readings.add_earlier(path, change));
+                page.rows.iter().for_each(|change| readings.add_earlier(path, change, columns));
             }
             query.cursor = page.next;
             if query.cursor.is_none() || count >= CHANGES_MAX || readings.is_empty() {
@@ -81,11 +84,20 @@ impl Numbers {
         }
 
         let series = readings.into_iter().map(|(path, readings)| Series { path, steps: readings.into_steps(row) });
-        Ok(Self { series: series.collect(), is_cut: query.cursor.is_some() })
+        let mut series: Vec<_> = series.collect();
+        // In a table, measurements come before the digits of the key.
+        series.sort_by_key(|series| !columns.0.contains_key(&series.path));
+        Ok(Self { series, is_cut: query.cursor.is_some() })
     }
 
     /// Returns the chart that the user has chosen, or else those of the numbers that have changed. Links lead to the others.
-    pub(super) fn render(&self, id: &str, is_offer: bool, view: &ChartView, now_ms: i64) -> Markup {
+    pub(super) fn render(
+        &self,
+        id: &str,
+        is_offer: bool,
+        view: &ChartView,
+        now_ms: i64,
+    ) -> Markup {
         let mut drawn: Vec<_> = match &view.field {
             Some(path) => self.series.iter().filter(|series| series.path == *path).collect(),
             None => self.series.iter().filter(|series| series.has_changed()).collect(),
@@ -132,11 +144,11 @@ impl Series {
 }
 
 impl Readings {
-    fn add_earlier(&mut self, path: &str, change: &Change) {
+    fn add_earlier(&mut self, path: &str, change: &Change, columns: &NumberColumns) {
         // A change has only the fields that differ.
         let unchanged = self.moves.last().map_or(&self.present, |later| &later.old);
-        let [old, new] = match change.values.field(path) {
-            Some(field) => [field.old, field.new].map(|value| value.and_then(Reading::from_value)),
+        let [old, new] = match change.values.field(path).zip(change.values.number(path, columns)) {
+            Some((field, number)) => [Reading::new(field.old, number.old), Reading::new(field.new, number.new)],
             None => [unchanged.clone(), unchanged.clone()],
         };
         self.moves.push(Move::new(change, old, new));
@@ -154,8 +166,9 @@ impl Readings {
 }
 
 impl Reading {
-    fn from_value(value: &Value) -> Option<Self> {
-        Money::of(value).map(Self::Money).or_else(|| nested::number(value).map(Self::Plain))
+    /// Takes a value, and the number that it means.
+    fn new(value: Option<&Value>, number: Option<f64>) -> Option<Self> {
+        value.and_then(Money::of).map(Self::Money).or_else(|| number.map(Self::Plain))
     }
 
     fn plain_size(&self) -> Option<f64> {
@@ -167,7 +180,7 @@ impl Reading {
 }
 
 /// Returns the numbers of an item, and those that it has lost in its `latest` changes. Its prices are left out.
-fn present_readings(row: &ListedItem, latest: &[Change]) -> BTreeMap<String, Readings> {
+fn present_readings(row: &ListedItem, latest: &[Change], columns: &NumberColumns) -> BTreeMap<String, Readings> {
     let item = &row.stored.item;
     let changed = latest.iter().flat_map(|change| &change.values.fields);
     let earlier = changed.filter_map(|(name, field)| Some((name.as_str(), field.old.as_ref()?)));
@@ -175,9 +188,12 @@ fn present_readings(row: &ListedItem, latest: &[Change]) -> BTreeMap<String, Rea
     let is_price = |name: &str| Some(name) == price_field || [PRICE, CROSSED_OUT_PRICE].contains(&name);
 
     let fields = earlier.chain(item.values()).filter(|(name, value)| !(is_price(name) && value.is_object()));
-    let paths = nested::numbers(fields).into_keys().take(NUMBERS_MAX);
-    let readings =
-        |path: &str| Readings { present: nested::get(item, path).and_then(Reading::from_value), moves: Vec::new() };
+    let paths = nested::numbers(fields, columns).into_keys().take(NUMBERS_MAX);
+    let readings = |path: &str| {
+        let value = nested::get(item, path);
+        let number = value.and_then(|value| columns.number(path, value));
+        Readings { present: Reading::new(value, number), moves: Vec::new() }
+    };
     paths.map(|path| (path.clone(), readings(&path))).collect()
 }
 

@@ -55,7 +55,7 @@ const READING: [Input; 10] = [
     Input::new(
         "decimal",
         "Decimal separator",
-        Control::Choice(&[("", "As the prices suggest"), (".", "Point"), (",", "Comma")]),
+        Control::Choice(&[("", "As each column suggests"), (".", "Point"), (",", "Comma")]),
         "",
     ),
     Input::new("price_per", "Divide all prices by", Control::Number, "Such as `100` for cents, or `1` to keep them."),

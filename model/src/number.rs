@@ -1,0 +1,244 @@
+//! Reads numbers in texts, with a decimal point or a decimal comma.
+//!
+//! `4,5` and `1.234,5` have only one meaning. `1.234` has two, and its [column](NumberColumns) decides between them.
+
+mod column;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::column::{ListNumbers, NumberColumn, NumberColumns};
+
+/// The characters that separate thousands with either decimal separator.
+const GAPS: [char; 3] = [' ', '\'', '’'];
+
+/// A whole number with this many digits is an EAN or the like. A spreadsheet would show it as `4E+12`.
+const CODE_DIGITS_MIN: usize = 12;
+
+/// A whole number with a plus and this many digits is a telephone number.
+const TELEPHONE_DIGITS_MIN: usize = 7;
+
+/// A decimal separator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Decimal {
+    /// As in `1,234.5`.
+    #[serde(rename = ".")]
+    Point,
+    /// As in `1.234,5`.
+    #[serde(rename = ",")]
+    Comma,
+}
+
+/// The digits of a number without a sign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Digits<'a> {
+    /// The digits before the decimal separator, with the separators of thousands.
+    grouped: &'a str,
+    /// The digits after it.
+    pub fraction: &'a str,
+}
+
+/// A text that is a number with at least one of the decimal separators.
+#[derive(Clone, Copy, Debug)]
+pub struct NumberText<'a> {
+    sign: Sign,
+    with_point: Option<Digits<'a>>,
+    with_comma: Option<Digits<'a>>,
+    /// The power of ten, as in `1,5E-03`.
+    exponent: Option<i16>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Sign {
+    None,
+    Plus,
+    Minus,
+}
+
+impl Decimal {
+    /// Returns its character.
+    pub fn mark(self) -> char {
+        match self {
+            Self::Point => '.',
+            Self::Comma => ',',
+        }
+    }
+
+    fn other(self) -> Self {
+        match self {
+            Self::Point => Self::Comma,
+            Self::Comma => Self::Point,
+        }
+    }
+}
+
+impl<'a> Digits<'a> {
+    /// Reads digits and separators. Returns none if they are no number with this decimal separator.
+    pub fn parse(text: &'a str, decimal: Decimal) -> Option<Self> {
+        let (grouped, fraction) = text.split_once(decimal.mark()).unwrap_or((text, ""));
+        let is_number = is_digits(fraction) && (is_digits(grouped) || has_thousands(grouped, decimal.other().mark()));
+        is_number.then_some(Self { grouped, fraction })
+    }
+
+    /// Returns the digits before the decimal separator, without leading zeros. It is empty for a number below 1.
+    pub fn whole(&self) -> String {
+        self.grouped.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
+    }
+}
+
+impl<'a> NumberText<'a> {
+    /// Reads a text such as `-10,42`, `1 250.5` or `1.5E-03`.
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let (sign, unsigned) = match (without_minus(text), text.strip_prefix('+')) {
+            (Some(unsigned), _) => (Sign::Minus, unsigned),
+            (None, Some(unsigned)) => (Sign::Plus, unsigned),
+            (None, None) => (Sign::None, text),
+        };
+        if !unsigned.ends_with(|char: char| char.is_ascii_digit()) {
+            return None;
+        }
+
+        let (digits, exponent) = match unsigned.split_once(['E', 'e']) {
+            // `12E3` is rather an article number.
+            Some((digits, power)) if digits.contains(['.', ',']) || power.starts_with(['+', '-']) => {
+                (digits, Some(power.parse().ok()?))
+            }
+            _ => (unsigned, None),
+        };
+        // The digits before an exponent have no thousands.
+        let read = |decimal| {
+            let parsed = Digits::parse(digits, decimal)?;
+            (exponent.is_none() || (!parsed.grouped.is_empty() && is_digits(parsed.grouped))).then_some(parsed)
+        };
+        let number = Self { sign, with_point: read(Decimal::Point), with_comma: read(Decimal::Comma), exponent };
+        (number.with_point.is_some() || number.with_comma.is_some()).then_some(number)
+    }
+
+    /// Returns the decimal separator if only one is possible.
+    pub fn decimal(&self) -> Option<Decimal> {
+        match (self.with_point, self.with_comma) {
+            (Some(_), None) => Some(Decimal::Point),
+            (None, Some(_)) => Some(Decimal::Comma),
+            _ => None,
+        }
+    }
+
+    /// Returns whether it has two values, as `1.234` does.
+    pub fn is_ambiguous(&self) -> bool {
+        self.with_point.zip(self.with_comma).is_some_and(|(point, comma)| point != comma)
+    }
+
+    /// Returns whether it has a minus, or may have decimal places. Measurements do, and article numbers rarely.
+    pub fn is_negative_or_fractional(&self) -> bool {
+        let mut readings = self.with_point.iter().chain(&self.with_comma);
+        self.sign == Sign::Minus || readings.any(|digits| !digits.fraction.is_empty())
+    }
+
+    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN or `+4930123456`.
+    pub fn is_code(&self) -> bool {
+        let Some(Digits { grouped, fraction }) = self.with_point.or(self.with_comma) else { return false };
+        let has_leading_zero = grouped.len() > 1 && grouped.starts_with('0');
+        let is_plain = fraction.is_empty() && is_digits(grouped);
+        match self.sign {
+            Sign::None => has_leading_zero || (is_plain && grouped.len() >= CODE_DIGITS_MIN),
+            Sign::Plus => is_plain && grouped.len() >= TELEPHONE_DIGITS_MIN,
+            Sign::Minus => false,
+        }
+    }
+
+    /// Returns the number as JSON writes it, with all of its decimal places. An ambiguous one needs the separator of its
+    /// `column`.
+    pub fn to_json(self, column: Option<Decimal>) -> Option<String> {
+        let digits = match column {
+            _ if !self.is_ambiguous() => self.with_point.or(self.with_comma)?,
+            Some(Decimal::Point) => self.with_point?,
+            Some(Decimal::Comma) => self.with_comma?,
+            None => return None,
+        };
+
+        let sign = if self.sign == Sign::Minus { "-" } else { "" };
+        let point = if digits.fraction.is_empty() { "" } else { "." };
+        let exponent = self.exponent.map(|power| format!("e{power}")).unwrap_or_default();
+        let json = format!("{sign}{:0>1}{point}{}{exponent}", digits.whole(), digits.fraction);
+        json.parse().is_ok_and(f64::is_finite).then_some(json)
+    }
+}
+
+/// Returns a negative number without its sign. Accounting programs write `3-` or `(3)`.
+pub fn without_minus(text: &str) -> Option<&str> {
+    // An apostrophe keeps a spreadsheet from taking `-3` for a formula.
+    let text = text.strip_prefix('\'').unwrap_or(text);
+    let in_brackets = || text.strip_prefix('(')?.strip_suffix(')');
+    text.strip_prefix(['-', '−', '–']).or_else(|| text.strip_suffix('-')).or_else(in_brackets)
+}
+
+fn is_digits(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns whether a whole number is written in groups, with `mark` or with [`GAPS`] between them.
+fn has_thousands(whole: &str, mark: char) -> bool {
+    let mut groups = whole.split(|char| char == mark || GAPS.contains(&char));
+    if !groups.clone().all(is_digits) || (whole.contains(mark) && whole.contains(GAPS)) {
+        return false;
+    }
+    let (Some(first), Some(last)) = (groups.next(), groups.next_back()) else { return false };
+
+    let has_middle_of = |len| groups.clone().all(|group| group.len() == len);
+    // India writes 12,34,567.
+    let is_regular = has_middle_of(3) || (mark == ',' && has_middle_of(2));
+    (1..=3).contains(&first.len()) && !first.starts_with('0') && last.len() == 3 && is_regular
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str, column: Option<Decimal>) -> Option<String> {
+        NumberText::parse(text)?.to_json(column)
+    }
+
+    #[test]
+    fn a_number_with_one_meaning_needs_no_column() {
+        for (text, json) in [
+            ("4,5", "4.5"),
+            ("−10,42", "-10.42"),
+            ("-0,750", "-0.750"),
+            ("'-10.42", "-10.42"),
+            ("10,42-", "-10.42"),
+            ("(1,234.50)", "-1234.50"),
+            ("+1.234,5", "1234.5"),
+            ("1 250", "1250"),
+            ("1'250.5", "1250.5"),
+            ("12,34,567", "1234567"),
+            (",5", "0.5"),
+            ("1,500E-09", "1.500e-9"),
+        ] {
+            assert_eq!(read(text, None).as_deref(), Some(json), "{text}");
+        }
+        assert_eq!(read("1,250", None), None);
+    }
+
+    #[test]
+    fn the_column_decides_only_what_is_ambiguous() {
+        let by_column = |text| [Decimal::Point, Decimal::Comma].map(|column| read(text, Some(column)).unwrap());
+        assert_eq!(by_column("12.500"), ["12.500", "12500"]);
+        assert_eq!(by_column("12,500"), ["12500", "12.500"]);
+        assert_eq!(by_column("12.5"), ["12.5", "12.5"]);
+    }
+
+    #[test]
+    fn formulas_dates_and_words_are_no_numbers() {
+        for text in
+            ["", "-", "-1+2", "=1", "--1", "12,-", "1,2,3", "1.2.2027", "2027-01", "12E3", "E-3", "1E+999", "5 kg"]
+        {
+            assert_eq!(read(text, Some(Decimal::Point)), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn leading_zeros_and_many_digits_make_a_code() {
+        let is_code = |text| NumberText::parse(text).unwrap().is_code();
+        assert_eq!(["0815", "007.10", "4006381333931", "+4930123456"].map(is_code), [true; 4]);
+        assert_eq!(["0", "0,5", "-04.5", "+12", "1250000"].map(is_code), [false; 5]);
+    }
+}

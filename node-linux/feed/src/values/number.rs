@@ -1,0 +1,143 @@
+//! Decides whether a column holds numbers, and which decimal separator they have.
+//!
+//! One `0.750` makes `12.500` in the same column 12.5. Without such a cell, the setting `decimal` decides, then the
+//! same column of the last list, and then the prices. If none of them does, the column has a problem.
+
+use symphony_model::number::{Decimal, NumberColumn, NumberText};
+
+use super::{price::has_digit, stock};
+use crate::cell::Cell;
+
+/// Most units that are remembered for a column of stock.
+const UNITS_MAX: usize = 16;
+
+/// Counts the notations in a column.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NumberStatistics {
+    numbers: u64,
+    /// Other cells with digits, such as dates. Words such as `n/a` only stand for a missing number.
+    others: u64,
+    /// Numbers such as `0815`.
+    codes: u64,
+    /// Other numbers that have a minus or decimal places.
+    measurements: u64,
+    /// Whether a number is possible only with a decimal point.
+    has_point: bool,
+    /// Whether a number is possible only with a decimal comma.
+    has_comma: bool,
+    /// Whether a workbook holds a number with decimal places. Its text has a point, whatever the setting says.
+    has_typed_fraction: bool,
+    /// Whether a text is like `1.234`.
+    has_ambiguous_point: bool,
+    /// Whether a text is like `1,234`.
+    has_ambiguous_comma: bool,
+    units: Vec<String>,
+}
+
+/// What may tell the separator of a column whose cells do not.
+#[derive(Clone, Copy)]
+pub(crate) struct Hints<'a> {
+    pub(crate) setting: Option<Decimal>,
+    /// The same column in the last list.
+    pub(crate) last: Option<&'a NumberColumn>,
+    pub(crate) prices: Option<Decimal>,
+}
+
+impl NumberStatistics {
+    /// Notes a cell of a column without a role.
+    pub(crate) fn add(&mut self, cell: &Cell) {
+        let Some(number) = NumberText::parse(&cell.text) else {
+            self.others += u64::from(has_digit(cell));
+            return;
+        };
+        self.add_number(cell, number);
+
+        if number.is_code() {
+            self.codes += 1;
+        } else if number.is_negative_or_fractional() {
+            self.measurements += 1;
+        }
+    }
+
+    /// Notes a cell of the stock, which may have a unit. Dates and bounds say nothing against the counts beside them.
+    pub(crate) fn add_stock(&mut self, cell: &Cell) {
+        let Some((digits, unit)) = stock::split_unit(&cell.text) else { return };
+        let Some(number) = NumberText::parse(digits) else { return };
+        self.add_number(cell, number);
+
+        if !unit.is_empty() && self.units.len() < UNITS_MAX && !self.units.iter().any(|known| known == unit) {
+            self.units.push(unit.to_owned());
+        }
+    }
+
+    /// Decides how the column is read; none if it holds no numbers. `name` is the column in the words of a message.
+    pub(crate) fn decide(self, name: &str, hints: Hints<'_>) -> Option<NumberColumn> {
+        if self.others > self.numbers || self.codes > self.measurements {
+            return None;
+        }
+        if self.numbers == 0 {
+            // A column keeps its separator while it is empty.
+            return hints.last.map(|last| NumberColumn { problem: None, ..last.clone() });
+        }
+
+        let (decimal, problem) = match self.decimal(hints) {
+            Ok(decimal) => (decimal, None),
+            Err(remedy) => {
+                let problem =
+                    format!("the numbers in column {name} may have a decimal or a thousands separator: {remedy}");
+                (None, Some(problem))
+            }
+        };
+        Some(NumberColumn { decimal, units: self.units, problem })
+    }
+
+    fn add_number(&mut self, cell: &Cell, number: NumberText<'_>) {
+        self.numbers += 1;
+        if cell.is_number {
+            self.has_typed_fraction |= cell.text.contains('.');
+        } else if number.is_ambiguous() {
+            let has_comma = cell.text.contains(',');
+            self.has_ambiguous_comma |= has_comma;
+            self.has_ambiguous_point |= !has_comma;
+        } else {
+            self.has_point |= number.decimal() == Some(Decimal::Point);
+            self.has_comma |= number.decimal() == Some(Decimal::Comma);
+        }
+    }
+
+    /// Returns the separator; none if it is unknown, and no cell needs it. The error is the remedy.
+    fn decimal(&self, hints: Hints<'_>) -> Result<Option<Decimal>, &'static str> {
+        const SET_DECIMAL: &str = "set `decimal` to \",\" or \".\"";
+        const CONTRADICTED: &str = "other cells of the column contradict `decimal`, so correct them or that setting";
+
+        let is_needed = self.has_ambiguous_point || self.has_ambiguous_comma;
+        let own = match (self.has_point || self.has_typed_fraction, self.has_comma) {
+            (true, false) => Some(Decimal::Point),
+            (false, true) => Some(Decimal::Comma),
+            (false, false) => {
+                let hinted = hints.setting.or_else(|| self.remembered(hints.last)).or(hints.prices);
+                return if hinted.is_none() && is_needed { Err(SET_DECIMAL) } else { Ok(hinted) };
+            }
+            // The cells have both separators.
+            (true, true) if self.has_typed_fraction => {
+                Some(Decimal::Point).filter(|_| !is_needed || hints.setting.is_some())
+            }
+            (true, true) => hints.setting,
+        };
+        match own {
+            _ if !is_needed => Ok(own),
+            None => Err(SET_DECIMAL),
+            Some(own) if hints.setting.is_some_and(|setting| setting != own) => Err(CONTRADICTED),
+            Some(own) => Ok(Some(own)),
+        }
+    }
+
+    /// Returns the separator of the last list, unless it would make thousands of the ambiguous cells. After `12.500`, a
+    /// list with `12,500` has rather changed its notation than its values.
+    fn remembered(&self, last: Option<&NumberColumn>) -> Option<Decimal> {
+        last?.decimal.filter(|decimal| match decimal {
+            Decimal::Point => !self.has_ambiguous_comma,
+            Decimal::Comma => !self.has_ambiguous_point,
+        })
+    }
+}
