@@ -123,6 +123,15 @@ pub(crate) const SHOP: &str = "handle urlhandle isfeatured attributesetcode taxr
 pub(crate) const QUANTITY: &str = "qty quantity menge quantite qte cantidad aantal quantita qta quantidade qtd ilosc \
                                    количество колво кількість";
 
+/// Headings that show a row to be a line of an order or an invoice. Some are also headings of article numbers.
+pub(crate) const ORDER: &str = "\
+    order orderid orderno ordernr ordernumber orderref orderdate orderline orderstatus salesorder salesorderid purchaseorder \
+    po ponumber lineno linenumber lineitem invoice invoiceid invoiceno invoicenumber invoicedate receipt transactionid \
+    customer customerid customerno customername bestellung bestellnummer bestellnr bestelldatum auftrag auftragsnummer \
+    auftragsnr rechnung rechnungsnummer rechnungsnr beleg belegnummer belegnr lieferschein kunde kundennummer kundennr \
+    commande numerodecommande facture client pedido factura cliente bestelling ordernummer factuur klant ordine fattura \
+    encomenda fatura zamowienie faktura klient заказ номерзаказа замовлення";
+
 /// Headings over the value of an order's row, beside [`TOTALS`].
 pub(crate) const ORDER_VALUE: &str = "amount linetotal totalprice ordertotal ordervalue betrag gesamtpreis bestellwert \
                                       montant prixtotal totalht importe bedrag importo wartosc";
@@ -212,6 +221,7 @@ mod tests {
             VARIANT,
             SHOP,
             QUANTITY,
+            ORDER,
             ORDER_VALUE,
             CODES,
             DISCOUNT,

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::reading::{Read, read, read_with};
+use crate::reading::{Read, read, read_next, read_with};
 
 const SENSORS: &str = "id,name,temperature|S1,Cellar,-2.50|S2,Attic,0.00|S3,Hall,19.75";
 const STOCK: &str = "SKU;Name;Stock|A1;Cup;4|A2;Bowl;0";
@@ -28,6 +28,32 @@ fn each_row_is_an_item_without_a_price() {
     assert_eq!(sensors.field("temperature"), json!(["-2.50", "0.00", "19.75", null]));
     assert_eq!((sensors.prices(), sensors.report.warnings), ("- - - -".to_owned(), vec![]));
     assert_eq!(without_price(STOCK).field("availability"), json!(["in_stock", "out_of_stock"]));
+}
+
+#[test]
+fn the_quantity_in_the_lines_of_orders_is_no_stock() {
+    for (list, key) in [
+        ("order,line,sku,name,quantity|7001,1,A1,Cup,4|7001,2,A2,Bowl,0", json!(["order", "line"])),
+        ("InvoiceNo,StockCode,Description,Quantity|9,A1,Cup,4|9,A2,Bowl,0", json!(["InvoiceNo", "StockCode"])),
+        ("Order no,Pos,Name,Quantity|7001,1,Cup,4|7001,2,Bowl,0", json!(["Order no", "Pos"])),
+        ("id,customer,name,quantity|1,Ada,Cup,4|2,Ben,Bowl,0", json!([])),
+    ] {
+        let lines = read_with(list, json!({"columns": {"price": ""}, "key": key}));
+        assert_eq!(
+            (lines.field("quantity"), lines.field("availability")),
+            (json!(["4", "0"]), json!([null, null])),
+            "{list}"
+        );
+    }
+}
+
+#[test]
+fn a_quantity_stays_the_stock_in_a_stock_list_and_in_a_feed_that_has_stored_it() {
+    assert_eq!(without_price("Bestellnummer;Name;Menge|A1;Cup;4|A2;Bowl;0").field("stock"), json!([4, 0]));
+
+    let lines = "id,customer,name,quantity|1,Ada,Cup,4|2,Ben,Bowl,0";
+    let stored = read_with(lines, json!({"columns": {"price": "", "availability": "quantity"}}));
+    assert_eq!(read_next(lines, json!({"columns": {"price": ""}}), &stored.memory()).field("stock"), json!([4, 0]));
 }
 
 #[test]

@@ -114,7 +114,7 @@ impl Layout {
         });
         roles.extend(price.as_ref().map(|price| (ColumnRole::Price, price.column)));
         let key = Key::choose(&headings, &sample, settings, memory, &mut roles, remarks);
-        stock_choice::choose(&headings, &sample, settings, memory, &mut roles, remarks);
+        stock_choice::choose(&headings, &sample, settings, memory, &key, &mut roles, remarks);
         inference::report(&headings, &roles, remarks);
         let possible_currencies =
             price.as_ref().map(|it| currency_choice::choose(&headings, &sample, settings, it, &mut roles, remarks));

@@ -76,7 +76,10 @@ impl WatchSection<'_> {
             }
             None if !self.is_offer => self.new_rule(),
             None => html! {
-                p { "Get an alert when the price is below your limit, or when the item is back in stock." }
+                p {
+                    "Get an alert " @if self.price.is_some() { "when the price is below your limit, or " }
+                    "when the item is back in stock."
+                }
                 @if elsewhere.is_none() {
                     p.action { a.button href=(list::url("/app/login", [("next", format!("{path}#alerts").as_str())])) { "Log in to set an alert" } }
                 }
