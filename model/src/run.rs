@@ -116,6 +116,11 @@ impl RunResult {
         Some(Failure::new(ProblemCause::Failed, &finding.text))
     }
 
+    /// Returns whether the run has found an item as it is stored. A run sends only the items that have changed.
+    pub fn confirms(&self, item_id: &str) -> bool {
+        !self.is_broken() && self.items_seen > 0 && self.unread.iter().all(|unread| unread.id != item_id)
+    }
+
     /// Returns whether the site cannot be read as it is configured.
     pub fn is_broken(&self) -> bool {
         self.findings.iter().any(|finding| finding.broken)

@@ -67,6 +67,10 @@ async fn the_chart_has_the_whole_history_and_no_line_while_the_item_is_gone() {
     // It returns with its last message, as from a scraper that has lost its state.
     let back = Incoming { message_id: "1 501".into(), ..offer(1, "20 EUR", "out_of_stock", 300) };
     leader.store(1, &[back]).await.unwrap();
+    // Only a later run shows that the price still holds.
+    assert!(path().await.ends_with("M100.0 50.0H100.0"));
+    let result = json!({"finished_at_ms": now_ms(), "complete": true, "items_seen": 1});
+    report(&leader, json!({"site": "shop", "started_at_ms": now_ms() - 1, "result": result})).await;
     assert_eq!(path().await, "M0.0 0.0H10.0V100.0H20.0V50.0H50.0M70.0 50.0H100.0");
     assert_eq!(texts(&leader.html("/app/items/1").await, "#lowest b, circle.lowest"), ["€10", "€10"]);
     let month = leader.html("/app/items/1?range=month").await;

@@ -62,6 +62,12 @@ async fn the_numbers_of_a_record_have_charts_and_its_pages_have_no_words_of_a_sh
 }
 
 #[tokio::test]
+async fn the_chart_of_a_silent_sensor_ends_with_its_last_reading() {
+    let leader = leader_with(&[20, 30, 30].map(|heat| json!({"heat": heat}))).await;
+    assert!(leader.html("/app/items/a").await.contains("H50.0V"));
+}
+
+#[tokio::test]
 async fn an_ambiguous_column_is_a_problem_until_the_setting_gives_charts_and_exports_its_numbers() {
     let leader = Node::start_leader(1).await;
     let put_feed = async |decimal: Option<&str>| {

@@ -84,6 +84,16 @@ impl Feeds {
         self.all.iter().any(|feed| feed.name == name)
     }
 
+    /// Returns whether the lists of a feed have only the rows that have changed.
+    pub(crate) fn has_changes_only(&self, name: &str) -> bool {
+        self.all.iter().any(|feed| feed.name == name && feed.changes_only)
+    }
+
+    /// Returns whether a feed has a link, and is not paused.
+    pub(crate) fn has_active_link(&self, name: &str) -> bool {
+        self.active().any(|feed| feed.name == name && list_link(feed).is_some())
+    }
+
     pub(crate) fn is_active(&self, feed: &FeedSettings) -> bool {
         !self.paused.contains(&feed.name)
     }

@@ -93,6 +93,7 @@ async fn content(
     let numbers = Numbers::read(&web.database, &row).await?;
     let price = price_history::latest(&steps);
     let alerts = WatchSection { web, headers, item: &row, is_offer, price, refusal }.render().await?;
+    let end_ms = last_seen_ms(web, &row).await?;
     let now_ms = time::now_ms();
 
     let (offers, _) = same_product::read(&web.database, item).await?;
@@ -109,7 +110,8 @@ async fn content(
         usual: None,
         page,
         view,
-        end_ms: None,
+        // The other sources may have later prices.
+        end_ms: end_ms.filter(|_| others.lines.is_empty()),
     };
     let changes = latest_changes(web, item).await?;
     let origin = origin(web, &row).await?;
@@ -128,9 +130,10 @@ async fn content(
             @if let Some(at_ms) = row.gone_at_ms {
                 p.banner.bad { "This item is gone since " (time::full(at_ms)) ". These are its last values." }
             }
+            @if let Some(at_ms) = end_ms { p.legend #last-seen { "Last seen " (time::ago(at_ms, now_ms)) "." } }
             (fields::doubts(item))
             (chart.render(now_ms))
-            (numbers.render(id, is_offer, view, now_ms))
+            (numbers.render(id, is_offer, view, end_ms, now_ms))
             @if is_offer || offers.len() > 1 { (same_product::section(&offers, item, now_ms)) }
             (alerts)
             (field_list(item))
@@ -139,6 +142,30 @@ async fn content(
         }
     };
     Ok(Some((title.to_owned(), content)))
+}
+
+/// Returns the last time at which an item is known to have had its values; none if its charts reach up to now.
+async fn last_seen_ms(web: &WebState, row: &ListedItem) -> Result<Option<i64>, DatabaseError> {
+    // The lines of a gone item end by themselves.
+    if row.gone_at_ms.is_some() {
+        return Ok(None);
+    }
+    let item = &row.stored.item;
+    let defined = web.definitions.current().await?;
+    // A list of changes says nothing about the rows that it lacks.
+    if defined.feeds.has_changes_only(&item.site) {
+        return Ok(Some(item.scraped_at_ms));
+    }
+
+    let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result);
+    let Some(last_run) = last_run.filter(|run| run.confirms(&item.id)) else { return Ok(Some(item.scraped_at_ms)) };
+
+    // A link that gives the same file again confirms its list without a run.
+    let has_link = defined.feeds.has_active_link(&item.site);
+    if has_link && web.database.failing_links().await?.iter().all(|link| link.feed != item.site) {
+        return Ok(None);
+    }
+    Ok(Some(last_run.finished_at_ms.max(item.scraped_at_ms)))
 }
 
 /// Returns whether an item is an offer, or has lost its price. Its latest change has the last price.

@@ -91,11 +91,13 @@ impl Numbers {
     }
 
     /// Returns the chart that the user has chosen, or else those of the numbers that have changed. Links lead to the others.
+    /// See [`Chart::end_ms`].
     pub(super) fn render(
         &self,
         id: &str,
         is_offer: bool,
         view: &ChartView,
+        end_ms: Option<i64>,
         now_ms: i64,
     ) -> Markup {
         let mut drawn: Vec<_> = match &view.field {
@@ -119,7 +121,7 @@ impl Numbers {
             div #numbers {
                 @for Series { path, steps } in &drawn {
                     @let subject = Subject::Number(&fields::label(path));
-                    (Chart { subject, source: "", steps, others: no_lines, target: None, usual: None, page, view, end_ms: None }.render(now_ms))
+                    (Chart { subject, source: "", steps, others: no_lines, target: None, usual: None, page, view, end_ms }.render(now_ms))
                 }
                 @if self.is_cut { p.legend { "The charts have the latest " (value::count(CHANGES_MAX as u64)) " changes." } }
                 @if !others.is_empty() {
