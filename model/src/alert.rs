@@ -2,6 +2,7 @@
 
 mod delivery;
 pub mod destination;
+mod excursion;
 mod http_target;
 mod index;
 mod need;

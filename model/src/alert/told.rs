@@ -1,7 +1,7 @@
 //! Decides what a person has been told already. One memory serves all rules, watches and products.
 //!
-//! An alert is left out if it is the same event as one that was told, or if it only repeats the last news about its item.
-//! Webhooks are not concerned.
+//! An alert is left out if it is the same event as one that was told, if it only repeats the last news about its item, or if
+//! its number only wobbles around a limit. Webhooks are not concerned.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use url::Url;
 
-use super::{CLEAR_DIFFERENCE, Channel, Event};
+use super::{CLEAR_DIFFERENCE, Channel, Event, NumberLimit, excursion::Excursion};
 use crate::{
     change::{Change, ChangeKind},
     item::Money,
@@ -21,7 +21,7 @@ use crate::{
 /// A return to stock is told once in this time. A last piece goes into baskets and out again several times a day.
 const RETURN_TOLD_FOR_MS: i64 = 24 * 3_600_000;
 
-/// The events that say "you can buy it for this price". Only they can repeat other news.
+/// The events that say "you can buy it for this price". Only they can repeat other news about an offer.
 const OFFER_EVENTS: [Event; 5] =
     [Event::Target, Event::AnyFall, Event::PriceFell, Event::PriceBelow, Event::BackInStock];
 
@@ -44,6 +44,15 @@ pub struct News {
     /// None if the item cannot be bought, and in the rows of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     offer: Option<Offer>,
+    /// The limits that the change has crossed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    limits: Vec<NumberLimit>,
+    /// The excursion beyond each of these limits.
+    #[serde(skip)]
+    excursions: Vec<Excursion>,
+    /// Whether crossed limits are its only events.
+    #[serde(skip)]
+    is_only_about_limits: bool,
     /// Whether all its events are [`OFFER_EVENTS`].
     #[serde(skip)]
     may_repeat: bool,
@@ -111,9 +120,18 @@ impl News {
             after_ms: values.old_at_ms,
             at_ms: *at_ms,
             offer: can_be_bought.then(|| Offer { price: values.price.clone(), stock, is_return, is_target }),
+            limits: Vec::new(),
+            excursions: Vec::new(),
+            is_only_about_limits: events.iter().all(|event| matches!(event, Event::Above | Event::Below)),
             may_repeat: *kind != ChangeKind::New && may_repeat(events),
             earlier: Vec::from_iter(EarlierPrice::before(change)),
         }
+    }
+
+    /// Notes which of the `limits` of its rules the change has crossed.
+    pub fn add_limits(&mut self, change: &Change, limits: &[NumberLimit]) {
+        self.limits = limits.iter().filter(|limit| limit.is_crossed_by(&change.values)).cloned().collect();
+        self.excursions = self.limits.iter().map(|limit| Excursion::new(limit.clone(), change)).collect();
     }
 
     /// Takes the item's own change for the news of a tracked product. If the cheapest variant has come back, the product's
@@ -160,16 +178,47 @@ impl News {
         !is_lower && is_near(price) && since_told.all(|earlier| is_near(&earlier.price))
     }
 
-    /// Adds the item's changes before this one.
+    /// Returns whether the item's history decides if it repeats `told`.
+    pub fn needs_history(&self, told: &Self) -> bool {
+        let shares_limit =
+            self.is_later_news_of_item(told) && self.limits.iter().any(|limit| told.limits.contains(limit));
+        self.repeats(told) || (self.is_only_about_limits && shares_limit)
+    }
+
+    /// Adds the item's changes before those that it has, the latest first.
     pub fn add_history(&mut self, changes: &[Change]) {
         self.earlier.extend(changes.iter().filter_map(EarlierPrice::before));
+        for excursion in &mut self.excursions {
+            changes.iter().for_each(|change| excursion.add_earlier(change));
+        }
+    }
+
+    /// Returns whether the history so far leaves open if a crossed limit is a new event.
+    pub fn needs_more_history(&self) -> bool {
+        self.excursions.iter().any(Excursion::is_undecided)
     }
 
     /// Returns whether a person who has had the `told` news needs no word of this one.
     fn is_known_from(&self, told: &[&Self]) -> bool {
         let of_subject = || told.iter().filter(|told| self.is_about_same_thing(told));
         let last = of_subject().max_by_key(|told| told.change_id);
-        of_subject().any(|told| told.is_same_event(self)) || last.is_some_and(|last| self.repeats(last))
+        of_subject().any(|told| told.is_same_event(self))
+            || last.is_some_and(|last| self.repeats(last))
+            || self.only_wobbles(told)
+    }
+
+    /// Returns whether it has only crossed limits whose excursions are among the `told` news.
+    fn only_wobbles(&self, told: &[&Self]) -> bool {
+        let is_told = |excursion: &Excursion| {
+            let mut of_limit =
+                told.iter().filter(|told| self.is_later_news_of_item(told) && told.limits.contains(excursion.limit()));
+            of_limit.any(|told| excursion.includes(told.change_id))
+        };
+        self.is_only_about_limits && !self.excursions.is_empty() && self.excursions.iter().all(is_told)
+    }
+
+    fn is_later_news_of_item(&self, other: &Self) -> bool {
+        self.item_id == other.item_id && self.change_id > other.change_id
     }
 
     fn is_about_same_thing(&self, other: &Self) -> bool {
@@ -303,7 +352,7 @@ mod tests {
                 news.add_history(&history);
                 all.push(news);
             }
-            history.push(change);
+            history.insert(0, change);
         }
         share(&all, &[vec![]])[0].news.iter().map(|place| all[*place].change_id).collect()
     }

@@ -26,6 +26,7 @@ promises! {
         a_person_hears_once_of_an_event_that_several_rules_and_sites_report,
         a_watch_reports_its_item_until_it_is_removed,
         a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit,
+        a_wobbling_number_is_mailed_once_but_hides_no_other_alert_and_no_webhook,
         new_lows_and_rises_are_reported_for_any_item,
         an_offer_that_passes_that_of_another_site_is_reported_once,
         a_digest_waits_for_its_time_and_keeps_its_changes,
@@ -362,6 +363,44 @@ async fn a_person_hears_of_a_price_again_only_after_it_was_clearly_higher(url: S
     }
 }
 
+async fn a_wobbling_number_is_mailed_once_but_hides_no_other_alert_and_no_webhook(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let limited = |name, limit: &str| Rule { limits: vec![limit.parse().unwrap()], ..rule(name, &[]) };
+    let mut posted = limited("posted", "heat above 30");
+    posted.channel.webhook = Some("http://127.0.0.1/hook".into());
+    let door = Rule { changed: vec!["door".into()], ..rule("door", &[]) };
+    let rules = Rules::from_iter([limited("warm", "heat above 30"), limited("hot", "heat above 50"), door, posted]);
+
+    let heat = |degrees: f64| json!({"heat": degrees, "door": "shut"});
+    let longer_than_a_page = |degrees: f64| (0..250).map(move |step| heat(degrees - f64::from(step % 2) / 10.0));
+    let mut times = 1..;
+    for (fields, mailed, posted) in [
+        (vec![heat(31.0)], 1, 1),
+        (longer_than_a_page(29.5).chain([heat(31.0)]).collect(), 0, 1),
+        (vec![json!({"door": "shut"}), heat(31.0)], 0, 1),
+        (longer_than_a_page(30.05).collect(), 0, 124),
+        (vec![heat(29.5), heat(51.0)], 1, 1),
+        ([heat(20.0)].into_iter().chain(longer_than_a_page(29.5)).chain([heat(31.0)]).collect(), 1, 1),
+        (vec![heat(29.5), json!({"heat": 31, "door": "open"})], 1, 1),
+    ] {
+        let batch: Vec<_> = fields.iter().zip(&mut times).map(|(fields, at_ms)| state(at_ms, fields.clone())).collect();
+        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+
+        let counts = Mutex::new((0, 0));
+        let counting = |channel: &Channel, bundle: Bundle| {
+            match &bundle {
+                Bundle::Mail(changes) => counts.lock().unwrap().0 += changes.total(),
+                Bundle::Webhook(alerts) => counts.lock().unwrap().1 += alerts.len(),
+            }
+            word(channel, bundle)
+        };
+        while let due @ [_, ..] = database.due_channels().await.unwrap().as_slice() {
+            database.bundle_alerts(&token, due, counting).await.unwrap();
+        }
+        assert_eq!(counts.into_inner().unwrap(), (mailed, posted), "{:?}", fields.first());
+    }
+}
+
 async fn a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let store = symphony_store::Store::from(database.clone());
@@ -370,7 +409,7 @@ async fn a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit
 
     // The first state fires both rules, and only the last crosses the limit again.
     let states: Vec<_> =
-        (1..).zip([31, 32, 29, 35]).map(|(at_ms, heat)| state(at_ms, json!({"air": {"heat": heat}}))).collect();
+        (1..).zip([31, 32, 20, 35]).map(|(at_ms, heat)| state(at_ms, json!({"air": {"heat": heat}}))).collect();
     store.store_items(&token, &states, &rules).await.unwrap();
     store.remove_item(&token, &item(1).id, None, &rules).await.unwrap();
 

@@ -31,6 +31,9 @@ const STEP_ALERTS_MAX: u64 = 1_000;
 /// Most alerts of a channel that share their statements with those of other channels.
 const FEW: usize = Bundle::WEBHOOK_ALERTS_MAX as usize;
 
+/// Most alerts about limits that are compared with what a person knows. All sensors of a table may wobble with each upload.
+const LIMIT_ALERTS_MAX: usize = 1_000;
+
 /// The inner query lets the clock be read once, so that the index is used.
 const DUE_CHANNELS: &str = "
     SELECT DISTINCT channel_hash FROM alerts
@@ -154,7 +157,7 @@ struct Waiting<'a> {
     channel: Channel,
     /// The key of their mail.
     key: String,
-    /// Up to [`FEW`], and fewer if their changes are large. They are in the order of their changes.
+    /// Up to [`FEW`] or [`LIMIT_ALERTS_MAX`], and fewer if their changes are large. They are in the order of their changes.
     alerts: Vec<AlertRow>,
     /// The id of the change after these, if more alerts wait.
     next: Option<i64>,
@@ -174,18 +177,23 @@ impl<'a> Waiting<'a> {
         let mut count = 0;
         for hash in hashes {
             let mut alerts = by_hash.remove(hash).unwrap_or_default();
-            let Some(AlertRow { channel, change_id: first, .. }) = alerts.first() else {
+            let Some(AlertRow { change_id: first, .. }) = alerts.first() else {
                 step.push(None);
                 continue;
             };
             // The time tells this alert from one of a database that was restored or replaced.
             let key = format!("alert-{hash}-{first}-{}", write.now_ms);
-            let mut channel: Channel = row::parse(channel)?;
-            for other in alerts.iter().map(|alert| &alert.channel).collect::<BTreeSet<_>>() {
-                channel.merge(row::parse(other)?);
+            let mut channel = merged_channel(&alerts)?;
+            let mut len_max = FEW;
+            if alerts.len() > FEW && channel.webhook.is_none() && !channel.limits.is_empty() {
+                len_max = LIMIT_ALERTS_MAX;
+                alerts =
+                    write.session.run(select, &[&value::keys([hash].into_iter())?, &(len_max + 1)]).await?.all()?;
+                channel = merged_channel(&alerts)?;
             }
-            let next = alerts.get(FEW).map(|alert| alert.change_id);
-            alerts.truncate(FEW);
+
+            let next = alerts.get(len_max).map(|alert| alert.change_id);
+            alerts.truncate(len_max);
             count += alerts.len() as u64;
             step.push(Some(Self { hash, channel, key, alerts, next }));
             if count >= STEP_ALERTS_MAX {
@@ -249,6 +257,16 @@ impl<'a> Waiting<'a> {
         };
         Ok((bundles, self.alerts.len() as u64))
     }
+}
+
+/// Returns the channel of the first alert, with the rules of the others.
+fn merged_channel(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
+    let Some(first) = alerts.first() else { return Ok(Channel::default()) };
+    let mut channel: Channel = row::parse(&first.channel)?;
+    for other in alerts.iter().map(|alert| &alert.channel).collect::<BTreeSet<_>>() {
+        channel.merge(row::parse(other)?);
+    }
+    Ok(channel)
 }
 
 /// Counts and deletes the waiting alerts of a channel, and reads the best changes of each kind. The change `known` has

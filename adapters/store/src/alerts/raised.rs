@@ -172,15 +172,19 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
     }
 
     let usual = channels::read(&mut write.session).await?;
-    let mut rows = Vec::new();
+    let mut rows: Vec<NewAlert<'_>> = Vec::new();
     let mut receivers = HashMap::new();
+    // The places of the rows that name a limit, by their hashes and changes.
+    let mut limit_rows: HashMap<(String, i64), usize> = HashMap::new();
     // Of the alerts about one change, a person gets the first. Only that of their own rule can name a rival or a limit, and
     // one about another field must not be taken for a repeated price.
-    let has_details = |alert: &&Raised| {
-        alert.channel.rival.is_some() || !alert.channel.limits.is_empty() || !told::may_repeat(&alert.events)
-    };
-    let (with_details, others): (Vec<_>, Vec<_>) = alerts.iter().partition(has_details);
-    for alert in with_details.into_iter().chain(others) {
+    let names_limit = |alert: &Raised| !alert.channel.limits.is_empty() && alert.channel.webhook.is_none();
+    let mut ordered: Vec<_> = alerts.iter().collect();
+    ordered.sort_by_key(|alert| {
+        let has_details = alert.channel.rival.is_some() || !told::may_repeat(&alert.events);
+        (!names_limit(alert), !has_details)
+    });
+    for alert in ordered {
         let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(place) => {
@@ -192,6 +196,15 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
         };
         let first_run = alert.new_on.as_deref().filter(|site| in_first_run.contains(site));
         for (channel, hash) in receivers {
+            let key = (hash.clone(), alert.change_id);
+            if let Some(row) = limit_rows.get(&key).and_then(|place| rows.get_mut(*place)) {
+                row.add_reasons(alert)?;
+                continue;
+            }
+            if names_limit(alert) {
+                limit_rows.insert(key, rows.len());
+            }
+
             rows.push(NewAlert {
                 channel_hash: hash.clone(),
                 channel: channel.clone(),
@@ -205,4 +218,20 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
         }
     }
     Ok(rows)
+}
+
+impl NewAlert<'_> {
+    /// Adds the events, limits and rival of another rule's alert about the same change. Otherwise that alert would be left
+    /// out together with a number that only wobbles.
+    fn add_reasons(&mut self, other: &Raised) -> Result<(), DatabaseError> {
+        let mut events: Vec<Event> = row::parse(&self.events)?;
+        events.retain(|event| !other.events.contains(event));
+        events.extend(&other.events);
+        self.events = value::json(&events)?;
+
+        let mut channel: Channel = row::parse(&self.channel)?;
+        channel.merge(other.channel.clone());
+        self.channel = value::json(&channel)?;
+        Ok(())
+    }
 }

@@ -19,6 +19,9 @@ use crate::write::Write;
 /// Time for which news are remembered. It covers a site that is read once a month.
 const KEPT_MS: i64 = 35 * 24 * 3_600_000;
 
+/// Most pages of an item's history that are read to find its number's last excursion. Without one, a crossing is news.
+const HISTORY_PAGES_MAX: usize = 50;
+
 const SELECT: &str = "
     SELECT receiver, news FROM told_news
     WHERE subject = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
@@ -66,7 +69,8 @@ pub(super) async fn tell(
 ) -> Result<Vec<(Channel, ChangeSummary)>, DatabaseError> {
     let receivers: Vec<_> = channel.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
     let mut news: Vec<_> = alerts.iter().map(|alert| News::new(&alert.change, &alert.events)).collect();
-    for news in &mut news {
+    for (news, alert) in news.iter_mut().zip(alerts) {
+        news.add_limits(&alert.change, &channel.limits);
         if let Some(cause) = causes.get(&news.change_id) {
             news.add_cause(cause);
         }
@@ -129,9 +133,20 @@ async fn add_histories(
 ) -> Result<(), DatabaseError> {
     let others: Vec<_> = rows.iter().map(|row| &row.news).chain(&*news).cloned().collect();
     for (news, alert) in news.iter_mut().zip(alerts) {
-        if others.iter().any(|other| news.repeats(other)) {
-            news.add_history(&earlier_changes(write, &alert.change).await?);
+        if others.iter().any(|other| news.needs_history(other)) {
+            add_history(write, news, &alert.change).await?;
         }
+    }
+    Ok(())
+}
+
+async fn add_history(write: &mut Write, news: &mut News, change: &Change) -> Result<(), DatabaseError> {
+    let mut page = earlier_changes(write, change).await?;
+    news.add_history(&page);
+    for _ in 1..HISTORY_PAGES_MAX {
+        let Some(earliest) = page.last().filter(|_| news.needs_more_history()) else { break };
+        page = earlier_changes(write, earliest).await?;
+        news.add_history(&page);
     }
     Ok(())
 }
