@@ -57,7 +57,6 @@ fn an_ambiguous_column_is_named_with_the_setting() {
         let table = column(heading, cells, decimal);
         let [warning] = table.report.warnings.as_slice() else { panic!("{cells:?}: {:?}", table.report.warnings) };
         assert!(warning.contains(heading) && warning.contains("`decimal`"), "{warning}");
-        assert!(exported(&table, &heading.to_lowercase()).contains('"'), "{cells:?}");
     }
 }
 

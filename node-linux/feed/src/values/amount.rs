@@ -69,15 +69,12 @@ impl Amount {
         }
     }
 
-    /// Returns it as a whole number, if it is one in a column with this separator. Without one, it must not be ambiguous.
-    pub(crate) fn whole_in(&self, column: Option<Decimal>) -> Option<i64> {
-        let separator = match column {
-            Some(Decimal::Point) => Separator::Point,
-            Some(Decimal::Comma) => Separator::Comma,
-            None if self.with_point == self.with_comma => Separator::Point,
-            None => self.separator()?,
-        };
-        self.whole(Some(separator))
+    /// Returns it as a whole number, if it is one in a column with this separator.
+    pub(crate) fn whole_in(&self, column: Decimal) -> Option<i64> {
+        self.whole(Some(match column {
+            Decimal::Point => Separator::Point,
+            Decimal::Comma => Separator::Comma,
+        }))
     }
 
     /// Returns the value with a separator; without one, the value that both give.

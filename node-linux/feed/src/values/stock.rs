@@ -98,8 +98,9 @@ pub(crate) fn read(cell: &Cell, prices: Option<Separator>, column: Option<Decima
     if let Some(amount) = if cell.is_number { Amount::from_number(digits) } else { count(digits) } {
         // Some programs write twelve pieces as `12,000`. Unless the prices explain that, the API has always given the text,
         // and limits and exports read it by its column.
-        let is_given_as_number = amount.whole(prices).is_some();
-        let pieces = amount.whole_in(column).filter(|_| is_given_as_number);
+        let by_prices = amount.whole(prices);
+        // An ambiguous column keeps its counts until somebody has seen to its problem.
+        let pieces = by_prices.and_then(|pieces| column.map_or(Some(pieces), |column| amount.whole_in(column)));
         let pieces = pieces.map(|pieces| if negative.is_some() { -pieces } else { pieces });
         let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
         return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));

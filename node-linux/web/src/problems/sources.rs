@@ -70,10 +70,8 @@ pub(super) fn ambiguous_columns(defined: &Defined, numbers: &HashMap<String, Num
                 kind: ProblemKind::List,
                 title: format!("Ambiguous numbers in “{field}” ({feed})"),
                 cause: format!("In the last list, {problem}."),
-                remedy: "Open the list, and set its decimal separator. Until then, limits and charts take 1.250 for a \
-                     fraction, and 1,250 for no number."
-                    .to_owned(),
-                page: format!("/app/lists/{}", encoded(feed)),
+                remedy: "Open the list, and set its decimal separator. Until then, limits and charts may misread the column.".to_owned(),
+            page: format!("/app/lists/{}", encoded(feed)),
                 count: 1,
                 since_ms: None,
                 detail: None,
