@@ -130,7 +130,7 @@ async fn content(
             @if let Some(at_ms) = row.gone_at_ms {
                 p.banner.bad { "This item is gone since " (time::full(at_ms)) ". These are its last values." }
             }
-            @if let Some(at_ms) = end_ms { p.legend #last-seen { "Last seen " (time::ago(at_ms, now_ms)) "." } }
+            @if let Some(at_ms) = end_ms { p.muted { "Last seen " (time::ago(at_ms, now_ms)) "." } }
             (fields::doubts(item))
             (chart.render(now_ms))
             (numbers.render(id, is_offer, view, end_ms, now_ms))
