@@ -123,9 +123,22 @@ pub(crate) const SHOP: &str = "handle urlhandle isfeatured attributesetcode taxr
 pub(crate) const QUANTITY: &str = "qty quantity menge quantite qte cantidad aantal quantita qta quantidade qtd ilosc \
                                    количество колво кількість";
 
+/// Headings that show a row to be a line of an order or an invoice. Some are also headings of article numbers.
+pub(crate) const ORDER: &str = "\
+    order orderid orderno ordernr ordernumber orderref orderdate orderline orderstatus salesorder salesorderid purchaseorder \
+    po ponumber lineno linenumber lineitem invoice invoiceid invoiceno invoicenumber invoicedate receipt transactionid \
+    customer customerid customerno customername bestellung bestellnummer bestellnr bestelldatum auftrag auftragsnummer \
+    auftragsnr rechnung rechnungsnummer rechnungsnr beleg belegnummer belegnr lieferschein kunde kundennummer kundennr \
+    commande numerodecommande facture client pedido factura cliente bestelling ordernummer factuur klant ordine fattura \
+    encomenda fatura zamowienie faktura klient заказ номерзаказа замовлення";
+
 /// Headings over the value of an order's row, beside [`TOTALS`].
 pub(crate) const ORDER_VALUE: &str = "amount linetotal totalprice ordertotal ordervalue betrag gesamtpreis bestellwert \
                                       montant prixtotal totalht importe bedrag importo wartosc";
+
+/// Headings over digits that are no number, beside those of article numbers and EANs.
+pub(crate) const CODES: &str = "zip zipcode postcode postalcode plz postleitzahl codepostal phone telephone telefon tel fax \
+                                ip ipaddress ipadresse version firmware serial serialnumber serialno seriennummer";
 
 /// Headings over the unit in which an article is sold.
 pub(crate) const SALES_UNIT: &str = "unit uom unitofmeasure salesunit einheit me mengeneinheit unite unidad eenheid unita \
@@ -202,8 +215,21 @@ mod tests {
     #[test]
     fn every_word_is_in_the_form_that_is_looked_up() {
         let headings = HEADINGS.iter().flat_map(|(_, groups)| groups.iter().copied());
-        let others =
-            [ARTICLE, SALES_UNIT, VARIANT, SHOP, QUANTITY, ORDER_VALUE, DISCOUNT, PIECES, MEASURES, TOTALS, NO_PRICE];
+        let others = [
+            ARTICLE,
+            SALES_UNIT,
+            VARIANT,
+            SHOP,
+            QUANTITY,
+            ORDER,
+            ORDER_VALUE,
+            CODES,
+            DISCOUNT,
+            PIECES,
+            MEASURES,
+            TOTALS,
+            NO_PRICE,
+        ];
         for word in headings.chain(others).flat_map(|list| list.split(' ')).filter(|word| *word != "|") {
             assert_eq!(compact(word), word);
         }
