@@ -130,14 +130,6 @@ impl Oracle {
         notices
     }
 
-    /// Notes that a week has passed.
-    pub(crate) fn note_week(&mut self) {
-        for tracked in self.products.values_mut() {
-            tracked.history.series.note_week();
-            tracked.history.by_currency.values_mut().for_each(Series::note_week);
-        }
-    }
-
     /// Pauses, resumes or removes a product.
     pub(crate) fn set_tracking(&mut self, product: usize, tracking: Tracking) {
         self.product(product).tracking = tracking;

@@ -19,7 +19,7 @@ pub(crate) struct Wishes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Told {
     Never,
-    /// It depends on how long each price has lasted, or on which optional alerts were sent.
+    /// It depends on which prices were doubted, or on which optional alerts were sent.
     Maybe,
     Always,
 }
@@ -42,10 +42,6 @@ pub(crate) struct Series {
     cents: Vec<u32>,
     /// The place of the price that held when the target was set.
     target_since: usize,
-    /// The first price that the page has shown, even while sold out. It is the usual one.
-    first: Option<u32>,
-    /// Whether a week has passed, after which a higher price may be the usual one. No story lasts two.
-    has_aged: bool,
     /// The prices that the user may have heard of.
     told: Vec<u32>,
     /// The places of the prices since the last trusted one that the program may doubt.
@@ -58,7 +54,6 @@ impl Series {
     /// Adds an offer, and returns whether the user hears of it.
     pub(crate) fn push(&mut self, price: Price, finding: Finding, wishes: Wishes) -> Told {
         let cents = price.cents;
-        self.first.get_or_insert(cents);
         if !finding.is_in_stock {
             return Told::Never;
         }
@@ -81,10 +76,6 @@ impl Series {
     pub(crate) fn note_trusted(&mut self, cents: Option<u32>) {
         let replaced = self.doubted.drain(..).filter(|place| Some(self.cents[*place]) != cents);
         self.passing.extend(replaced);
-    }
-
-    pub(crate) fn note_week(&mut self) {
-        self.has_aged = true;
     }
 
     pub(crate) fn note_new_target(&mut self) {
@@ -129,14 +120,9 @@ impl Series {
     }
 
     fn judge_fall(&self, cents: u32) -> Told {
-        let first = self.first.unwrap_or(cents);
-        let higher = self.cents.iter().copied().filter(|earlier| self.has_aged && *earlier > first);
-        let answers: Vec<_> = higher.chain([first]).map(|usual| self.makes_deal(cents, usual)).collect();
-        match (answers.contains(&true), answers.contains(&false)) {
-            (false, _) => Told::Never,
-            (true, true) => Told::Maybe,
-            (true, false) => Told::Always,
-        }
+        // No story lasts two weeks, so the first price stays the usual one.
+        let usual = self.cents.first().copied().unwrap_or(cents);
+        if self.makes_deal(cents, usual) { Told::Always } else { Told::Never }
     }
 
     /// Returns whether a price falls to 5 % below the usual one, or takes a deal another 5 % down.

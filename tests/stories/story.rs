@@ -157,9 +157,6 @@ impl Story {
         if incident == Incident::Restore {
             self.oracle = self.backup.clone();
         }
-        if incident == Incident::NextWeek {
-            self.oracle.note_week();
-        }
         for shop in 0..self.shops.len() {
             if matches!(incident, Incident::ClockStep(1..)) {
                 self.follow_retries(machine, shop).await?;

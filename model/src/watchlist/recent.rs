@@ -10,12 +10,8 @@ use crate::item::Money;
 const RECENT_MS: i64 = 90 * DAY_MS;
 
 /// The first price stays the usual one until prices were seen for this long. A product that is added at €300 on the day
-/// before a sale of a week is a deal for the whole sale.
-const LOWER_PRICE_USUAL_AFTER_MS: i64 = 14 * DAY_MS;
-
-/// A higher price replaces the first one sooner, because the product may have been added during a sale. But one that was sold
-/// out at €499 and returns at €1,299 has a high price at first.
-const HIGHER_PRICE_USUAL_AFTER_MS: i64 = 3 * DAY_MS;
+/// before a sale of a week is a deal for the whole sale, and one that is raised before a sale is none.
+const YOUNG_MS: i64 = 14 * DAY_MS;
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
@@ -24,7 +20,7 @@ const DAY_MS: i64 = 24 * 3_600_000;
 pub struct PriceRange {
     /// The lowest.
     pub lowest: Money,
-    /// The median over time. In the first days, it is the first price that the page has shown.
+    /// The median over time. In the first 14 days, it is the first of these prices.
     pub usual: Money,
     /// The highest.
     pub highest: Money,
@@ -76,17 +72,16 @@ impl RecentPrices {
             until_ms.saturating_sub(from_ms).saturating_sub(unseen_ms(gaps, from_ms, until_ms)).max(0)
         };
 
-        let mut first_price = None;
         let mut spans = Vec::new();
         for (step, until_ms) in steps.iter().filter(|(_, until_ms)| *until_ms > start_ms) {
-            first_price = first_price.or(step.price.as_ref().filter(|price| price.currency == currency));
             let seen_ms = seen_between(step.at_ms, *until_ms).clamp(1, RECENT_MS);
             spans.extend(step.offered_in(currency).map(|price| Span { price, seen_ms }));
         }
+        let first_price = spans.first()?.price;
         spans.sort_by_key(|span| span.price.micros());
         let range = PriceRange {
             lowest: spans.first()?.price.clone(),
-            usual: usual_price(first_price?, &spans)?.clone(),
+            usual: usual_price(first_price, &spans)?.clone(),
             highest: spans.last()?.price.clone(),
         };
 
@@ -101,7 +96,12 @@ impl RecentPrices {
 
     /// Returns for how much longer the first price may count as the usual one.
     pub(super) fn young_for_ms(&self, end_ms: i64) -> i64 {
-        LOWER_PRICE_USUAL_AFTER_MS.saturating_sub(self.seen_ms(end_ms)).max(0)
+        YOUNG_MS.saturating_sub(self.seen_ms(end_ms)).max(0)
+    }
+
+    /// Returns whether the first price still counts as the usual one, and no other was offered.
+    pub(super) fn has_only_first_price(&self, end_ms: i64) -> bool {
+        self.young_for_ms(end_ms) > 0 && self.range.lowest.is_same(&self.range.highest)
     }
 
     /// Returns for how long the prices were seen, if the last good check was at `end_ms`.
@@ -113,15 +113,16 @@ impl RecentPrices {
 /// Returns the median over time of `spans`, which are sorted by price, or the `first` price while they are too short.
 fn usual_price<'a>(first: &'a Money, spans: &[Span<'a>]) -> Option<&'a Money> {
     let seen_ms: i64 = spans.iter().map(|span| span.seen_ms).sum();
+    if seen_ms < YOUNG_MS {
+        return Some(first);
+    }
+
     let mut half_ms = seen_ms / 2;
     let median = spans.iter().find(|span| {
         half_ms -= span.seen_ms;
         half_ms < 0
     })?;
-
-    let is_lower = median.price.micros() < first.micros();
-    let needed_ms = if is_lower { LOWER_PRICE_USUAL_AFTER_MS } else { HIGHER_PRICE_USUAL_AFTER_MS };
-    Some(if seen_ms < needed_ms { first } else { median.price })
+    Some(median.price)
 }
 
 /// Returns how much of a time lies in gaps.

@@ -89,7 +89,8 @@ pub struct ProductView {
     pub price_changed_at_ms: Option<i64>,
     /// The lowest price for which it could be bought.
     pub lowest: Option<Money>,
-    /// Whether the price is good; null if the product cannot be bought now, or the price is ignored or that of a used piece.
+    /// Whether the price is good; null if the product cannot be bought now, if the price is ignored or that of a used piece,
+    /// and in the first days at a price that has replaced one at which the product was sold out.
     pub verdict: Option<Verdict>,
     /// What is reported.
     pub alert: ProductAlert,
@@ -107,6 +108,9 @@ pub struct ProductView {
     shop_title: String,
     #[serde(skip)]
     recent: Option<RecentPrices>,
+    /// Whether the price is neither ignored nor that of another offer, such as a used piece.
+    #[serde(skip)]
+    is_price_counted: bool,
 }
 
 /// The same product at another shop.
@@ -177,7 +181,6 @@ impl ProductView {
         };
         let shop_title = Some(&summary.title).filter(|title| !title.trim().is_empty());
         let checked_at_ms = summary.last_good_at_ms(last_check_at_ms);
-        let is_judged = !summary.is_price_ignored && !summary.is_other_offer;
 
         let mut view = Self {
             name: site.name.clone(),
@@ -208,9 +211,9 @@ impl ProductView {
             item_url: summary.item_url,
             shop_title: summary.title,
             recent: summary.recent,
+            is_price_counted: !summary.is_price_ignored && !summary.is_other_offer,
         };
-        let price = view.price.as_ref().filter(|_| view.can_be_bought() && is_judged);
-        view.verdict = price.map(|price| view.judge(price));
+        view.verdict = view.offered_price().and_then(|price| view.judge(price));
         view
     }
 
@@ -231,7 +234,7 @@ impl ProductView {
             let has_fallen = values.price_change().is_some_and(i64::is_negative);
             let is_later = has_fallen && self.price_changed_at_ms > Some(change.at_ms);
             let has_risen = |present: &Verdict| is_later && present.price.change_from(price) > Some(0);
-            return self.verdict.clone().filter(has_risen).or_else(|| Some(self.judge(price)));
+            return self.verdict.clone().filter(has_risen).or_else(|| self.judge(price));
         }
 
         // The usual price is that of another variant. Unless one is chosen, each variant may reach the target.
@@ -239,10 +242,21 @@ impl ProductView {
         Some(Verdict::new(price, self.alert.target.as_ref(), None, 0)).filter(|it| is_any_variant && it.is_deal())
     }
 
-    fn judge(&self, price: &Money) -> Verdict {
+    fn judge(&self, price: &Money) -> Option<Verdict> {
         let recent = self.recent.as_ref();
-        let seen_ms = recent.zip(self.checked_at_ms).map_or(0, |(recent, at_ms)| recent.seen_ms(at_ms));
-        Verdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms)
+        let observed = recent.zip(self.checked_at_ms);
+        let seen_ms = observed.map_or(0, |(recent, at_ms)| recent.seen_ms(at_ms));
+        let verdict = Verdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms);
+
+        // Sold out at €499 and back at €1,299: either price may be the odd one, and there is no third to compare with.
+        let is_first_offer = observed.is_some_and(|(recent, at_ms)| recent.has_only_first_price(at_ms));
+        let is_undecided = is_first_offer && self.old_price.is_some();
+        (verdict.is_deal() || !is_undecided).then_some(verdict)
+    }
+
+    /// Returns the price, if it counts and the product can be bought for it now.
+    fn offered_price(&self) -> Option<&Money> {
+        self.price.as_ref().filter(|_| self.can_be_bought() && self.is_price_counted)
     }
 
     /// Returns the latest change of the price, in hundredths of a percent.
@@ -252,8 +266,8 @@ impl ProductView {
 
     /// Returns how far the price is above the target, in hundredths of a percent; none unless it can be bought now.
     pub fn above_target(&self) -> Option<i64> {
-        let verdict = self.verdict.as_ref()?;
-        verdict.price.change_from(verdict.target.as_ref()?)
+        let price = self.offered_price()?;
+        price.change_from(self.alert.target.as_ref().filter(|target| target.currency == price.currency)?)
     }
 
     /// Returns whether its price is current, and it is not sold out.

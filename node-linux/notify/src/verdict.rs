@@ -42,8 +42,7 @@ pub fn verdict_reasons(verdict: &Verdict) -> String {
     }
 
     let time = seen_time(verdict.seen_ms);
-    // The usual price may be one that was shown while the product was sold out.
-    let is_only_price = recent.lowest.is_same(&recent.highest) && recent.lowest.is_same(&recent.usual);
+    let is_only_price = recent.lowest.is_same(&recent.highest);
     sentences.push(if verdict.is_lowest() {
         format!("The lowest price {time}.")
     } else if is_only_price && verdict.price.is_same(&recent.lowest) {

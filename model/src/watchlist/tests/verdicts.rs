@@ -97,23 +97,55 @@ fn without_a_percentage_a_person_hears_of_the_falls_that_make_a_deal() {
 }
 
 #[test]
-fn a_few_days_of_a_sale_are_not_the_usual_price_whether_they_come_first_or_second() {
-    for stays in [[("€300", 1), ("€225", 10)], [("€225", 2), ("€300", 4)]] {
+fn the_first_price_is_the_usual_one_for_two_weeks_whether_the_next_is_higher_or_lower() {
+    for next in ["€225", "€400"] {
         let mut monitor = Tracked::default();
-        for (price, days) in stays {
-            monitor.stays(price, days);
+        monitor.stays("€300", 2);
+        for (days, usual) in [(11, "€300"), (3, next)] {
+            monitor.stays(next, days);
+            assert_eq!(monitor.lowest_and_usual()[1], money(usual));
         }
-        assert_eq!(monitor.lowest_and_usual(), [money("€225"), money("€300")]);
     }
 }
 
 #[test]
-fn days_without_an_offer_are_not_seen_and_make_no_price_the_usual_one() {
+fn a_false_sale_in_the_first_week_is_no_deal() {
+    let mut television = Tracked::with_falls();
+    television.stays("€299", 2);
+    television.stays("€449", 5);
+    assert_eq!(television.sees("€379"), []);
+    assert_eq!(television.verdict().unwrap().rating, Rating::High);
+}
+
+#[test]
+fn a_price_at_which_nobody_could_buy_is_not_the_usual_one() {
+    for sold_out in ["!€9999", "!€99"] {
+        let mut card = Tracked::with_falls();
+        card.stays(sold_out, 3);
+        assert!(!card.sees("€499").contains(&Event::AnyFall));
+        assert_eq!(card.verdict(), None);
+
+        assert_eq!(card.reported(&["€549", "€499", "€449"]), ["€449"]);
+        assert_eq!(card.lowest_and_usual(), [money("€449"), money("€499")]);
+    }
+}
+
+#[test]
+fn a_product_that_returns_at_another_price_is_compared_with_its_target_at_once() {
+    for (price, rating, above_target) in [("€525", None, 500), ("€500", Some(Rating::TargetReached), 0)] {
+        let mut card = Tracked::with_target("€500");
+        card.reported(&["!€9999", price]);
+        assert_eq!(card.verdict().map(|verdict| verdict.rating), rating);
+        assert_eq!(card.view().above_target(), Some(above_target));
+    }
+}
+
+#[test]
+fn days_without_an_offer_are_not_seen() {
     let mut card = Tracked::default();
-    card.stays("!€499", 10);
+    card.stays("!€1299", 10);
     card.sees("€1299");
-    let verdict = card.verdict().unwrap();
-    assert_eq!((verdict.rating, verdict.seen_ms), (Rating::High, 0));
+    assert_eq!(card.verdict().unwrap().seen_ms, 0);
 
     card.stays("!€1299", 10);
     let sold_out = card.product.clone();
