@@ -238,6 +238,11 @@ impl Limit {
     pub fn price(&self) -> Money {
         Money::of_micros(self.micros, self.currency.clone())
     }
+
+    /// Returns the limit below which a price is at most this one.
+    pub(crate) fn inclusive(&self) -> Self {
+        Self { currency: self.currency.clone(), micros: self.micros.saturating_add(1) }
+    }
 }
 
 impl<'a> Examined<'a> {
@@ -295,14 +300,20 @@ impl Rule {
             || !self.events.is_empty()
     }
 
-    /// Returns the limit below which a price reaches the target. For people, a price at the target has reached it. A webhook
-    /// keeps its released event, which needs a lower price.
+    /// Returns the limit below which a price reaches the target.
     pub fn target_limit(&self) -> Option<Limit> {
-        let mut limit = self.target.clone()?;
-        if self.is_for_people() {
-            limit.micros = limit.micros.saturating_add(1);
-        }
-        Some(limit)
+        self.target.as_ref().map(|target| self.limit_of_target(target))
+    }
+
+    /// Returns the limit of [`Event::PriceBelow`]. The watchlist shows that of a tracked product as its target.
+    fn crossing_limit(&self) -> Option<Limit> {
+        let limit = self.price_below.as_ref()?;
+        Some(if self.is_product_alert() { self.limit_of_target(limit) } else { limit.clone() })
+    }
+
+    /// For people, a price at the target has reached it. A webhook keeps its released event, which needs a lower price.
+    fn limit_of_target(&self, target: &Limit) -> Limit {
+        if self.is_for_people() { target.inclusive() } else { target.clone() }
     }
 
     /// Returns whether an event is decided after each check of a tracked product, and not for each change.
@@ -415,6 +426,19 @@ mod tests {
         let values = ChangedValues::between((kind != ChangeKind::New).then_some(&item(old)), &item(new));
         let change = Change { id: 1, kind, item_id: "a".into(), site: "s".into(), at_ms: 1, stored_at_ms: 1, values };
         rule.events(&Examined::new(&change)).collect()
+    }
+
+    #[test]
+    fn the_limit_of_a_tracked_product_is_reached_at_its_amount_except_for_a_webhook() {
+        let price_below = Limit::from_price(&"200 EUR".parse().unwrap());
+        for scope in [Scope::Variants, Scope::Product] {
+            let mut rule = Rule { price_below: price_below.clone(), scope, ..Rule::default() };
+            let fires = |rule: &Rule, new| !events(rule, ChangeKind::Changed, priced("€249"), priced(new)).is_empty();
+            assert!(fires(&rule, "€200") && !fires(&rule, "€200.01"));
+
+            rule.channel.webhook = Some("https://hook.example/".into());
+            assert!(!fires(&rule, "€200") && fires(&rule, "€199.99"));
+        }
     }
 
     #[test]

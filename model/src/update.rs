@@ -121,7 +121,8 @@ impl<'a> Update<'a> {
         let mut by_item: HashMap<_, Vec<_>> = HashMap::new();
         let states: BTreeMap<_, _> = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
         for watch in watches {
-            by_item.entry(watch.item_id.clone()).or_default().push(Rule::from(watch));
+            let site = states.get(&watch.item_id).map_or("", |state| state.item.site.as_str());
+            by_item.entry(watch.item_id.clone()).or_default().push(rules.of_watch(watch, site));
         }
         Self {
             states,
@@ -441,6 +442,18 @@ mod tests {
         apply(&mut update, &[(Some("10"), 300)]);
         let kinds: Vec<_> = update.changes.iter().map(|change| change.kind).collect();
         assert_eq!(kinds, [ChangeKind::Gone, ChangeKind::Back]);
+    }
+
+    #[test]
+    fn a_watch_fires_at_its_limit_only_for_a_tracked_product() {
+        let price_below = "9 EUR".parse().ok();
+        let watches = [Watch { item_id: "a".into(), recipient: String::new(), price_below, back_in_stock: false }];
+        for (product, alerts) in [("shop", 1), ("other", 0)] {
+            let rules = Rules::default().with_products([product.to_owned()]);
+            let mut update = stored(&rules, &watches);
+            apply(&mut update, &[(Some("9"), 200)]);
+            assert_eq!(update.alerts.len(), alerts, "{product}");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use aho_corasick::AhoCorasick;
 use serde_json::Value;
 
-use super::Rule;
+use super::{Limit, Rule, Watch};
 use crate::{
     item::{Item, nested},
     text::fold,
@@ -27,9 +27,27 @@ pub struct Rules {
     others: Places,
     /// The sites that `cheaper_than` names.
     rivals: HashSet<String>,
+    /// The sites that are tracked products, with or without a rule.
+    products: HashSet<String>,
 }
 
 impl Rules {
+    /// Adds the names of the sites that are tracked products.
+    #[must_use]
+    pub fn with_products(self, names: impl IntoIterator<Item = String>) -> Self {
+        Self { products: names.into_iter().collect(), ..self }
+    }
+
+    /// Returns the rule of a watch for an item of this site. The watchlist shows the limit of a tracked product's watch as a
+    /// target, which a price at the limit has reached.
+    pub(crate) fn of_watch(&self, watch: &Watch, site: &str) -> Rule {
+        let mut rule = Rule::from(watch);
+        if self.products.contains(site) {
+            rule.price_below = rule.price_below.as_ref().map(Limit::inclusive);
+        }
+        rule
+    }
+
     /// Returns all rules, in their order.
     pub fn iter(&self) -> impl Iterator<Item = &Rule> {
         self.all.iter()

@@ -66,7 +66,7 @@ impl OfferMove {
         let prices = &self.prices;
         let is_wanted = rule.events.contains(&event);
         match event {
-            Event::PriceBelow => rule.price_below.as_ref().is_some_and(|limit| prices.crosses(limit)),
+            Event::PriceBelow => rule.crossing_limit().is_some_and(|limit| prices.crosses(&limit)),
             Event::Target => rule.target_limit().is_some_and(|target| prices.meets(&target)),
             Event::PriceFell => rule.price_fell.is_some_and(|least| prices.has_fallen_by(least)),
             Event::PriceRose => prices.rise.zip(rule.price_rose).is_some_and(|(rise, least)| rise >= least),

@@ -212,7 +212,7 @@ impl Defined {
             self.own_rules = Arc::new(self.find_own_rules());
             let rows = self.rows_of(Kind::Rule).filter(|row| row.state == State::Active);
             let (rules, faults) = compile(rows, |row| self.rule(row));
-            self.rules = Arc::new(Rules::from_iter(rules));
+            self.rules = Arc::new(Rules::from_iter(rules).with_products(self.products.keys().cloned()));
             self.faults.insert(Kind::Rule, faults);
         }
         if stale.contains(&Kind::Feed) {
