@@ -126,7 +126,7 @@ fn goods_under_new_numbers_are_held_unless_they_are_few() {
     let first = plain(0..30).replace("K10", "0010");
     assert_fate(&json!({}), &first, &first.replace("00101", "101"), Held);
     assert_fate(&json!({}), &first, &first.replace("K11", "X11"), Held);
-    assert_fate(&json!({}), &first, &first.replace("K111", "X111"), Told);
+    assert_fate(&json!({}), &first, &first.replace("K111", "X111"), Stored);
 }
 
 #[test]
@@ -135,16 +135,13 @@ fn a_name_that_several_pieces_share_tells_no_new_number() {
         let row = |number: usize| format!("U{number};{};{}.25\n", name(number % 10), 40 + number);
         format!("SKU;Name;Price\n{}", numbers.map(row).collect::<String>())
     };
+    let with_stock = |pieces: String| pieces + plain(30..60).split_once('\n').unwrap().1;
     assert_fate(&json!({}), &pieces(0..40), &pieces(1..41), Stored);
     assert_fate(&json!({}), &pieces(0..40), &pieces(8..48), Stored);
 
-    // Only one of the two lists has the name twice.
-    let with_vices = |rows: &str| plain(0..20).replace("K110;", &format!("{rows}K110;"));
-    let one = with_vices("V1;Vice;20.25\n");
-    let two = with_vices("V2;Vice;21.25\nV3;Vice;22.25\n");
-    assert_fate(&json!({}), &one, &two, Stored);
-    assert_fate(&json!({}), &two, &one, Stored);
-    assert_fate(&json!({}), &one, &with_vices("V2;Vice;21.25\n"), Told);
+    // Only one of the two lists has each name twice.
+    assert_fate(&json!({}), &with_stock(pieces(0..10)), &with_stock(pieces(10..30)), Stored);
+    assert_fate(&json!({}), &with_stock(pieces(10..30)), &with_stock(pieces(0..10)), Stored);
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //! | names have moved to other keys, as when the key counts the rows | the prices seem to have been sorted alone |
 //! | most keys have another name and another price | some keys have |
 //! | a number is only written differently, as `17` for `0017` | |
-//! | a tenth of the goods, and at least five, have new numbers | fewer goods have |
+//! | a tenth of the goods, and at least five, have new numbers | |
 
 use std::collections::HashSet;
 
@@ -55,8 +55,6 @@ pub(super) fn compare(
         && 10 * list.effect.missing >= list.effect.before;
     if is_sweeping {
         findings.hold("many goods have new numbers, so they would start new histories", &renumbered.examples);
-    } else if renumbered.count > 0 {
-        findings.tell("some goods seem to have new numbers, and start new histories", &renumbered.examples);
     }
 }
 
