@@ -87,6 +87,8 @@ pub enum Standing {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ListEnd {
+    /// Whether the format marks the end, so that a file that has broken off is refused.
+    pub is_marked: bool,
     /// The ids of the last few items, in their order.
     pub item_ids: Vec<String>,
     /// Whether a total or a note follows them.

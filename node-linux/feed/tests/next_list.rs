@@ -154,9 +154,23 @@ fn sizes_of_one_name_under_new_numbers_are_held() {
 fn a_note_that_leaves_with_the_last_goods_holds_no_list() {
     let season = plain(0..24) + "Only while stocks last\n";
     assert_fate(&json!({}), &season, &plain(0..20), Told);
-    assert_fate(&json!({}), &workbook(&[("May", &season)]), &workbook(&[("May", &plain(0..20))]), Told);
     assert_fate(&json!({}), &season, plain(0..24).trim_end(), Stored);
     assert_fate(&json!({}), &season, plain(0..24).trim_end_matches("5\n"), Held);
+}
+
+#[test]
+fn the_last_goods_leave_without_a_notice_if_the_format_would_show_a_cut() {
+    let objects = |len| rows("", r#"{"sku": "KNO", "price": COST}"#, 0..len).trim_start().to_owned();
+    let elements = |len| rows("<list>", "<item><sku>KNO</sku><price>COST</price></item>", 0..len) + "</list>";
+    let array = |len| format!("[{}]", objects(len).trim_end().replace('\n', ",\n"));
+    let sheet = |len| workbook(&[("May", &plain(0..len))]).replace("</Row>", "</Row>\n");
+    for list in [&elements as &dyn Fn(usize) -> String, &array, &sheet] {
+        assert_fate(&json!({}), &list(24), &list(20), Stored);
+
+        let cut: String = list(24).split_inclusive('\n').take(21).collect();
+        assert_eq!(Buyer::new(json!({}), &list(24)).receive(&cut), Fate::Refused, "{cut}");
+    }
+    assert_fate(&json!({}), &objects(24), &objects(20), Told);
 }
 
 #[test]

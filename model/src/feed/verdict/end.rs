@@ -16,6 +16,10 @@ const SIGNS_MIN: usize = 2;
 const LOST_ITEMS_MIN: usize = 3;
 
 pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, findings: &mut Findings) {
+    if now.is_marked {
+        return;
+    }
+
     let ends = Ends::new(before, now, items);
     if ends.count_signs() >= SIGNS_MIN {
         findings.hold("the file seems to be cut off, so ask for it again", &ends.evidence());
@@ -102,7 +106,7 @@ impl<'a> Ends<'a> {
         has_shrunk || (self.has_lost_line_end() && self.lost_items > 0)
     }
 
-    /// Returns whether the file is a text whose last row has no line end. A workbook has no line ends to lose.
+    /// Returns whether the file is a text whose last row has no line end.
     fn lacks_line_end(&self) -> bool {
         self.now.has_line_end == Some(false)
     }

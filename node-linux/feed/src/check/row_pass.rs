@@ -116,7 +116,7 @@ impl CheckedList {
         })?;
 
         sheet.remarks = remarks;
-        sheet.outline.end = end.finish();
+        sheet.outline.end = end.finish(table);
         Ok(shown)
     }
 

@@ -92,6 +92,11 @@ impl JsonRecords {
         !self.variants.is_empty()
     }
 
+    /// Returns whether the text is one document, and not JSON Lines.
+    pub(crate) fn is_one_document(&self) -> bool {
+        matches!(self.framing, Framing::Arrays(_))
+    }
+
     /// Returns the note about variants whose prices are not read.
     pub(crate) fn note(&self) -> Option<String> {
         let path = self.skipped_variants.as_ref()?;

@@ -108,6 +108,15 @@ impl Table {
         matches!(self, Self::Json(records) if records.has_variants())
     }
 
+    /// Returns whether a file of this format is refused if it has broken off.
+    pub(crate) fn marks_its_end(&self) -> bool {
+        match self {
+            Self::Workbook(..) | Self::Xml(_) => true,
+            Self::Json(records) => records.is_one_document(),
+            Self::Text(_) | Self::Html(_) => false,
+        }
+    }
+
     /// Returns a note about a part of the file that is not read.
     pub(crate) fn note(&self) -> Option<String> {
         if let Self::Json(records) = self { records.note() } else { None }

@@ -8,6 +8,7 @@ use super::quote;
 use crate::{
     cell::Row,
     columns::{key::ItemId, layout::Layout},
+    formats::table::Table,
     rows::{article::Article, parse::Outcome},
     values::price::has_digit,
 };
@@ -37,7 +38,6 @@ impl EndFinder {
             // A file may end right after an article number.
             let is_number = matches!(row.cells.as_slice(), [cell] if has_digit(cell) && !cell.text.contains(' '));
             self.end = ListEnd {
-                item_ids: Vec::new(),
                 has_footer: matches!(outcome, Outcome::Skipped(_)) && !is_number,
                 has_line_end: row.has_line_end,
                 is_short: Some(row.width) < self.width_min || lacks_places || row.fault.is_some(),
@@ -45,6 +45,7 @@ impl EndFinder {
                 has_cents: places >= Some(2),
                 row: row.number,
                 quote: quote(row),
+                ..ListEnd::default()
             };
         }
 
@@ -58,8 +59,9 @@ impl EndFinder {
         }
     }
 
-    pub(crate) fn finish(self) -> ListEnd {
-        ListEnd { item_ids: self.last_items.iter().map(hex::encode).collect(), ..self.end }
+    pub(crate) fn finish(self, table: &Table) -> ListEnd {
+        let item_ids = self.last_items.iter().map(hex::encode).collect();
+        ListEnd { is_marked: table.marks_its_end(), item_ids, ..self.end }
     }
 }
 
