@@ -233,6 +233,12 @@ fn the_stock_of_a_variant_overrules_that_of_its_product() {
         let variants = json!([{"sku": "A1", "price": 2, name: value}, {"sku": "A2", "price": 3}]);
         let list = read(&json!([{"name": "Cup", "in_stock": true, "variants": variants}]).to_string());
         assert_eq!(list.field("availability"), json!(["out_of_stock", "in_stock"]), "{name}");
+
+        let xml = read(&format!(
+            "<l><product><name>Cup</name><in_stock>true</in_stock><variant><sku>A1</sku><price>2</price>\
+             <{name}>{value}</{name}></variant><variant><sku>A2</sku><price>3</price></variant></product></l>"
+        ));
+        assert_eq!(xml.field("availability"), list.field("availability"), "{name}");
     }
 }
 

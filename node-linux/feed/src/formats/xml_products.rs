@@ -17,6 +17,7 @@ use self::{
 };
 use super::{
     encoding::Text,
+    inheritance::inherit,
     memory_budget::{LINE_SIZE_MAX, append, long_text},
     names,
 };
@@ -32,9 +33,12 @@ pub(crate) struct XmlProducts {
     columns: Option<(Outline, ColumnMap)>,
 }
 
-/// The values of an open product, by their columns.
-#[derive(Clone, Default)]
+/// An open product or variant.
+#[derive(Default)]
 struct Product {
+    /// The cells of the product around it, as far as they precede it.
+    inherited: Vec<(usize, Cell)>,
+    /// Its own values, by their columns.
     values: BTreeMap<usize, Value>,
     /// The currencies that stand beside amounts.
     signs: BTreeMap<usize, String>,
@@ -43,12 +47,10 @@ struct Product {
     has_variants: bool,
 }
 
-#[derive(Clone)]
 struct Value {
     text: String,
-    /// A value replaces one of a lower rank. What a variant inherits has rank 0.
+    /// A value replaces one of a lower rank.
     rank: u8,
-    is_price: bool,
 }
 
 impl XmlProducts {
@@ -85,7 +87,7 @@ impl XmlProducts {
                     if open.iter().map(|product| product.size).sum::<usize>() > LINE_SIZE_MAX {
                         return Err(long_text().into());
                     }
-                    let variant = open.last_mut().map(Product::variant);
+                    let variant = open.last_mut().map(|product| product.variant(columns));
                     open.push(variant.unwrap_or_default());
                 }
                 Event::Value(path, text) => {
@@ -112,11 +114,10 @@ impl XmlProducts {
 
 impl Product {
     /// Returns a variant that has the values so far.
-    fn variant(&mut self) -> Self {
-        let mut variant = Self { has_variants: false, ..self.clone() };
-        variant.values.values_mut().for_each(|value| value.rank = 0);
+    fn variant(&mut self, columns: &ColumnMap) -> Self {
         self.has_variants = true;
-        variant
+        let inherited = inherit(self.inherited.clone(), self.own_cells(columns), |column| columns.topic(*column));
+        Self { inherited, signs: self.signs.clone(), size: self.size, ..Self::default() }
     }
 
     fn add(&mut self, target: Target, text: &str) -> Result<(), Refusal> {
@@ -125,35 +126,38 @@ impl Product {
             return Err(long_text());
         }
 
-        // A variant with a price of its own does not have the sale price of its product.
-        if matches!(target, Target::Cell { is_price: true, .. }) {
-            self.values.retain(|_, value| value.rank > 0 || !value.is_price);
-        }
         match target {
             Target::Sign(column) => drop(self.signs.insert(column, text.to_owned())),
-            Target::Cell { column, rank, is_single, is_price } => match self.values.get_mut(&column) {
+            Target::Cell { column, rank, is_single } => match self.values.get_mut(&column) {
                 Some(known) if known.rank == rank && !is_single && known.text != text => {
                     [" | ", text].iter().try_for_each(|text| append(&mut known.text, text))?;
                 }
                 Some(known) if known.rank >= rank => {}
-                _ => drop(self.values.insert(column, Value { text: text.to_owned(), rank, is_price })),
+                _ => drop(self.values.insert(column, Value { text: text.to_owned(), rank })),
             },
         }
         Ok(())
     }
 
-    fn fill(&self, row: &mut Row, columns: &ColumnMap) -> Result<(), Refusal> {
-        row.number = row.number.saturating_add(1);
-        for (column, Value { text, .. }) in &self.values {
+    fn own_cells(&self, columns: &ColumnMap) -> Vec<(usize, Cell)> {
+        let cell = |column: &usize, text: &str| {
             let sign = self.signs.get(column).filter(|_| text.bytes().all(|byte| b"0123456789., ".contains(&byte)));
-            let cell = match sign {
+            match sign {
                 Some(sign) => Cell::from_text(&format!("{text} {sign}")),
                 None if columns.decimal_column == Some(*column) => decimal(text),
                 // Yandex still uses the code of the old rouble.
                 None if text == "RUR" => Cell::from_text("RUB"),
                 None => Cell::from_text(text),
-            };
-            row.set(*column, cell)?;
+            }
+        };
+        self.values.iter().map(|(column, value)| (*column, cell(column, &value.text))).collect()
+    }
+
+    fn fill(self, row: &mut Row, columns: &ColumnMap) -> Result<(), Refusal> {
+        row.number = row.number.saturating_add(1);
+        let own = self.own_cells(columns);
+        for (column, cell) in inherit(self.inherited, own, |column| columns.topic(*column)) {
+            row.set(column, cell)?;
         }
 
         match &columns.currency {

@@ -1,6 +1,6 @@
 //! Finds out which arrays within the objects of a list hold variants with prices.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
@@ -11,7 +11,7 @@ use super::{
 use crate::{
     cell::COLUMNS_MAX,
     columns::roles::role_of,
-    formats::names,
+    formats::{inheritance::Topic, names},
     vocabulary::{compact, price_heading::PriceHeading},
 };
 
@@ -31,8 +31,8 @@ pub(super) struct Survey<'a> {
     nested: BTreeMap<String, Nested>,
     /// The meaning of the first headings, which is slow to find.
     known: HashMap<String, Contents>,
-    /// Those of them that are about the stock.
-    stock_headings: HashSet<String>,
+    /// Their topics.
+    topics: HashMap<String, Topic>,
 }
 
 /// The kinds of members that some objects have.
@@ -62,7 +62,7 @@ impl<'a> Survey<'a> {
             top: Contents::default(),
             nested: BTreeMap::new(),
             known: HashMap::new(),
-            stock_headings: HashSet::new(),
+            topics: HashMap::new(),
         }
     }
 
@@ -101,7 +101,7 @@ impl<'a> Survey<'a> {
             FeedMemory::Items => false,
             FeedMemory::Reading(last) => last.has_variants || !self.top.has_price,
         };
-        if is_split { Variants::new(found, self.stock_headings.clone()) } else { Variants::default() }
+        if is_split { Variants::new(found, self.topics.clone()) } else { Variants::default() }
     }
 
     /// Returns the path of an array whose variants have prices, but are no rows.
@@ -174,7 +174,7 @@ impl<'a> Survey<'a> {
         };
         if self.known.len() < COLUMNS_MAX {
             self.known.insert(heading.to_owned(), meaning);
-            self.stock_headings.extend((role == Some(ColumnRole::Availability)).then(|| heading.to_owned()));
+            self.topics.insert(heading.to_owned(), Topic::from_heading(heading));
         }
         meaning
     }

@@ -1,6 +1,6 @@
 //! Splits an object into a row for each of its variants, which inherit its values.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
 use super::{
     currency::{self, is_currency},
@@ -9,9 +9,10 @@ use super::{
 };
 use crate::{
     cell::{Cell, Step},
-    formats::{encoding::Text, names},
-    values::price::has_digit,
-    vocabulary::{QUANTITY, compact, is_in},
+    formats::{
+        encoding::Text,
+        inheritance::{self, Topic},
+    },
 };
 
 /// Shopify's name for the only variant of a product.
@@ -25,8 +26,8 @@ type RowMembers<'a> = Result<Vec<Member>, &'a str>;
 pub(super) struct Variants {
     /// By their paths.
     arrays: BTreeMap<String, VariantArray>,
-    /// The headings that are about the stock, in products and in variants.
-    stock_headings: HashSet<String>,
+    /// The topics of the headings that have values, in products and in variants.
+    topics: HashMap<String, Topic>,
 }
 
 /// An array whose elements are rows.
@@ -36,8 +37,8 @@ pub(super) struct VariantArray {
 }
 
 impl Variants {
-    pub(super) fn new(arrays: BTreeMap<String, VariantArray>, stock_headings: HashSet<String>) -> Self {
-        Self { arrays, stock_headings }
+    pub(super) fn new(arrays: BTreeMap<String, VariantArray>, topics: HashMap<String, Topic>) -> Self {
+        Self { arrays, topics }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -90,7 +91,7 @@ impl Variants {
             }
         }
 
-        let row = inherit(self.with_stock_of(&own, inherited), own);
+        let row = self.inherit(inherited, own);
         if arrays.iter().all(|(_, elements)| elements.is_empty()) {
             return visit(Ok(row));
         }
@@ -102,51 +103,25 @@ impl Variants {
         Ok(())
     }
 
-    /// Returns the values of a product without its stock, if the variant states one under any heading.
-    fn with_stock_of(&self, variant: &[Member], product: &[Member]) -> Vec<Member> {
-        // A quantity other than 0 may be the size of a pack.
-        let is_stock = |(heading, cell): &&Member| {
-            self.stock_headings.contains(heading)
-                && !cell.text.is_empty()
-                && (cell.text == "0" || !is_in(QUANTITY, &compact(heading)))
-        };
-        let own: Vec<_> = variant.iter().filter(is_stock).map(|(_, cell)| cell).collect();
-
-        let replace = |member @ (heading, cell): &Member| {
-            if own.is_empty() || !self.stock_headings.contains(heading) {
-                return Some(member.clone());
+    /// Returns the row of a variant. Unlike in XML, its name has that of the product, and its price may hold a currency.
+    fn inherit(&self, product: &[Member], mut variant: Vec<Member>) -> Vec<Member> {
+        let is_name = |heading: &str| matches!(heading.trim_start_matches("node/"), "name" | "title");
+        for (heading, name) in variant.iter_mut().filter(|(heading, cell)| is_name(heading) && !cell.text.is_empty()) {
+            if let Some((_, of_product)) = product.iter().find(|(inherited, _)| inherited == heading) {
+                *name = full_name(of_product, std::mem::take(name));
             }
-            // A list has one column of flags and one of counts, and the product's may be chosen.
-            let alike = own.iter().find(|own| has_digit(own) == has_digit(cell))?;
-            Some((heading.clone(), Cell::clone(alike)))
-        };
-        product.iter().filter_map(replace).collect()
-    }
-}
-
-/// Returns the values of a product, overlaid with those of its variant.
-fn inherit(mut row: Vec<Member>, variant: Vec<Member>) -> Vec<Member> {
-    let is_price = |(heading, cell): &Member| !cell.text.is_empty() && names::is_amount(&names::plain(heading));
-    // A variant with a price of its own does not have the sale price of its product.
-    let has_own_price = variant.iter().any(is_price);
-    row.retain(|member| !(has_own_price && is_price(member)));
-    if let Some((_, inherited)) = row.iter_mut().find(|(heading, _)| is_currency(heading))
-        && let Some(own) = currency::within_price(&variant, "price")
-    {
-        *inherited = own;
-    }
-
-    for (heading, cell) in variant {
-        match row.iter_mut().find(|(inherited, _)| *inherited == heading) {
-            None => row.push((heading, cell)),
-            Some(_) if cell.text.is_empty() => {}
-            Some((_, name)) if matches!(heading.trim_start_matches("node/"), "name" | "title") => {
-                *name = full_name(name, cell);
-            }
-            Some((_, inherited)) => *inherited = cell,
         }
+
+        let mut product = product.to_vec();
+        if let Some((_, inherited)) = product.iter_mut().find(|(heading, _)| is_currency(heading))
+            && let Some(own) = currency::within_price(&variant, "price")
+        {
+            *inherited = own;
+        }
+
+        let topic_of = |heading: &String| self.topics.get(heading).copied().unwrap_or(Topic::Other);
+        inheritance::inherit(product, variant, topic_of)
     }
-    row
 }
 
 /// Returns the name of a variant with that of its product. A variant is often called only "Large".

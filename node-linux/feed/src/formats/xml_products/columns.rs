@@ -9,7 +9,7 @@ use super::{
     names,
     outline::{Outline, Path},
 };
-use crate::{cell::COLUMNS_MAX, refusal::excerpt};
+use crate::{cell::COLUMNS_MAX, formats::inheritance::Topic, refusal::excerpt};
 
 /// How the elements of a document become rows.
 pub(super) struct ColumnMap {
@@ -20,6 +20,8 @@ pub(super) struct ColumnMap {
     pub(super) decimal_column: Option<usize>,
     /// The column and the text of a currency that the document states once, for all products.
     pub(super) currency: Option<(usize, String)>,
+    /// The topic of each heading.
+    topics: Vec<Topic>,
     products: BTreeSet<usize>,
     targets: BTreeMap<usize, Target>,
 }
@@ -28,7 +30,7 @@ pub(super) struct ColumnMap {
 #[derive(Clone, Copy)]
 pub(super) enum Target {
     /// Of several texts, those of the highest rank are joined; only the first counts if it `is_single`.
-    Cell { column: usize, rank: u8, is_single: bool, is_price: bool },
+    Cell { column: usize, rank: u8, is_single: bool },
     /// It is the currency of the amount in this column.
     Sign(usize),
 }
@@ -67,9 +69,8 @@ impl ColumnMap {
         let cells = named.iter().filter_map(|(path, heading)| {
             // Google's `g:id` beats the `id` of Atom.
             let rank = 1 + u8::from(outline.path(*path).has_prefix);
-            let is_price = names::is_amount(&names::plain(heading));
             let is_single = names::is_key(&names::plain(heading)) || matches!(heading.as_str(), "link" | "url");
-            Some((*path, Target::Cell { column: column(heading)?, rank, is_single, is_price }))
+            Some((*path, Target::Cell { column: column(heading)?, rank, is_single }))
         });
         let targets = cells
             .chain(signs.iter().filter_map(|(path, amount)| Some((*path, Target::Sign(column(amount)?)))))
@@ -89,7 +90,12 @@ impl ColumnMap {
         let currency =
             stated.filter(|_| !has_currency).and_then(|(_, own)| Some((headings.len(), own.sample.clone()?)));
         headings.extend(currency.as_ref().map(|_| "currency".to_owned()));
-        Self { element, headings, decimal_column, currency, products, targets }
+        let topics = headings.iter().map(|heading| Topic::from_heading(heading)).collect();
+        Self { element, headings, decimal_column, currency, topics, products, targets }
+    }
+
+    pub(super) fn topic(&self, column: usize) -> Topic {
+        self.topics.get(column).copied().unwrap_or(Topic::Other)
     }
 
     pub(super) fn is_product(&self, path: usize) -> bool {
