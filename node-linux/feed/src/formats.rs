@@ -3,7 +3,7 @@
 //! - `archive`, `detect`, `encoding`, `charset`: unpack a file, and find its format and its encoding.
 //! - `csv`, `json`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
 //! - `names`: what the names in XML and JSON say about the structure of a list.
-//! - `inheritance`: what a variant gets from its product, in both.
+//! - `inheritance`, `outer_currency`: what a row gets from its product, and from the document, in both.
 //! - `memory_budget`: the limits that all readers obey.
 //! - `texts`: the entry point for tests of the readers alone.
 
@@ -16,6 +16,7 @@ mod inheritance;
 mod json;
 mod memory_budget;
 mod names;
+mod outer_currency;
 pub(crate) mod table;
 pub(crate) mod texts;
 mod workbook;

@@ -221,10 +221,23 @@ fn the_currency_nearest_to_the_price_counts() {
 
 #[test]
 fn currencies_that_are_equally_near_need_a_setting() {
-    let list = r#"{"shop": {"currency": "USD"}, "user": {"currency": "GBP"}, "items": [{"sku": "A1", "price": 2}]}"#;
-    assert!(read_with(list, json!({"currency": null})).report.refusal.unwrap().contains("`currency`"));
-    let prices = read_with(list, json!({"currency": "GBP"})).field("price");
-    assert_eq!(prices, json!([{"amount": "2.00", "currency": "GBP"}]));
+    for list in [
+        r#"{"shop": {"currency": "USD"}, "user": {"currency": "GBP"}, "items": [{"sku": "A1", "price": 2}]}"#,
+        "<l><shop currency='USD'/><user currency='GBP'/><item><sku>A1</sku><price>2</price></item></l>",
+    ] {
+        assert!(read_with(list, json!({"currency": null})).report.refusal.unwrap().contains("`currency`"), "{list}");
+        let prices = read_with(list, json!({"currency": "GBP"})).field("price");
+        assert_eq!(prices, json!([{"amount": "2.00", "currency": "GBP"}]), "{list}");
+    }
+}
+
+#[test]
+fn each_section_of_xml_has_its_own_currency() {
+    let section = |name, code| {
+        format!("<{name}><currency>{code}</currency><item><sku>{name}</sku><price>2</price></item></{name}>")
+    };
+    let list = read(&format!("<l>{}{}</l>", section("us", "USD"), section("uk", "GBP")));
+    assert_eq!(list.field("price"), json!(["USD", "GBP"].map(|code| json!({"amount": "2.00", "currency": code}))));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! - `document`, `records`: stream the text, and split it into objects.
 //! - `envelope`: finds the array in an object around it.
-//! - `currency`: decides which currency a row gets from there.
+//! - `currency`: recognises a currency there, and within a price.
 //! - `members`: turns an object into cells.
 //! - `survey`, `variants`: find the arrays within an object whose elements are rows, and split it into them.
 
@@ -18,10 +18,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
-use self::{
-    currency::ArrayCurrency, envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants,
+use self::{envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants};
+use super::{
+    encoding::Text,
+    outer_currency::{self, OuterCurrency},
 };
-use super::encoding::Text;
 use crate::{
     cell::{COLUMNS_MAX, Cell, Row, Step, Visitor, finish},
     columns::roles::role_of,
@@ -39,7 +40,9 @@ pub(crate) struct JsonRecords {
     /// The path of variants with prices that are no rows.
     skipped_variants: Option<String>,
     /// The currencies around the arrays, by their paths. Empty if the rows have a column of currencies.
-    currencies: BTreeMap<String, ArrayCurrency>,
+    currencies: BTreeMap<String, OuterCurrency>,
+    /// The heading of the price, as far as it is known before the columns are chosen.
+    price_heading: String,
     /// What an object around the rows states for all of them.
     shared: Vec<Member>,
     columns: Columns,
@@ -76,15 +79,18 @@ impl JsonRecords {
             finish(variants.visit(&mut text, &framing, &mut |_, row| Ok(columns.add(&row.unwrap_or_default())?)))?;
         }
 
-        if columns.has_own(currency::HEADING) {
+        if columns.has_own(outer_currency::HEADING) {
             currencies.clear();
         } else if !currencies.is_empty() {
-            columns.add(&[(currency::HEADING.to_owned(), Cell::default())])?;
+            columns.add(&[(outer_currency::HEADING.to_owned(), Cell::default())])?;
         }
         shared.retain(|(heading, _)| !columns.has_own(heading));
         columns.add(&shared)?;
         columns.refuse_minor_units(settings)?;
-        Ok(Self { text, framing, variants, skipped_variants: survey.skipped_variants(), currencies, shared, columns })
+
+        let skipped_variants = survey.skipped_variants();
+        let price_heading = settings.columns.get(&ColumnRole::Price).map_or("price", String::as_str).to_owned();
+        Ok(Self { text, framing, variants, skipped_variants, currencies, price_heading, shared, columns })
     }
 
     /// Returns whether the variants within the objects are the rows.
@@ -136,8 +142,9 @@ impl JsonRecords {
                     let is_empty = members.iter().all(|(_, cell)| cell.text.is_empty());
                     let shared = self.shared.iter().filter(|_| !is_empty).cloned();
                     let stated = self.currencies.get(array).filter(|_| !is_empty);
-                    let currency = stated.map(|stated| stated.cell_for(&members)).transpose()?;
-                    let currency = currency.map(|cell| (currency::HEADING.to_owned(), cell));
+                    let within_price = || currency::within_price(&members, &self.price_heading);
+                    let currency = stated.map(|stated| within_price().map_or_else(|| stated.cell(), Ok)).transpose()?;
+                    let currency = currency.map(|cell| (outer_currency::HEADING.to_owned(), cell));
                     for (heading, cell) in members.into_iter().chain(currency).chain(shared) {
                         row.set(columns.get(&heading).copied().unwrap_or(COLUMNS_MAX), cell)?;
                     }

@@ -41,6 +41,10 @@ pub(super) fn is_in(list: &str, name: &str) -> bool {
     list.split(' ').any(|word| word == name)
 }
 
+pub(super) fn is_currency(name: &str) -> bool {
+    is_in(CURRENCIES, &plain(name))
+}
+
 pub(super) fn is_price(name: &str) -> bool {
     PRICES.split(' ').any(|word| name.contains(word))
 }

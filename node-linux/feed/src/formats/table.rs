@@ -75,7 +75,7 @@ impl Table {
             TextFormat::Html => Ok(Self::Html(Box::new(text))),
             TextFormat::ExcelXml => Workbook::from_excel_xml(text).map(workbook),
             TextFormat::FlatOds => Workbook::from_flat_ods(text).map(workbook),
-            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlProducts::open(text, settings.named_sheet())?))),
+            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlProducts::open(text, settings)?))),
         }
     }
 

@@ -11,6 +11,8 @@ mod products;
 
 use std::collections::BTreeMap;
 
+use symphony_model::feed::FeedSettings;
+
 use self::{
     columns::{ColumnMap, Target},
     outline::{Event, Outline},
@@ -54,13 +56,13 @@ struct Value {
 }
 
 impl XmlProducts {
-    /// Reads the whole file for its columns. `element` is the setting that names the element of a product.
-    pub(crate) fn open(mut text: Text, element: Option<&str>) -> Result<Self, Refusal> {
+    /// Reads the whole file for its columns. The setting `sheet` names the element of a product.
+    pub(crate) fn open(mut text: Text, settings: &FeedSettings) -> Result<Self, Refusal> {
         if bmecat::is_catalogue(text.reader()?)? {
             return Ok(Self { text, columns: None });
         }
         let outline = Outline::read(text.reader()?)?;
-        let columns = ColumnMap::new(&outline, &outline.products(element)?);
+        let columns = ColumnMap::new(&outline, &outline.products(settings.named_sheet())?, settings);
         Ok(Self { text, columns: Some((outline, columns)) })
     }
 
@@ -102,7 +104,7 @@ impl XmlProducts {
                     if size > budget.size_max {
                         return Err(budget.too_large().into());
                     }
-                    product.fill(&mut row, columns)?;
+                    product.fill(&mut row, path, columns)?;
                     row.pass_to(visit)?;
                 }
                 Event::Open(_) | Event::Close(_) => {}
@@ -153,15 +155,15 @@ impl Product {
         self.values.iter().map(|(column, value)| (*column, cell(column, &value.text))).collect()
     }
 
-    fn fill(self, row: &mut Row, columns: &ColumnMap) -> Result<(), Refusal> {
+    fn fill(self, row: &mut Row, path: usize, columns: &ColumnMap) -> Result<(), Refusal> {
         row.number = row.number.saturating_add(1);
         let own = self.own_cells(columns);
         for (column, cell) in inherit(self.inherited, own, |column| columns.topic(*column)) {
             row.set(column, cell)?;
         }
 
-        match &columns.currency {
-            Some((column, code)) if !row.cells.is_empty() => row.set(*column, Cell::from_text(code)),
+        match columns.currencies.get(&path) {
+            Some(currency) if !row.cells.is_empty() => row.set(columns.headings.len() - 1, currency.cell()?),
             _ => Ok(()),
         }
     }

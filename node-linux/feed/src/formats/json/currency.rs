@@ -1,90 +1,20 @@
-//! Decides which currency a row gets from the objects around it. The statement nearest to the price counts.
-
-use std::cmp::Reverse;
-
-use symphony_model::feed::{ColumnRole, FeedSettings};
+//! Recognises the members that state a currency: outside the rows, or within a row's price.
 
 use super::members::Member;
 use crate::{
     cell::Cell,
-    formats::names,
-    refusal::{Refusal, quoted},
+    formats::{
+        names::{self, is_currency},
+        outer_currency::StatedCurrency,
+    },
     values::price::{has_digit, sign_of},
 };
 
-/// The heading of the column for a currency from outside the rows.
-pub(super) const HEADING: &str = "currency";
-
-/// A currency outside the rows.
-#[derive(Clone)]
-pub(super) struct StatedCurrency {
-    path: String,
-    cell: Cell,
-}
-
-/// The different currencies that are nearest to an array.
-pub(super) struct ArrayCurrency {
-    nearest: Vec<StatedCurrency>,
-    /// The heading of the price, as far as it is known before the columns are chosen.
-    price_heading: String,
-}
-
-impl StatedCurrency {
-    /// Returns none unless the value is the currency of prices. `"currency": {"code": "EUR"}` counts too.
-    pub(super) fn parse(path: &str, value: &str) -> Option<Self> {
-        let cell = Cell::from_text(value);
-        let is_named = path.rsplit('/').take(2).any(is_currency) && !names::has_other_price_in(path);
-        (is_named && is_code(&cell)).then(|| Self { path: path.to_owned(), cell })
-    }
-
-    /// Returns the number of the objects that are around both this currency and an array.
-    fn shared_depth(&self, array: &str) -> usize {
-        self.path.split('/').zip(array.split('/')).take_while(|(own, other)| own == other).count()
-    }
-
-    fn distance(&self, array: &str) -> impl Ord + use<> {
-        let depth = self.path.split('/').position(is_currency);
-        // A symbol such as "kr" may stand beside the code.
-        let is_symbol = self.cell.text.len() != 3;
-        (Reverse(self.shared_depth(array)), depth, is_symbol)
-    }
-}
-
-impl ArrayCurrency {
-    /// Returns none if no currency applies to the array. One that is nearer to another of the `priced` arrays does not.
-    pub(super) fn find(
-        stated: &[StatedCurrency],
-        array: &str,
-        priced: &[&str],
-        settings: &FeedSettings,
-    ) -> Option<Self> {
-        let applies =
-            |it: &&StatedCurrency| priced.iter().all(|other| it.shared_depth(other) <= it.shared_depth(array));
-        let mut nearest: Vec<_> = stated.iter().filter(applies).cloned().collect();
-        let least = nearest.iter().map(|it| it.distance(array)).min()?;
-        nearest.retain(|it| it.distance(array) == least);
-        nearest.dedup_by_key(|it| it.cell.text.to_uppercase());
-
-        let price_heading = settings.columns.get(&ColumnRole::Price).map_or("price", String::as_str).to_owned();
-        let is_settled = settings.currency.is_some() || price_heading.is_empty();
-        (nearest.len() == 1 || !is_settled).then_some(Self { nearest, price_heading })
-    }
-
-    /// Returns a row's cell in the column of currencies. Refuses a row that depends on an ambiguous currency.
-    pub(super) fn cell_for(&self, row: &[Member]) -> Result<Cell, Refusal> {
-        match (within_price(row, &self.price_heading), self.nearest.as_slice()) {
-            (Some(own), _) => Ok(own),
-            (None, [only]) => Ok(only.cell.clone()),
-            (None, several) => {
-                let paths = quoted(several.iter().map(|it| it.path.as_str()));
-                Err(Refusal(format!("the JSON states different currencies in {paths}: set `currency`")))
-            }
-        }
-    }
-}
-
-pub(super) fn is_currency(name: &str) -> bool {
-    names::is_in(names::CURRENCIES, &names::plain(name))
+/// Returns the currency in a value outside the rows. `"currency": {"code": "EUR"}` counts too.
+pub(super) fn outside_rows(path: &str, value: &str) -> Option<StatedCurrency> {
+    let cell = Cell::from_text(value);
+    let is_named = path.rsplit('/').take(2).any(is_currency);
+    if is_named && is_code(&cell) { StatedCurrency::new(path, cell) } else { None }
 }
 
 /// Returns the currency that a row's price states, as in `price/currencyCode`. The cell is empty if the amount's own cell

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use symphony_model::feed::{ALL_SHEETS, FeedMemory, FeedSettings};
 
 use super::{
-    currency::{ArrayCurrency, StatedCurrency},
+    currency,
     document::{self, Entry},
     members::{self, Member, is_named},
     records::{self, Framing},
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     cell::{Cell, Stop},
-    formats::{encoding::Text, names},
+    formats::{encoding::Text, names, outer_currency::OuterCurrency},
     refusal::{Refusal, quoted},
     vocabulary::minor_units,
 };
@@ -34,7 +34,7 @@ const CURRENCIES_MAX: usize = 1000;
 pub(super) struct Envelope {
     pub(super) framing: Framing,
     /// The currencies of the arrays, by their paths.
-    pub(super) currencies: BTreeMap<String, ArrayCurrency>,
+    pub(super) currencies: BTreeMap<String, OuterCurrency>,
     /// The unit of the prices, if it is stated once.
     pub(super) shared: Vec<Member>,
 }
@@ -72,7 +72,7 @@ impl Envelope {
                     own.note(path);
                     add_shared(&mut shared, path, value);
                     if stated.len() < CURRENCIES_MAX {
-                        stated.extend(StatedCurrency::parse(path, value));
+                        stated.extend(currency::outside_rows(path, value));
                     }
                 }
                 Entry::Element(object) if object.starts_with('{') => {
@@ -92,7 +92,7 @@ impl Envelope {
                 let paths = choose(&arrays, settings)?;
                 let priced = arrays.iter().filter(|(path, array)| has_products(path, &array.survey));
                 let priced: Vec<_> = priced.map(|(path, _)| path.as_str()).collect();
-                let find = |path: &String| Some((path.clone(), ArrayCurrency::find(&stated, path, &priced, settings)?));
+                let find = |path: &String| Some((path.clone(), OuterCurrency::find(&stated, path, &priced, settings)?));
                 let currencies = paths.iter().filter_map(find).collect();
                 Ok(Self { framing: Framing::Arrays(paths), currencies, shared })
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::{
-    currency::{self, is_currency},
+    currency,
     members::{self, Member, path_to},
     records::Framing,
 };
@@ -12,6 +12,7 @@ use crate::{
     formats::{
         encoding::Text,
         inheritance::{self, Topic},
+        names::is_currency,
     },
 };
 

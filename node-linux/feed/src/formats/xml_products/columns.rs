@@ -1,15 +1,21 @@
 //! Maps the elements and attributes of the products in an XML document to columns.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
+
+use symphony_model::feed::FeedSettings;
 
 use super::{
     names,
     outline::{Outline, Path},
 };
-use crate::{cell::COLUMNS_MAX, formats::inheritance::Topic, refusal::excerpt};
+use crate::{
+    cell::{COLUMNS_MAX, Cell},
+    formats::{
+        inheritance::Topic,
+        outer_currency::{self, OuterCurrency, StatedCurrency},
+    },
+    refusal::excerpt,
+};
 
 /// How the elements of a document become rows.
 pub(super) struct ColumnMap {
@@ -18,8 +24,8 @@ pub(super) struct ColumnMap {
     pub(super) headings: Vec<String>,
     /// The column of a price whose format prescribes the decimal point.
     pub(super) decimal_column: Option<usize>,
-    /// The column and the text of a currency that the document states once, for all products.
-    pub(super) currency: Option<(usize, String)>,
+    /// The currencies that the document states once, by the paths of the products. The last column is theirs.
+    pub(super) currencies: BTreeMap<usize, OuterCurrency>,
     /// The topic of each heading.
     topics: Vec<Topic>,
     products: BTreeSet<usize>,
@@ -37,7 +43,7 @@ pub(super) enum Target {
 
 impl ColumnMap {
     /// Returns the plan for the paths of these products.
-    pub(super) fn new(outline: &Outline, products: &[usize]) -> Self {
+    pub(super) fn new(outline: &Outline, products: &[usize], settings: &FeedSettings) -> Self {
         let element = products.first().map(|path| excerpt(&outline.path(*path).name)).unwrap_or_default();
         let products: BTreeSet<_> = products.iter().copied().collect();
         let is_yandex = outline.path(1).plain == "ymlcatalog";
@@ -77,21 +83,12 @@ impl ColumnMap {
             .collect();
         let decimal_column = column("price").filter(|_| is_yandex);
 
-        let has_currency =
-            !signs.is_empty() || headings.iter().any(|heading| names::is_in(names::CURRENCIES, &names::plain(heading)));
-        let is_once = |path: usize| outline.ancestors(path).all(|it| !outline.path(it).is_repeated);
-        let stated = with_text().filter(|(path, own)| names::is_in(names::CURRENCIES, &own.plain) && is_once(*path));
-        // The currency nearest to the products counts.
-        let around: BTreeSet<_> = products.iter().flat_map(|path| outline.ancestors(*path)).collect();
-        let stated = stated.min_by_key(|(path, _)| {
-            let shared_depth = outline.ancestors(*path).filter(|it| around.contains(it)).count();
-            (Reverse(shared_depth), outline.ancestors(*path).count())
-        });
-        let currency =
-            stated.filter(|_| !has_currency).and_then(|(_, own)| Some((headings.len(), own.sample.clone()?)));
-        headings.extend(currency.as_ref().map(|_| "currency".to_owned()));
+        let has_own_currency = !signs.is_empty() || headings.iter().any(|heading| names::is_currency(heading));
+        let currencies =
+            if has_own_currency { BTreeMap::new() } else { outer_currencies(outline, &products, settings) };
+        headings.extend((!currencies.is_empty()).then(|| outer_currency::HEADING.to_owned()));
         let topics = headings.iter().map(|heading| Topic::from_heading(heading)).collect();
-        Self { element, headings, decimal_column, currency, topics, products, targets }
+        Self { element, headings, decimal_column, currencies, topics, products, targets }
     }
 
     pub(super) fn topic(&self, column: usize) -> Topic {
@@ -105,6 +102,32 @@ impl ColumnMap {
     pub(super) fn target(&self, path: usize) -> Option<Target> {
         self.targets.get(&path).copied()
     }
+}
+
+/// Returns the currencies outside the products, by the paths of the products that they apply to.
+fn outer_currencies(
+    outline: &Outline,
+    products: &BTreeSet<usize>,
+    settings: &FeedSettings,
+) -> BTreeMap<usize, OuterCurrency> {
+    // The root stands for the outer object of JSON, which has no name.
+    let steps_to = |path: usize| {
+        let mut steps: Vec<_> = outline.ancestors(path).map(|step| outline.path(step).plain.as_str()).collect();
+        steps.pop();
+        steps.reverse();
+        steps.join("/")
+    };
+    let is_once = |path: usize| outline.ancestors(path).all(|it| !outline.path(it).is_repeated);
+    let named = outline.paths.iter().enumerate().filter(|(path, own)| names::is_currency(&own.plain) && is_once(*path));
+    let parse =
+        |(path, own): (usize, &Path)| StatedCurrency::new(&steps_to(path), Cell::from_text(own.sample.as_ref()?));
+    let stated: Vec<_> = named.filter_map(parse).collect();
+
+    let paths: Vec<_> = products.iter().map(|product| steps_to(*product)).collect();
+    let priced: Vec<_> = paths.iter().map(String::as_str).collect();
+    let find =
+        |(product, path): (&usize, &&str)| Some((*product, OuterCurrency::find(&stated, path, &priced, settings)?));
+    products.iter().zip(&priced).filter_map(find).collect()
 }
 
 /// Returns the heading of a path; none if it is outside the products, or about another price, such as that of shipping.
