@@ -52,6 +52,9 @@ pub struct FeedSettings {
     /// Whether a list has only the items that have changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub changes_only: bool,
+    /// Whether any number of rows may leave from one list to the next, as in a table of open alarms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rows_come_and_go: bool,
     /// Name of the file in a ZIP archive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,

@@ -70,7 +70,7 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
         keys::compare(list, &last.reading, now, items, &mut findings);
         if let Some((before, now)) = last.reading.outline.as_ref().zip(now.outline.as_ref()) {
             rivals::compare_sheets(&list.settings, &before.sheets, &now.sheets, &items.price_moves(0), &mut findings);
-            end::compare(&before.end, &now.end, items, &mut findings);
+            end::compare(&list.settings, &before.end, &now.end, items, &mut findings);
         }
     }
 

@@ -129,9 +129,9 @@ impl ListState {
 }
 
 impl PriceList {
-    /// Returns whether the list lacks more than half of the feed's items.
+    /// Returns whether the list lacks more than half of the feed's items, although they are expected to stay.
     pub fn lacks_most_items(&self) -> bool {
-        self.effect.missing > self.effect.before / 2
+        !self.settings.rows_come_and_go && self.effect.missing > self.effect.before / 2
     }
 
     /// Returns whether a list that is not read yet must be compared with the last one. One that was stored before is read

@@ -19,7 +19,7 @@ use crate::{
         layout::{Context, Layout},
         lines,
     },
-    formats::table::Table,
+    formats::table::{Table, View},
     refusal::Refusal,
     remarks::{Remarks, add_new},
     rows::{
@@ -103,6 +103,13 @@ fn read(
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, context.settings, context.memory, size_max)?;
+    if matches!(table, Table::Empty) {
+        report.format = table.describe(&View::Whole);
+        // The document has no columns, so the feed keeps those of its last list.
+        report.reading = context.memory.reading().map(|last| ListReading { valid_until_ms: None, ..last.clone() });
+        return Ok(CheckedList::without_rows(stored()));
+    }
+
     let mut remarks = Remarks::default();
     if let Some(note) = table.note() {
         remarks.note(note);
@@ -203,6 +210,17 @@ impl CheckedList {
             }
         }
         Ok(())
+    }
+
+    fn without_rows(stored: Option<StoredItems>) -> Self {
+        Self {
+            table: Table::Empty,
+            sheets: Vec::new(),
+            export_times: Vec::new(),
+            keys: Keys::with_capacity(0),
+            keyless: KeylessRows::default(),
+            diff: stored.map(|stored| Diff::new(stored, Vec::new())).unwrap_or_default(),
+        }
     }
 
     /// Returns what the feed remembers of the list.

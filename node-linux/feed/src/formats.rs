@@ -4,6 +4,7 @@
 //! - `csv`, `json`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
 //! - `names`: what the names in XML and JSON say about the structure of a list.
 //! - `inheritance`, `outer_currency`: what a row gets from its product, and from the document, in both.
+//! - `empty_document`: recognises either without rows.
 //! - `memory_budget`: the limits that all readers obey.
 //! - `texts`: the entry point for tests of the readers alone.
 
@@ -11,6 +12,7 @@ mod archive;
 mod charset;
 mod csv;
 pub(crate) mod detect;
+mod empty_document;
 mod encoding;
 mod inheritance;
 mod json;

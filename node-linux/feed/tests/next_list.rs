@@ -362,3 +362,53 @@ fn a_price_before_another_cell_is_not_cut_off() {
     let list = |goods| rows("SKU;Name;Price;Stock", "KNO;NAME;COST;7", goods);
     assert_fate(&json!({}), list(0..9).trim_end(), list(0..8).replace("47.25", "4.00").trim_end(), Stored);
 }
+
+/// Returns a table of open alarms. Each of seven pumps has had several.
+fn alarms(head: &str, row: &str, numbers: Range<usize>) -> String {
+    let line = |number: usize| row.replace("NO", &number.to_string()).replace("PUMP", &name(number % 7)) + "\n";
+    format!("{head}{}", numbers.map(line).collect::<String>())
+}
+
+fn coming_and_going() -> Value {
+    json!({"columns": {"price": ""}, "rows_come_and_go": true})
+}
+
+#[test]
+fn rows_that_come_and_go_are_stored_however_many_have_left() {
+    let text = |numbers| alarms("id,name,level\n", "ALNO,PUMP,2", numbers);
+    let book = |numbers| workbook(&[("Open", &text(numbers).replace(',', ";"))]);
+    let array = |numbers| {
+        alarms("[", r#"{"id": "ALNO", "name": "PUMP", "level": 2},"#, numbers).trim_end_matches([',', '\n']).to_owned()
+            + "]"
+    };
+    let object = |numbers| format!(r#"{{"alarms": {}}}"#, array(numbers));
+    let xml = |numbers| alarms("<alarms>", "<alarm><id>ALNO</id><name>PUMP</name></alarm>", numbers) + "</alarms>";
+    for list in [&text as &dyn Fn(Range<usize>) -> String, &book, &array, &object, &xml] {
+        assert_fate(&json!({"columns": {"price": ""}}), &list(0..7), &list(5..8), Held);
+
+        let mut buyer = Buyer::new(coming_and_going(), &list(0..7));
+        for numbers in [7..14, 7..9, 8..9, 9..9, 9..9, 9..10, 20..27] {
+            let next = list(numbers.clone());
+            assert_eq!(buyer.receive(&next), Stored, "{next}\n{:?}", buyer.list.report);
+            assert_eq!((buyer.items.len(), buyer.list.report.bad_rows), (numbers.len(), 0), "{next}");
+        }
+    }
+}
+
+#[test]
+fn an_error_is_no_list_whose_rows_have_all_left() {
+    let first = r#"[{"id": "AL1", "name": "Pump"}]"#;
+    for error in
+        ["", "[", r#"{"error": "down", "details": []}"#, "<error code='503'/>", "<alarms>down</alarms>", "<alarms>"]
+    {
+        assert_eq!(Buyer::new(coming_and_going(), first).receive(error), Fate::Refused, "{error}");
+    }
+}
+
+#[test]
+fn an_empty_array_beside_other_members_counts_if_the_feed_names_it() {
+    let mut settings = coming_and_going();
+    settings["sheet"] = json!("alarms");
+    let first = r#"{"count": 1, "alarms": [{"id": "AL1", "name": "Pump"}]}"#;
+    assert!(assert_fate(&settings, first, r#"{"count": 0, "alarms": []}"#, Stored).items.is_empty());
+}

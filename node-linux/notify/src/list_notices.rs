@@ -2,7 +2,7 @@
 
 use symphony_model::{
     alert::Notice,
-    feed::{EarlierLists, ListEffect, ListNews, ListState, PriceList},
+    feed::{ColumnRole, EarlierLists, ListEffect, ListNews, ListState, PriceList},
 };
 
 use crate::{
@@ -54,17 +54,23 @@ fn why_held(list: &PriceList) -> String {
     let ListEffect { before, missing, .. } = list.effect;
     let items = many(before, "item");
     let doubts = list.doubts.join("; ");
+    let has_prices = list.report.reading.as_ref().is_none_or(|reading| reading.heading(ColumnRole::Price).is_some());
+    let further_remedy = if has_prices || missing == 0 || list.settings.rows_come_and_go {
+        ""
+    } else {
+        " If its rows come and go, as open alarms do, set `rows_come_and_go = true`."
+    };
     if doubts.is_empty() {
         return format!(
             "The list lacks {missing} of the feed's {items}. Nothing has changed. If they are gone, accept the list under \
-             Problems. If the supplier sends only changes, set `changes_only`."
+             Problems.{further_remedy} If the supplier sends only changes, set `changes_only`."
         );
     }
     let lack =
         if list.lacks_most_items() { format!("; it lacks {missing} of the feed's {items}") } else { String::new() };
     format!(
         "The list differs from the last one: {doubts}{lack}. Nothing has changed. If its rows are read rightly, accept the \
-         list under Problems. Otherwise dismiss it, or change the feed's columns, sheet or other settings."
+         list under Problems. Otherwise dismiss it, or change the feed's columns, sheet or other settings.{further_remedy}"
     )
 }
 

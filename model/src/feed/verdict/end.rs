@@ -5,7 +5,7 @@
 
 use super::Findings;
 use crate::{
-    feed::{ItemComparison, outline::ListEnd, price_moves::is_jump},
+    feed::{FeedSettings, ItemComparison, outline::ListEnd, price_moves::is_jump},
     item::Money,
 };
 
@@ -15,12 +15,18 @@ const SIGNS_MIN: usize = 2;
 /// Fewest items at the end of a list that are unlikely to be dropped together.
 const LOST_ITEMS_MIN: usize = 3;
 
-pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, findings: &mut Findings) {
+pub(super) fn compare(
+    settings: &FeedSettings,
+    before: &ListEnd,
+    now: &ListEnd,
+    items: &ItemComparison,
+    findings: &mut Findings,
+) {
     if now.is_marked {
         return;
     }
 
-    let ends = Ends::new(before, now, items);
+    let ends = Ends::new(settings, before, now, items);
     if ends.count_signs() >= SIGNS_MIN {
         findings.hold("the file seems to be cut off, so ask for it again", &ends.evidence());
     } else if ends.is_last_row_doubtful() {
@@ -34,7 +40,7 @@ pub(super) fn compare(before: &ListEnd, now: &ListEnd, items: &ItemComparison, f
 struct Ends<'a> {
     before: &'a ListEnd,
     now: &'a ListEnd,
-    /// The number of missing items at the very end of the last list.
+    /// The number of missing items at the very end of the last list; 0 if rows come and go.
     lost_items: usize,
     /// Whether the last row is a new or changed item.
     has_last_row_changed: bool,
@@ -45,13 +51,14 @@ struct Ends<'a> {
 }
 
 impl<'a> Ends<'a> {
-    fn new(before: &'a ListEnd, now: &'a ListEnd, items: &'a ItemComparison) -> Self {
+    fn new(settings: &FeedSettings, before: &'a ListEnd, now: &'a ListEnd, items: &'a ItemComparison) -> Self {
         let changed_row = items.sample.rows.iter().find(|row| row.sheet == 0 && row.row == now.row);
         let stored_item = changed_row.and_then(|row| items.stored.get(&row.item.id));
+        let missing_at_end = items.former_end.iter().rev().take_while(|(_, is_missing)| *is_missing).count();
         Self {
             before,
             now,
-            lost_items: items.former_end.iter().rev().take_while(|(_, is_missing)| *is_missing).count(),
+            lost_items: if settings.rows_come_and_go { 0 } else { missing_at_end },
             has_last_row_changed: changed_row.is_some(),
             price: changed_row.and_then(|row| row.item.price.as_ref()),
             stored_price: stored_item.and_then(|item| item.price.as_ref()),

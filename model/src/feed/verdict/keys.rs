@@ -42,6 +42,14 @@ pub(super) fn compare(
         findings.tell(reason, &items.price_moves(0).changes);
     }
 
+    // Where rows come and go, a new row that resembles a missing one is another one, such as a pump's next alarm.
+    if !list.settings.rows_come_and_go {
+        find_new_numbers(list, items, findings);
+    }
+}
+
+/// Finds missing items that the list has under other numbers.
+fn find_new_numbers(list: &PriceList, items: &ItemComparison, findings: &mut Findings) {
     let ItemComparison { respelled, sample, stored, .. } = items;
     if respelled.count > 0 {
         let reason = "article numbers are written differently, as without their leading zeros, so goods would start new histories";

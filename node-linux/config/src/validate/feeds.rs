@@ -42,6 +42,8 @@ pub(super) fn check(check: &mut Check<'_>, config: &Config) {
             check.accept(pattern, &path.key("path"));
         }
         check_link(check, feed, &path);
+        let message = "makes missing rows gone, and `changes_only` keeps them: set only one of the two";
+        check.require(!(feed.rows_come_and_go && feed.changes_only), &path.key("rows_come_and_go"), message);
         if let Some(currency) = &feed.currency {
             check.accept(
                 currency.parse::<Currency>().map(drop).map_err(|error| error.to_string()),

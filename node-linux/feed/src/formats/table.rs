@@ -8,6 +8,7 @@ use super::{
     charset::Charset,
     csv,
     detect::{self, TextFormat},
+    empty_document,
     encoding::Text,
     json::JsonRecords,
     workbook::{self, Workbook, html},
@@ -41,6 +42,8 @@ pub(crate) enum Table {
     Json(Box<JsonRecords>),
     /// With its packing in words.
     Workbook(Box<Workbook>, String),
+    /// JSON or XML without rows, in a feed whose rows come and go.
+    Empty,
 }
 
 impl Table {
@@ -65,7 +68,11 @@ impl Table {
         let mut text = Text::open(source, charset)?;
         let head = text.head()?;
         let controls = head.chars().filter(|char| char.is_control() && !char.is_whitespace()).count();
-        match TextFormat::detect(&head) {
+        let format = TextFormat::detect(&head);
+        if settings.rows_come_and_go && empty_document::is_empty(text.reader()?, format, settings) {
+            return Ok(Self::Empty);
+        }
+        match format {
             TextFormat::Separated if controls > 2 + head.len() / 50 => {
                 let refusal = detect::unsupported("binary data of an unknown kind");
                 Err(Refusal(format!("{refusal}; if it is text, set `encoding`, such as \"utf-16le\"")))
@@ -87,6 +94,7 @@ impl Table {
             }
             Self::Text(text) => csv::separators(&text.head()?).map(View::Separated).collect(),
             Self::Html(_) | Self::Xml(_) | Self::Json(_) => vec![View::Whole],
+            Self::Empty => Vec::new(),
         })
     }
 
@@ -99,7 +107,7 @@ impl Table {
     pub(crate) fn hidden_views(&self) -> Vec<View> {
         match self {
             Self::Workbook(workbook, _) => workbook.hidden_sheets().map(View::Sheet).collect(),
-            Self::Text(_) | Self::Html(_) | Self::Xml(_) | Self::Json(_) => Vec::new(),
+            Self::Text(_) | Self::Html(_) | Self::Xml(_) | Self::Json(_) | Self::Empty => Vec::new(),
         }
     }
 
@@ -111,7 +119,7 @@ impl Table {
     /// Returns whether a file of this format is refused if it has broken off.
     pub(crate) fn marks_its_end(&self) -> bool {
         match self {
-            Self::Workbook(..) | Self::Xml(_) => true,
+            Self::Workbook(..) | Self::Xml(_) | Self::Empty => true,
             Self::Json(records) => records.is_one_document(),
             Self::Text(_) | Self::Html(_) => false,
         }
@@ -134,6 +142,7 @@ impl Table {
             Self::Html(text) => format!("the tables of a web page, {}", text.describe()),
             Self::Xml(products) => products.describe(),
             Self::Json(records) => records.describe(),
+            Self::Empty => "a document without rows".to_owned(),
             Self::Workbook(workbook, packing) => match workbook.charset() {
                 Some(charset) => format!("workbook, {name}, {}{packing}", charset.name()),
                 None => format!("workbook, {name}{packing}"),

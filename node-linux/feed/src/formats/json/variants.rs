@@ -12,7 +12,7 @@ use crate::{
     formats::{
         encoding::Text,
         inheritance::{self, Topic},
-        names::is_currency,
+        names::{self, is_currency},
     },
 };
 
@@ -27,7 +27,7 @@ type RowMembers<'a> = Result<Vec<Member>, &'a str>;
 pub(super) struct Variants {
     /// By their paths.
     arrays: BTreeMap<String, VariantArray>,
-    /// The topics of the headings that have values, in products and in variants.
+    /// The topics of the headings that have single values, in products and in variants.
     topics: HashMap<String, Topic>,
 }
 
@@ -120,8 +120,16 @@ impl Variants {
             *inherited = own;
         }
 
-        let topic_of = |heading: &String| self.topics.get(heading).copied().unwrap_or(Topic::Other);
-        inheritance::inherit(product, variant, topic_of)
+        inheritance::inherit(product, variant, |heading| self.topic(heading))
+    }
+
+    fn topic(&self, heading: &str) -> Topic {
+        match self.topics.get(heading) {
+            Some(topic) => *topic,
+            // An array, such as the tiers of a price, states no stock.
+            None if names::is_amount(&names::plain(heading)) => Topic::Price,
+            None => Topic::Other,
+        }
     }
 }
 

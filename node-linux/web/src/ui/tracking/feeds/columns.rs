@@ -50,7 +50,7 @@ const ROLES: [(ColumnRole, &str); 11] = [
 const NAME: [Input; 1] = [Input::new("name", "Name of the list", Control::Text, "It cannot be changed later.")];
 const EVERY: [Input; 1] = [Input::new("every", "How often", Control::Choice(INTERVALS), "")];
 
-const READING: [Input; 10] = [
+const READING: [Input; 11] = [
     Input::new("currency", "Currency", Control::Text, "For prices that name none, such as EUR."),
     Input::new(
         "decimal",
@@ -75,6 +75,12 @@ const READING: [Input; 10] = [
         "A list has only the items that have changed",
         Control::Checkbox,
         "Missing items are not gone then.",
+    ),
+    Input::new(
+        "rows_come_and_go",
+        "Rows come and go",
+        Control::Checkbox,
+        "As in a table of open alarms. No list is held for its missing rows then.",
     ),
 ];
 
