@@ -49,6 +49,9 @@ const ROUND_TIME: Duration = Duration::from_secs(600);
 const FILE_TIMEOUT: Duration = Duration::from_secs(1200);
 /// Time after which an unfinished upload that does not change is shown as a problem.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
+/// Intervals of `manager.ftp_every` after which a file that keeps changing is shown as a problem. By default, these are ten
+/// minutes, in which an upload of the largest file ends at 1 Mbit/s.
+const CHANGING_INTERVALS_MAX: u32 = 20;
 
 /// Replies of an FTP server that shuts down, cannot open the data connection, or has lost it (RFC 959, section 4.2).
 const CONNECTION_CODES: [u32; 3] = [421, 425, 426];
@@ -205,12 +208,18 @@ impl Files {
         Ok(seen)
     }
 
-    /// Shows what the scan has skipped, the files that the server does not send, and abandoned uploads.
+    /// Shows what the scan has skipped, the files that keep changing or that the server does not send, and abandoned uploads.
     async fn show_skipped(&mut self, scan: &mut Scan, token: &Token) -> Result<(), DatabaseError> {
         let mut reasons = mem::take(&mut scan.skipped);
         let waiting: Vec<_> = scan.files.iter().filter(|file| !self.listings.is_done_with(file)).collect();
+        let patience = self.every.saturating_mul(CHANGING_INTERVALS_MAX);
         for file in &waiting {
-            if let Some(refusal) = self.listings.refusal(file) {
+            if self.listings.keeps_changing(file, patience) {
+                let reason = "it keeps changing, so it never looks complete. Let its writer start a new file now and then, or \
+                              upload it less often: it must stay the same for two listings, and for `ftp.age_min`. If you \
+                              do not need it, add it to `ftp.exclude`";
+                reasons.insert(file.path.clone(), reason.to_owned());
+            } else if let Some(refusal) = self.listings.refusal(file) {
                 reasons.insert(file.path.clone(), refusal.to_owned());
             }
         }

@@ -42,6 +42,10 @@ struct Listed {
     modified_at_ms: i64,
     /// When it was first listed as it is.
     since: Instant,
+    /// When the first of the versions was listed that have each changed before they could be fetched.
+    changing_since: Instant,
+    /// It has stayed the same for long enough to be fetched.
+    has_rested: bool,
     /// Why the server has not sent it, and whether that has happened before.
     refusal: Option<(String, bool)>,
     /// It is delivered or given up.
@@ -77,16 +81,18 @@ impl Listings {
         let mut stable = Vec::new();
         for file in listing {
             let (path, listed) = match before.remove_entry(&file.path) {
-                Some((path, listed)) if listed.is(file) => {
+                Some((path, mut listed)) if listed.is(file) => {
                     // The scraper gives a report its name when it is complete.
-                    let is_old_enough =
+                    listed.has_rested =
                         now.duration_since(listed.since) >= self.age_min || report::has_name(&file.name);
-                    if !listed.is_done && is_old_enough && listed.failed.is_none_or(|failed| failed.next_at <= now) {
+                    if !listed.is_done && listed.has_rested && listed.failed.is_none_or(|failed| failed.next_at <= now)
+                    {
                         stable.push((listed.failed.map_or(0, |failed| failed.attempts), file.clone()));
                     }
                     (path, listed)
                 }
-                _ => (file.path.clone(), Listed::new(file, now)),
+                Some((path, listed)) => (path, listed.next_version(file, now)),
+                None => (file.path.clone(), Listed::new(file, now)),
             };
             self.listed.insert(path, listed);
         }
@@ -140,6 +146,12 @@ impl Listings {
         is_repeated.then_some(reason)
     }
 
+    /// Returns whether a file has changed too often to be fetched, for `patience` beyond the minimum age.
+    pub(super) fn keeps_changing(&self, file: &RemoteFile, patience: Duration) -> bool {
+        let changing_for = |listed: &Listed| listed.since.duration_since(listed.changing_since);
+        self.listed.get(&file.path).is_some_and(|listed| changing_for(listed) >= self.age_min.saturating_add(patience))
+    }
+
     /// Returns whether each file of the last listing is done or has failed.
     pub(super) fn knows_all(&self, listing: &[RemoteFile]) -> bool {
         let has_failed = |file: &RemoteFile| self.listed.get(&file.path).is_some_and(|listed| listed.failed.is_some());
@@ -159,11 +171,20 @@ impl Listed {
             size: file.size,
             modified_at_ms: file.modified_at_ms,
             since,
+            changing_since: since,
+            has_rested: false,
             refusal: None,
             is_done: false,
             failed: None,
             interrupted: None,
         }
+    }
+
+    fn next_version(&self, file: &RemoteFile, now: Instant) -> Self {
+        // A file may rest between two listings, and then change during its download.
+        let could_be_fetched = self.is_done || (self.has_rested && self.refusal.is_none());
+        let changing_since = if could_be_fetched { now } else { self.changing_since };
+        Self { changing_since, ..Self::new(file, now) }
     }
 
     fn is(&self, file: &RemoteFile) -> bool {
@@ -217,6 +238,34 @@ mod tests {
         let mut update =
             |size, seconds| listings.update(&[file("a", size)], start + Duration::from_secs(seconds)).len();
         assert_eq!([update(1, 0), update(1, 59), update(2, 60), update(2, 119), update(2, 120)], [0, 0, 0, 0, 1]);
+    }
+
+    /// Lists a file with these sizes, a minute apart. Returns the first minute at which it counts as always changing.
+    fn first_complaint(age_min_s: u64, sizes: impl Iterator<Item = u64>, is_refused: bool) -> Option<usize> {
+        let mut listings = Listings::new(Duration::from_secs(age_min_s));
+        let mut now = Instant::now();
+        sizes.map(|size| file("a", size)).position(|file| {
+            now += Duration::from_secs(60);
+            let is_due = !listings.update(std::slice::from_ref(&file), now).is_empty();
+            if is_due && is_refused {
+                listings.note_refusal(&file, "it has changed".to_owned());
+            }
+            listings.keeps_changing(&file, Duration::from_secs(600))
+        })
+    }
+
+    #[test]
+    fn a_file_that_never_rests_for_long_enough_keeps_changing() {
+        let every_other_minute = || (0..60).map(|minute| minute / 2);
+        assert_eq!(first_complaint(0, 0..60, false), Some(10));
+        assert_eq!(first_complaint(120, every_other_minute(), false), Some(12));
+        assert_eq!(first_complaint(0, every_other_minute(), true), Some(10));
+    }
+
+    #[test]
+    fn a_file_that_rests_now_and_then_or_after_its_upload_does_not_keep_changing() {
+        assert_eq!(first_complaint(0, (0..60).map(|minute| minute / 2), false), None);
+        assert_eq!(first_complaint(1800, (0..60).map(|minute| minute.min(15)), false), None);
     }
 
     #[test]
