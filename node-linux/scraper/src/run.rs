@@ -87,8 +87,10 @@ pub(crate) struct Job {
     pub(crate) folder: PathBuf,
     /// Time between runs.
     pub(crate) every: Option<Duration>,
-    /// Only the sites of the file have reports.
+    /// Whether the site comes from this scraper's file, and not from the API.
     pub(crate) is_from_file: bool,
+    /// Whether a run with changes writes a report.
+    pub(crate) writes_reports: bool,
     /// The value of the label `site` in metrics.
     pub(crate) label: String,
     /// None if the run compares with its folder.

@@ -84,6 +84,9 @@ pub struct Site {
     /// Whether pages are rendered in the browser of `scraper.browser` before they are read.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub browser: bool,
+    /// Whether a run with changes uploads a report; by default only if the site comes from a file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reports: Option<bool>,
     /// Whether this process serves the site itself, so that the proxy of the environment does not apply.
     #[serde(skip)]
     pub is_in_process: bool,
@@ -137,6 +140,7 @@ impl Site {
             proxy: None,
             private_network: false,
             browser: false,
+            reports: None,
             is_in_process: false,
             id: None,
             is_public_only: false,

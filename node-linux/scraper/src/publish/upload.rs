@@ -19,7 +19,11 @@ use tokio::{
 };
 
 use super::report::Report;
-use crate::{hash::Hash128, progress::Progress, state::files};
+use crate::{
+    hash::Hash128,
+    progress::Progress,
+    state::{files, folder::OUTGOING},
+};
 
 /// Most waiting files of a site. If the file server is unavailable for longer, no further files are written. The first
 /// run after that writes the current data.
@@ -77,7 +81,7 @@ pub(crate) struct Outgoing {
 
 impl Outgoing {
     pub(crate) fn new(state: &Path) -> Self {
-        Self { folder: state.join("outgoing"), last: state.join("delivered.json"), mark: state.join("mark") }
+        Self { folder: state.join(OUTGOING), last: state.join("delivered.json"), mark: state.join("mark") }
     }
 
     /// Writes the files of a run, and returns their names. Writes nothing if the data are the same as last time, or if

@@ -108,7 +108,7 @@ impl SiteRunner {
         context.cache.iter().try_for_each(|cache| cache.tidy(|page_id| routes.contains_key(&page_id), complete))?;
 
         let mut reports = Vec::new();
-        if failure.is_none() && self.job.is_from_file {
+        if failure.is_none() && self.job.writes_reports {
             let published = seen.ids().filter_map(|id| ledger.published.get(&id));
             let data = Hash128::from_members(["[", "]"], published.map(|it| format!("\"{}\"", it.content)));
             let item_file = seen.finish(&ledger)?;

@@ -135,11 +135,13 @@ impl Slots {
         let product = grant.as_ref().and_then(|grant| grant.product.clone());
         let cadence = grant.as_ref().and_then(|grant| Some((grant.cadence?, Instant::now())));
         let routine = grant.as_mut().and_then(|grant| grant.routine.take());
+        let writes_reports = settings.as_ref().is_ok_and(|site| site.reports.unwrap_or(is_from_file));
         let job = Arc::new(Job {
             name,
             folder,
             every,
             is_from_file,
+            writes_reports,
             label,
             comparison,
             product,

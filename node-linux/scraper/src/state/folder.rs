@@ -34,6 +34,9 @@ use crate::{ScrapeError, hash::Hash128};
 /// The folder of the sites from the API. No site's own folder has a dot in its name.
 pub(crate) const API_SITES: &str = ".api";
 
+/// The folder of a site's reports that wait for their upload.
+pub(crate) const OUTGOING: &str = "outgoing";
+
 const IDS_FILE: &str = "scraper.json";
 
 /// Time after which the folder of a site from the API is deleted, if it has had no run here.
@@ -104,15 +107,23 @@ pub(crate) fn tidy(state: &Path, in_use: &HashSet<PathBuf>) -> Result<Vec<PathBu
         let later = |format| ScrapeError::LaterFormat { folder: folder.clone(), format };
         journal::check_format(folder).map_err(|error| later(error.found))?;
     }
+
+    // The sites from the API may be many thousands, and few of them write reports.
+    let (with_reports, others): (Vec<_>, Vec<_>) =
+        api_folders.into_iter().partition(|folder| has_waiting_reports(folder));
     let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
     let pages = file_folders.iter().filter(|folder| !in_use.contains(*folder)).map(|folder| folder.join("pages"));
-    for folder in pages.chain(api_folders.into_iter().filter(|folder| age(folder) > Some(UNUSED_AGE_MAX))) {
+    for folder in pages.chain(others.into_iter().filter(|folder| age(folder) > Some(UNUSED_AGE_MAX))) {
         match fs::remove_dir_all(folder) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
     }
-    Ok(file_folders)
+    Ok([file_folders, with_reports].concat())
+}
+
+fn has_waiting_reports(folder: &Path) -> bool {
+    fs::read_dir(folder.join(OUTGOING)).is_ok_and(|mut files| files.next().is_some())
 }
 
 /// Returns the folders of sites in a folder.
@@ -128,6 +139,20 @@ pub(crate) fn below(folder: &Path) -> io::Result<Vec<PathBuf>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_waiting_reports_of_a_site_from_the_api_outlast_a_long_stop() {
+        let state = tempfile::tempdir().unwrap();
+        let [waiting, uploaded] = ["waiting", "uploaded"].map(|id| site_path(state.path(), id, false));
+        for folder in [&waiting, &uploaded] {
+            fs::create_dir_all(folder.join(OUTGOING)).unwrap();
+            File::open(folder).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        }
+        fs::write(waiting.join(OUTGOING).join("report.json"), "{}").unwrap();
+
+        assert_eq!(tidy(state.path(), &HashSet::new()).unwrap(), std::slice::from_ref(&waiting));
+        assert!(waiting.exists() && !uploaded.exists());
+    }
 
     #[test]
     fn the_folder_is_free_after_a_scraper_even_if_a_child_has_its_file() {

@@ -33,7 +33,7 @@ const ITEMS_SHOWN: Option<u32> = Some(10);
 /// Time after a check or a change for which the page waits for the run, in milliseconds.
 const WAIT_MAX_MS: i64 = 120_000;
 
-const INPUTS: [Input; 7] = [
+const INPUTS: [Input; 8] = [
     Input::new("start", "Addresses", Control::Lines, "One on each line."),
     Input::new("name", "Name", Control::Text, "Letters, digits, `.`, `_` and `-`. The items keep their history."),
     Input::new("every", "How often", Control::Choice(INTERVALS), ""),
@@ -55,6 +55,12 @@ const INPUTS: [Input; 7] = [
         "Read the pages with a browser",
         Control::Checkbox,
         "For shops that need JavaScript. The server must have Chromium.",
+    ),
+    Input::new(
+        "reports",
+        "Write reports",
+        Control::Checkbox,
+        "After each run with changes, all items go to the FTP server as JSON and CSV, and appear under Files.",
     ),
 ];
 
