@@ -74,6 +74,7 @@ const FILES: &[Files] = &[
     files!("0035_outdated"),
     files!("0036_ended_runs"),
     files!("0037_product_list"),
+    files!("0038_item_history"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.
