@@ -8,6 +8,7 @@ mod data;
 mod mail;
 mod ownership;
 mod problems;
+mod reports;
 mod retention;
 mod routine;
 mod start;
@@ -40,6 +41,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         mail::trials(),
         ownership::trials(),
         problems::trials(),
+        reports::trials(),
         retention::trials(),
         routine::trials(),
         start::trials(),

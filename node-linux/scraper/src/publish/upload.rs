@@ -93,7 +93,7 @@ impl Outgoing {
         data: Hash128,
         known: Hash128,
     ) -> io::Result<Vec<String>> {
-        let last = files::read(&self.last)?.and_then(|bytes| serde_json::from_slice::<Last>(&bytes).ok());
+        let last = self.read_last()?;
         let data = data.to_string();
         let known = known.to_string();
         let is_unchanged = |last: &Last| last.data == data || (!report.statistics.complete && last.known == known);
@@ -127,6 +127,16 @@ impl Outgoing {
         }
         files::replace(&self.last, |file| Ok(serde_json::to_writer(file, &Last { data, known, stamp })?))?;
         Ok(names)
+    }
+
+    /// Lets the next report be written even if it has the data of the last one. Blocks.
+    pub(crate) fn forget_last_data(&self) -> io::Result<()> {
+        let Some(Last { stamp, .. }) = self.read_last()? else { return Ok(()) };
+        files::replace(&self.last, |file| Ok(serde_json::to_writer(file, &Last { stamp, ..Last::default() })?))
+    }
+
+    fn read_last(&self) -> io::Result<Option<Last>> {
+        Ok(files::read(&self.last)?.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
     }
 
     /// Returns the part of the file names that distinguishes this scraper from another with the same site.

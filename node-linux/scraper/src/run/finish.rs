@@ -113,7 +113,12 @@ impl SiteRunner {
             let data = Hash128::from_members(["[", "]"], published.map(|it| format!("\"{}\"", it.content)));
             let item_file = seen.finish(&ledger)?;
             let report = self.report(started, &statistics, &item_file);
-            reports = Outgoing::new(folder).put(&plan.slug, &report, data, ledger.hash())?;
+            let outgoing = Outgoing::new(folder);
+            // A site from the API moves between scrapers. Its items may have changed back to those of this one's last report.
+            if !self.job.is_from_file && statistics.result().changes() > 0 {
+                outgoing.forget_last_data()?;
+            }
+            reports = outgoing.put(&plan.slug, &report, data, ledger.hash())?;
         } else if has_new_journal || !seen.are_stored(&ledger)? {
             seen.finish(&ledger)?;
         }
