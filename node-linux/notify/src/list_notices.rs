@@ -110,3 +110,28 @@ impl Notices {
         Some(Draft { subject, paragraphs, notes, reason, ..Draft::default() }.notice())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use symphony_model::feed::ListReading;
+
+    use super::*;
+
+    #[test]
+    fn only_a_held_table_without_prices_names_the_setting_for_rows_that_come_and_go() {
+        for doubts in [vec![], vec!["many goods have new numbers"]] {
+            for (role, is_named) in [("name", true), ("price", false)] {
+                let list = json!({
+                    "id": 1, "settings": {"name": "alarms"}, "path": "", "sha256": "", "modified_at_ms": 0, "state": "held",
+                    "attempts": 0, "started_at_ms": 0, "stored_row": 0, "effect": {"before": 9, "missing": 8},
+                    "doubts": doubts, "report": {},
+                });
+                let mut list: PriceList = serde_json::from_value(list).unwrap();
+                let headings = [(role.to_owned(), "A".to_owned())].into();
+                list.report.reading = Some(ListReading { headings, ..ListReading::default() });
+                assert_eq!(describe_list_state(&list).contains("`rows_come_and_go = true`"), is_named, "{role}");
+            }
+        }
+    }
+}
