@@ -156,6 +156,10 @@ def lists(setup: Setup) -> str:
     return setup.run("tests/bench/beside_merge.py", setup.program, quick="--rows=2000")
 
 
+def history(setup: Setup) -> str:
+    return setup.run("tests/bench/history.py", setup.program, quick="--changes=4000")
+
+
 def idle(setup: Setup) -> str:
     return setup.run("tests/bench/idle.py", setup.program, quick="30", full="60")
 
@@ -234,7 +238,7 @@ def footprint(setup: Setup) -> str:
 SECTIONS: dict[str, Callable[[Setup], str]] = {
     section.__name__: section
     for section in [
-        machine, failover, etcd, keepalived, pipeline, lists, idle, checks, pages, scraping, sites, watchlist, core,
-        footprint,
+        machine, failover, etcd, keepalived, pipeline, lists, history, idle, checks, pages, scraping, sites, watchlist,
+        core, footprint,
     ]
 }
