@@ -126,7 +126,7 @@ fn goods_under_new_numbers_are_held_unless_they_are_few() {
     let first = plain(0..30).replace("K10", "0010");
     assert_fate(&json!({}), &first, &first.replace("00101", "101"), Held);
     assert_fate(&json!({}), &first, &first.replace("K11", "X11"), Held);
-    assert_fate(&json!({}), &first, &first.replace("K111", "X111"), Told);
+    assert_fate(&json!({}), &first, &first.replace("K111", "X111"), Stored);
 }
 
 #[test]
@@ -135,16 +135,13 @@ fn a_name_that_several_pieces_share_tells_no_new_number() {
         let row = |number: usize| format!("U{number};{};{}.25\n", name(number % 10), 40 + number);
         format!("SKU;Name;Price\n{}", numbers.map(row).collect::<String>())
     };
+    let with_stock = |pieces: String| pieces + plain(30..60).split_once('\n').unwrap().1;
     assert_fate(&json!({}), &pieces(0..40), &pieces(1..41), Stored);
     assert_fate(&json!({}), &pieces(0..40), &pieces(8..48), Stored);
 
-    // Only one of the two lists has the name twice.
-    let with_vices = |rows: &str| plain(0..20).replace("K110;", &format!("{rows}K110;"));
-    let one = with_vices("V1;Vice;20.25\n");
-    let two = with_vices("V2;Vice;21.25\nV3;Vice;22.25\n");
-    assert_fate(&json!({}), &one, &two, Stored);
-    assert_fate(&json!({}), &two, &one, Stored);
-    assert_fate(&json!({}), &one, &with_vices("V2;Vice;21.25\n"), Told);
+    // Only one of the two lists has each name twice.
+    assert_fate(&json!({}), &with_stock(pieces(0..10)), &with_stock(pieces(10..30)), Stored);
+    assert_fate(&json!({}), &with_stock(pieces(10..30)), &with_stock(pieces(0..10)), Stored);
 }
 
 #[test]
@@ -157,9 +154,23 @@ fn sizes_of_one_name_under_new_numbers_are_held() {
 fn a_note_that_leaves_with_the_last_goods_holds_no_list() {
     let season = plain(0..24) + "Only while stocks last\n";
     assert_fate(&json!({}), &season, &plain(0..20), Told);
-    assert_fate(&json!({}), &workbook(&[("May", &season)]), &workbook(&[("May", &plain(0..20))]), Told);
     assert_fate(&json!({}), &season, plain(0..24).trim_end(), Stored);
     assert_fate(&json!({}), &season, plain(0..24).trim_end_matches("5\n"), Held);
+}
+
+#[test]
+fn the_last_goods_leave_without_a_notice_if_the_format_would_show_a_cut() {
+    let objects = |len| rows("", r#"{"sku": "KNO", "price": COST}"#, 0..len).trim_start().to_owned();
+    let elements = |len| rows("<list>", "<item><sku>KNO</sku><price>COST</price></item>", 0..len) + "</list>";
+    let array = |len| format!("[{}]", objects(len).trim_end().replace('\n', ",\n"));
+    let sheet = |len| workbook(&[("May", &plain(0..len))]).replace("</Row>", "</Row>\n");
+    for list in [&elements as &dyn Fn(usize) -> String, &array, &sheet] {
+        assert_fate(&json!({}), &list(24), &list(20), Stored);
+
+        let cut: String = list(24).split_inclusive('\n').take(21).collect();
+        assert_eq!(Buyer::new(json!({}), &list(24)).receive(&cut), Fate::Refused, "{cut}");
+    }
+    assert_fate(&json!({}), &objects(24), &objects(20), Told);
 }
 
 #[test]
@@ -350,4 +361,54 @@ fn choosing_the_new_sheet_settles_a_held_list() {
 fn a_price_before_another_cell_is_not_cut_off() {
     let list = |goods| rows("SKU;Name;Price;Stock", "KNO;NAME;COST;7", goods);
     assert_fate(&json!({}), list(0..9).trim_end(), list(0..8).replace("47.25", "4.00").trim_end(), Stored);
+}
+
+/// Returns a table of open alarms. Each of seven pumps has had several.
+fn alarms(head: &str, row: &str, numbers: Range<usize>) -> String {
+    let line = |number: usize| row.replace("NO", &number.to_string()).replace("PUMP", &name(number % 7)) + "\n";
+    format!("{head}{}", numbers.map(line).collect::<String>())
+}
+
+fn coming_and_going() -> Value {
+    json!({"columns": {"price": ""}, "rows_come_and_go": true})
+}
+
+#[test]
+fn rows_that_come_and_go_are_stored_however_many_have_left() {
+    let text = |numbers| alarms("id,name,level\n", "ALNO,PUMP,2", numbers);
+    let book = |numbers| workbook(&[("Open", &text(numbers).replace(',', ";"))]);
+    let array = |numbers| {
+        alarms("[", r#"{"id": "ALNO", "name": "PUMP", "level": 2},"#, numbers).trim_end_matches([',', '\n']).to_owned()
+            + "]"
+    };
+    let object = |numbers| format!(r#"{{"alarms": {}}}"#, array(numbers));
+    let xml = |numbers| alarms("<alarms>", "<alarm><id>ALNO</id><name>PUMP</name></alarm>", numbers) + "</alarms>";
+    for list in [&text as &dyn Fn(Range<usize>) -> String, &book, &array, &object, &xml] {
+        assert_fate(&json!({"columns": {"price": ""}}), &list(0..7), &list(5..8), Held);
+
+        let mut buyer = Buyer::new(coming_and_going(), &list(0..7));
+        for numbers in [7..14, 7..9, 8..9, 9..9, 9..9, 9..10, 20..27] {
+            let next = list(numbers.clone());
+            assert_eq!(buyer.receive(&next), Stored, "{next}\n{:?}", buyer.list.report);
+            assert_eq!((buyer.items.len(), buyer.list.report.bad_rows), (numbers.len(), 0), "{next}");
+        }
+    }
+}
+
+#[test]
+fn an_error_is_no_list_whose_rows_have_all_left() {
+    let first = r#"[{"id": "AL1", "name": "Pump"}]"#;
+    for error in
+        ["", "[", r#"{"error": "down", "details": []}"#, "<error code='503'/>", "<alarms>down</alarms>", "<alarms>"]
+    {
+        assert_eq!(Buyer::new(coming_and_going(), first).receive(error), Fate::Refused, "{error}");
+    }
+}
+
+#[test]
+fn an_empty_array_beside_other_members_counts_if_the_feed_names_it() {
+    let mut settings = coming_and_going();
+    settings["sheet"] = json!("alarms");
+    let first = r#"{"count": 1, "alarms": [{"id": "AL1", "name": "Pump"}]}"#;
+    assert!(assert_fate(&settings, first, r#"{"count": 0, "alarms": []}"#, Stored).items.is_empty());
 }

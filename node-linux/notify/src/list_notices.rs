@@ -2,7 +2,7 @@
 
 use symphony_model::{
     alert::Notice,
-    feed::{EarlierLists, ListEffect, ListNews, ListState, PriceList},
+    feed::{ColumnRole, EarlierLists, ListEffect, ListNews, ListState, PriceList},
 };
 
 use crate::{
@@ -54,17 +54,23 @@ fn why_held(list: &PriceList) -> String {
     let ListEffect { before, missing, .. } = list.effect;
     let items = many(before, "item");
     let doubts = list.doubts.join("; ");
+    let has_prices = list.report.reading.as_ref().is_none_or(|reading| reading.heading(ColumnRole::Price).is_some());
+    let further_remedy = if has_prices || missing == 0 || list.settings.rows_come_and_go {
+        ""
+    } else {
+        " If its rows come and go, as open alarms do, set `rows_come_and_go = true`."
+    };
     if doubts.is_empty() {
         return format!(
             "The list lacks {missing} of the feed's {items}. Nothing has changed. If they are gone, accept the list under \
-             Problems. If the supplier sends only changes, set `changes_only`."
+             Problems.{further_remedy} If the supplier sends only changes, set `changes_only`."
         );
     }
     let lack =
         if list.lacks_most_items() { format!("; it lacks {missing} of the feed's {items}") } else { String::new() };
     format!(
         "The list differs from the last one: {doubts}{lack}. Nothing has changed. If its rows are read rightly, accept the \
-         list under Problems. Otherwise dismiss it, or change the feed's columns, sheet or other settings."
+         list under Problems. Otherwise dismiss it, or change the feed's columns, sheet or other settings.{further_remedy}"
     )
 }
 
@@ -102,5 +108,30 @@ impl Notices {
         let subject = format!("{} {description} ({})", shorten(list.file_name(), 80), settings.name);
         let reason = format!("Symphony sent this because {} belongs to the feed \"{}\".", list.path, settings.name);
         Some(Draft { subject, paragraphs, notes, reason, ..Draft::default() }.notice())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use symphony_model::feed::ListReading;
+
+    use super::*;
+
+    #[test]
+    fn only_a_held_table_without_prices_names_the_setting_for_rows_that_come_and_go() {
+        for doubts in [vec![], vec!["many goods have new numbers"]] {
+            for (role, is_named) in [("name", true), ("price", false)] {
+                let list = json!({
+                    "id": 1, "settings": {"name": "alarms"}, "path": "", "sha256": "", "modified_at_ms": 0, "state": "held",
+                    "attempts": 0, "started_at_ms": 0, "stored_row": 0, "effect": {"before": 9, "missing": 8},
+                    "doubts": doubts, "report": {},
+                });
+                let mut list: PriceList = serde_json::from_value(list).unwrap();
+                let headings = [(role.to_owned(), "A".to_owned())].into();
+                list.report.reading = Some(ListReading { headings, ..ListReading::default() });
+                assert_eq!(describe_list_state(&list).contains("`rows_come_and_go = true`"), is_named, "{role}");
+            }
+        }
     }
 }

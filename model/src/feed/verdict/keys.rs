@@ -5,7 +5,7 @@
 //! | names have moved to other keys, as when the key counts the rows | the prices seem to have been sorted alone |
 //! | most keys have another name and another price | some keys have |
 //! | a number is only written differently, as `17` for `0017` | |
-//! | a tenth of the goods, and at least five, have new numbers | fewer goods have |
+//! | a tenth of the goods, and at least five, have new numbers | |
 
 use std::collections::HashSet;
 
@@ -42,6 +42,14 @@ pub(super) fn compare(
         findings.tell(reason, &items.price_moves(0).changes);
     }
 
+    // Where rows come and go, a new row that resembles a missing one is another one, such as a pump's next alarm.
+    if !list.settings.rows_come_and_go {
+        find_new_numbers(list, items, findings);
+    }
+}
+
+/// Finds missing items that the list has under other numbers.
+fn find_new_numbers(list: &PriceList, items: &ItemComparison, findings: &mut Findings) {
     let ItemComparison { respelled, sample, stored, .. } = items;
     if respelled.count > 0 {
         let reason = "article numbers are written differently, as without their leading zeros, so goods would start new histories";
@@ -55,8 +63,6 @@ pub(super) fn compare(
         && 10 * list.effect.missing >= list.effect.before;
     if is_sweeping {
         findings.hold("many goods have new numbers, so they would start new histories", &renumbered.examples);
-    } else if renumbered.count > 0 {
-        findings.tell("some goods seem to have new numbers, and start new histories", &renumbered.examples);
     }
 }
 
