@@ -35,7 +35,7 @@ use crate::{
 pub const PAGE_READER: u32 = 0xb9ad_234a;
 
 /// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x188b_1374;
+pub const LIST_READER: u32 = 0x188b_1375;
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
