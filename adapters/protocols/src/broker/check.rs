@@ -26,3 +26,10 @@ pub async fn check(url: &str, queue: &str, tls: &Tls, consumes: bool) -> Vec<Fin
 pub async fn refusal(url: &str, queue: &str, tls: &Tls) -> Option<String> {
     super::amqp::refusal::refusal(url, queue, tls).await
 }
+
+/// Returns why the queue in a RabbitMQ is down. Returns none if it works, or if that cannot be found out.
+#[cfg(feature = "amqp")]
+#[doc(hidden)]
+pub async fn queue_failure(url: &str, queue: &str, tls: &Tls) -> Option<crate::finding::Flaw> {
+    super::amqp::check::queue_failure(url, queue, tls).await
+}

@@ -32,6 +32,9 @@ use crate::{
 /// Longest time for all requests after the login.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
+/// A queue that is down tells its length at once. For a busy one, RabbitMQ first waits 250 ms.
+const DOWN_ANSWER_MAX: Duration = Duration::from_millis(200);
+
 const ADDRESS_REMEDY: &str =
     "Check that RabbitMQ runs, and check scheme, host and port in `broker.url`. For amqps, check `tls.ca`.";
 const HEALTH_REMEDY: &str = "Check that most nodes of RabbitMQ run, and read their logs.";
@@ -68,6 +71,20 @@ pub(in crate::broker) async fn check(
     let open = attempts.iter().flatten().filter(|(connection, _)| !connection.status().blocked());
     join_all(open.map(|(connection, _)| close(connection))).await;
     Ok(findings)
+}
+
+/// See [`crate::broker::check::queue_failure`].
+pub(in crate::broker) async fn queue_failure(url: &str, queue: &str, tls: &Tls) -> Option<Flaw> {
+    let own_trust = address::own_trust(url).ok()?;
+    let tls = own_trust.as_ref().unwrap_or(tls);
+    let topology = Topology::new(queue).ok()?;
+    for uri in address::parse(url).ok()? {
+        let Ok((connection, _socket)) = dial::connect(&uri, "symphony health", tls).await else { continue };
+        let flaw = timeout(REPLY_TIMEOUT, why_down(&connection, topology.queue())).await.ok().flatten();
+        close(&connection).await;
+        return flaw;
+    }
+    None
 }
 
 /// Returns the finding about one host. A role needs only one host that works.
@@ -144,7 +161,8 @@ async fn reading(connection: &Connection, name: &ShortString) -> Finding {
 /// Returns why a queue is down. Such a queue looks like an empty one without consumers, until somebody reads it.
 async fn why_down(connection: &Connection, name: &ShortString) -> Option<Flaw> {
     let channel = connection.create_channel().await.ok()?;
-    let queue = inspect(&channel, name).await.ok()?;
+    // A busy queue also shows no message and no consumer, and a message taken from it would return out of order.
+    let queue = timeout(DOWN_ANSWER_MAX, inspect(&channel, name)).await.ok()?.ok()?;
     if queue.message_count() > 0 || queue.consumer_count() > 0 {
         return None;
     }

@@ -4,16 +4,8 @@ use futures_util::future::join_all;
 use lapin::{ErrorKind, uri::AMQPUri};
 use tokio::time::timeout;
 
-use super::{
-    REPLY_TIMEOUT, address, dial,
-    link::close,
-    topology::{Topology, code, explain},
-};
+use super::{REPLY_TIMEOUT, address, dial, failure::Failure, link::close, topology::Topology};
 use crate::tls::Tls;
-
-/// Reply codes for a wrong account, and for a virtual host that is missing or closed to the account. A virtual host that
-/// is still starting has another.
-const REFUSED_LOGIN: [u16; 2] = [403, 530];
 
 const NO_AMQP: &str = "the answer is no AMQP; check the port, and write amqps:// for one with TLS";
 
@@ -38,9 +30,9 @@ async fn refusal_of_host(uri: &AMQPUri, topology: &Topology, tls: &Tls) -> Optio
             close(&connection).await;
             declared.ok()?.err().filter(|_| has_answered)?
         }
-        Err(error) if code(&error).is_some_and(|code| REFUSED_LOGIN.contains(&code)) => explain(&error),
         Err(error) if matches!(error.kind(), ErrorKind::ParsingError(_)) => NO_AMQP.to_owned(),
-        Err(_) => return None,
+        // A virtual host that is still starting has no refusal with a remedy.
+        Err(error) => Failure::from_login(&error).flaw()?.reason,
     };
     Some(format!("{}: {reason}", address::host_and_port(uri)))
 }

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, process::ExitCode, time::Instant};
 use symphony_client::WebClient;
 use symphony_config::{Config, Loaded};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
-use symphony_protocols::tls::Tls;
+use symphony_protocols::{broker::check::queue_failure, tls::Tls};
 use tokio::time::sleep;
 
 use super::{HealthError, RETRY_EVERY};
@@ -22,7 +22,10 @@ use crate::{
 /// Returns the report of the first manager that answers. Asks again until the cluster stores, or until the `deadline`.
 pub(super) async fn fetch(config: &Config, tls: &Tls, deadline: Instant) -> Result<PipelineReport, HealthError> {
     loop {
-        let report = first_report(config, tls).await;
+        let mut report = first_report(config, tls).await;
+        if let Ok(report) = &mut report {
+            check_queue(report, config, tls).await;
+        }
         if report.as_ref().is_ok_and(|report| obstacles(report).is_empty()) || Instant::now() >= deadline {
             return report;
         }
@@ -56,6 +59,21 @@ async fn first_report(config: &Config, tls: &Tls) -> Result<PipelineReport, Heal
         }
     }
     Err(HealthError::NoAnswer(errors.join("; ")))
+}
+
+/// Marks a queue that is down. A manager takes such a queue for an empty one until it subscribes, some seconds after its
+/// start, and this command is often run in just these seconds.
+async fn check_queue(report: &mut PipelineReport, config: &Config, tls: &Tls) {
+    let seems_empty = |stage: &&mut Stage| {
+        stage.name == StageName::Queue && stage.state == StageState::Working && stage.backlog == Some(0)
+    };
+    // `serve` and `dev` have a queue of their own, whatever `broker.url` says.
+    if Running::find(config).is_none()
+        && let Some(stage) = report.stages.iter_mut().find(seems_empty)
+        && let Some(flaw) = queue_failure(config.broker.url.expose(), &config.broker.queue, tls).await
+    {
+        *stage = stage.clone().failed(flaw.reason, &flaw.remedy);
+    }
 }
 
 /// Returns the manager of `serve` or `dev` in this folder, or else those of `web.managers`, or else that of this machine.
