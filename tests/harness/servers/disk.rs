@@ -58,6 +58,12 @@ impl Disk {
         disk
     }
 
+    /// Returns the path of the disk within its namespace.
+    #[must_use]
+    pub fn mount_point(&self) -> &Path {
+        &self.mount
+    }
+
     /// Returns the path of the disk from outside its namespace.
     #[must_use]
     pub fn path(&self) -> PathBuf {

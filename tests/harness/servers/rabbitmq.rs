@@ -13,7 +13,7 @@ use std::{
 use symphony_test_support::{free_port, wait_until};
 use tempfile::TempDir;
 
-use super::{certificates::Certificate, process::Guard, programs};
+use super::{certificates::Certificate, disk::Disk, process::Guard, programs};
 
 /// The programs without which a node cannot run.
 pub const PROGRAMS: &[&str] = &["rabbitmq-server", "epmd"];
@@ -32,6 +32,8 @@ pub struct RabbitMq {
     port_mapper: (Child, Guard),
     folder: TempDir,
     data: PathBuf,
+    /// The program that starts each script of RabbitMQ.
+    launcher: PathBuf,
     address: IpAddr,
     port: u16,
     tls_port: Option<u16>,
@@ -66,6 +68,7 @@ impl RabbitMq {
             server: None,
             port_mapper,
             data: folder.path().join("data"),
+            launcher: "env".into(),
             folder,
             address: Ipv4Addr::LOCALHOST.into(),
             port: free_port(),
@@ -118,9 +121,13 @@ impl RabbitMq {
         self.configure(&format!("load_definitions = {}\n", path.display()));
     }
 
-    /// Puts the data of a node that has not run yet into another folder.
-    pub fn keep_data_in(&mut self, folder: &Path) {
-        self.data = folder.join("data");
+    /// Puts the data of a node that has not run yet on a disk of its own. The node then runs in the disk's namespace,
+    /// because it measures the free space with `df`.
+    pub fn keep_data_on(&mut self, disk: &Disk) {
+        let launcher = self.folder.path().join("on-disk");
+        disk.write_program(&launcher, "env");
+        self.launcher = launcher;
+        self.data = disk.mount_point().join("data");
     }
 
     /// Runs `rabbitmqctl`.
@@ -233,8 +240,9 @@ impl RabbitMq {
     fn command(&self, script: &str) -> Command {
         let scripts = env::var_os("RABBITMQ_BIN").map_or_else(|| SCRIPTS.into(), PathBuf::from);
         let program = Some(scripts.join(script)).filter(|program| program.is_file()).or_else(|| programs::find(script));
-        let (mut command, folder) = (Command::new(program.expect("RabbitMQ is installed")), self.folder.path());
+        let (mut command, folder) = (Command::new(&self.launcher), self.folder.path());
         command
+            .arg(program.expect("RabbitMQ is installed"))
             .env("HOME", folder)
             .env("ERL_EPMD_ADDRESS", "127.0.0.1")
             .env("ERL_EPMD_PORT", self.port_mapper_port.to_string())

@@ -151,7 +151,7 @@ fn fill_slowly() {
     let disk = Disk::mount(&folder.path().join("disk"), 300_000_000);
     // RabbitMQ blocks publishers below 50 MB.
     let mut node = RabbitMq::new();
-    node.keep_data_in(&disk.path());
+    node.keep_data_on(&disk);
     node.start();
 
     block_on(async {

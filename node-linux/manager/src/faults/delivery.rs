@@ -270,6 +270,7 @@ mod tests {
             sources: watch::Sender::default(),
             destinations: Destinations { configured: None, outside_tls: tls.clone(), stored: watch::Sender::default() },
             route_errors: RouteErrors::default(),
+            disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
         };
         let mut delivery = Delivery::new(watch.clone(), tls);

@@ -1,6 +1,7 @@
 //! A RabbitMQ that runs, but is broken as after a full disk.
 
 use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
+use symphony_protocols::broker::check::queue_failure;
 use symphony_tests::queue::ready;
 
 use super::*;
@@ -22,8 +23,10 @@ pub(super) async fn a_queue_that_goes_down_is_named_and_works_after_the_recovery
     node.control(&["eval", &format!("ok = ra:stop_server(quorum_queues, {{'broken_{QUEUE}', node()}}).")]);
     let reason = format!("the queue {QUEUE} is down");
     assert!(roles.fails("queue", &reason).await.contains("copy RabbitMQ's volume"));
-    let findings = check(&url, QUEUE, &Tls::new(None).unwrap(), true).await;
-    assert!(matches!(findings.last(), Some(Finding::Fault(flaw)) if flaw.reason.contains(&reason)), "{findings:?}");
+    let tls = Tls::new(None).unwrap();
+    let is_named = |finding: &Finding| matches!(finding, Finding::Fault(flaw) if flaw.reason.contains(&reason));
+    until("a fault in the check", async || check(&url, QUEUE, &tls, true).await.into_iter().find(is_named)).await;
+    until("the same for `health`", async || queue_failure(&url, QUEUE, &tls).await).await;
 
     node.control(&["delete_queue", "--vhost", "broken", QUEUE]);
     roles.works("queue").await;
