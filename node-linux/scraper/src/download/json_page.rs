@@ -52,6 +52,13 @@ struct Walk<'a> {
     structure: Structure,
 }
 
+/// Whether an array is within another one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Level {
+    Outermost,
+    Nested,
+}
+
 /// The number of elements in an array.
 #[derive(Default)]
 struct Elements {
@@ -86,7 +93,7 @@ impl Walk<'_> {
 
     /// Adds an array that is within no other array.
     fn add_part(&mut self, path: &str, depth: usize, array: &str) -> Option<()> {
-        let elements = self.count_array(path.rsplit('/').next()?, depth, array, |_| true)?;
+        let elements = self.count_array(path.rsplit('/').next()?, depth, array, Level::Outermost)?;
         let Structure { parts, rows, .. } = &mut self.structure;
         // The array with the most bytes has the rows. Another one, such as the names of all brands, may be longer.
         if parts.iter().all(|part| part.range.len() < array.len() - 2) {
@@ -99,14 +106,17 @@ impl Walk<'_> {
     }
 
     /// Counts the objects in an array, and those in their arrays. Returns the number of the elements that may be rows.
-    fn count_array(&mut self, name: &str, depth: usize, array: &str, may_be_row: fn(&str) -> bool) -> Option<Elements> {
+    fn count_array(&mut self, name: &str, depth: usize, array: &str, level: Level) -> Option<Elements> {
         let mut elements = Elements::default();
         let mut new_objects = 0;
         let count = EachElement(|element: &str| {
-            if !may_be_row(element) {
+            if level == Level::Nested && !is_object(element) {
                 return;
             }
-            if self.seen.note(name, element.as_bytes()) {
+            let has_known_id = id_of(element).is_some_and(|id| self.seen.note_id(name, id));
+            // Different products have equal variants, such as `{"size": "S"}`.
+            let has_known_bytes = level == Level::Outermost && self.seen.note(name, element.as_bytes());
+            if has_known_id || has_known_bytes {
                 elements.repeated += 1;
             } else {
                 elements.new += 1;
@@ -128,7 +138,7 @@ impl Walk<'_> {
         }
         for (name, value) in members(json).unwrap_or_default() {
             if value.get().starts_with('[') {
-                self.count_array(&name, depth + 1, value.get(), is_object);
+                self.count_array(&name, depth + 1, value.get(), Level::Nested);
             } else {
                 self.count_within(depth + 1, value.get());
             }
@@ -138,6 +148,13 @@ impl Walk<'_> {
 
 fn is_object(json: &str) -> bool {
     json.starts_with('{')
+}
+
+/// Returns the JSON of an object's member `id`, or else of `sku`.
+fn id_of(object: &str) -> Option<&str> {
+    let members = members(object)?;
+    let value = |wanted: &str| members.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|it| it.1.get());
+    value("id").or_else(|| value("sku")).filter(|id| !matches!(*id, "null" | "\"\""))
 }
 
 fn members(object: &str) -> Option<Vec<(String, &RawValue)>> {

@@ -80,14 +80,63 @@ fn parse_text(text: &[u8], seen: &mut SeenRows) -> Structure {
     let headings = text.split(|byte| matches!(byte, b'\r' | b'\n')).next().unwrap_or_default();
     let is_line_end = |byte: &&u8| matches!(byte, b'\r' | b'\n');
     let start = headings.len() + text.iter().skip(headings.len()).take_while(is_line_end).count();
-    let lines = text.split(|byte| matches!(byte, b'\r' | b'\n')).skip(1).filter(|line| !line.is_empty());
+    let lines = records(text).skip(1).filter(|line| !line.is_empty());
     let part = Part { name: headings.to_vec(), range: start..text.len() };
     Structure { parts: vec![part], rows: RowCount::from_lines(lines, seen), ..Structure::default() }
+}
+
+/// Splits a table at the line breaks that are outside quoted cells. A quote within a cell, as in `5" disk`, opens none.
+fn records(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut is_quoted = false;
+    let mut may_open = true;
+    text.split(move |byte| {
+        let is_closing = is_quoted && *byte == b'"';
+        if *byte == b'"' {
+            is_quoted = !is_quoted && may_open;
+        }
+        // A doubled quote closes the cell and opens it again.
+        may_open = is_closing || b",;\t|\r\n".contains(byte);
+        !is_quoted && matches!(byte, b'\r' | b'\n')
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns whether the rows of these pages reach a total.
+    fn reach(total: usize, pages: [&str; 2]) -> bool {
+        let mut seen = SeenRows::default();
+        let mut rows = RowCount::default();
+        for page in pages {
+            rows.add_page(&ListPage::parse(page.into(), None, &mut seen).structure.rows);
+        }
+        rows.reaches(total)
+    }
+
+    #[test]
+    fn equal_variants_of_different_products_count_towards_the_total() {
+        let json = |sku| format!(r#"[{{"sku": "{sku}", "variants": [{{"size": "S"}}, {{"size": "M"}}]}}]"#);
+        assert!(reach(4, [&json("A"), &json("B")]));
+        let xml = |skus: [&str; 2]| {
+            let shirts = skus.map(|sku| format!(r#"<shirt sku="{sku}"><size n="S"/><size n="M"/></shirt>"#));
+            format!("<list>{}</list>", shirts.concat())
+        };
+        assert!(reach(8, [&xml(["A", "B"]), &xml(["C", "D"])]));
+    }
+
+    #[test]
+    fn a_repeated_row_is_known_by_its_id_unless_the_rows_of_a_page_share_ids() {
+        assert!(!reach(3, [r#"[{"id": 1, "at": 1}, {"id": 2, "at": 2}]"#, r#"[{"id": 2, "at": 3}]"#]));
+        assert!(reach(3, [r#"[{"id": 1, "size": "S"}, {"id": 1, "size": "M"}]"#, r#"[{"id": 1, "size": "L"}]"#]));
+    }
+
+    #[test]
+    fn a_cell_with_several_lines_is_one_row() {
+        let first = "sku,text\nA,\"two \"\"long\"\"\nlines\"\nB,5\" disk\nC,plain\n";
+        assert!(reach(4, [first, "sku,text\nD,last\n"]));
+        assert!(!reach(4, [first, "sku,text\nC,plain\n"]));
+    }
 
     fn structure(body: &str) -> Structure {
         ListPage::parse(body.into(), None, &mut SeenRows::default()).structure

@@ -76,7 +76,7 @@ impl RowCount {
     /// Returns whether the rows are all that a total announces. Records of an unknown kind must match it exactly, because
     /// the variants on one page may outnumber the products on all.
     pub(super) fn reaches(&self, total: usize) -> bool {
-        let is_product = |kind: &RecordKind| matches!(kind, RecordKind::Named(name) if is_in(PRODUCTS, name));
+        let is_product = |kind: &RecordKind| matches!(kind, RecordKind::Named(name) if is_product(name));
         self.outer >= total
             || self.by_kind.iter().any(|(kind, count)| *count == total || (*count > total && is_product(kind)))
     }
@@ -86,4 +86,9 @@ impl RowCount {
             *self.by_kind.entry(kind).or_default() += count;
         }
     }
+}
+
+/// Returns whether records of this name are products wherever they are.
+pub(super) fn is_product(name: &str) -> bool {
+    is_in(PRODUCTS, name)
 }

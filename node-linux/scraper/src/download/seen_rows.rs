@@ -8,7 +8,7 @@ use std::{
     hash::{BuildHasher as _, RandomState},
 };
 
-/// Most rows that are remembered. Their set takes 18 MiB. The largest list has so many only with rows below 40 bytes.
+/// Most rows and ids that are remembered. Their set takes 18 MiB. The largest list has so many only with rows below 80 bytes.
 const ROWS_MAX: usize = 1_800_000;
 
 /// The hashes of the rows of a list.
@@ -16,7 +16,9 @@ const ROWS_MAX: usize = 1_800_000;
 pub(super) struct SeenRows {
     hasher: RandomState,
     earlier_pages: HashSet<u64>,
-    this_page: Vec<u64>,
+    this_page: HashSet<u64>,
+    /// The hashes of the arrays in which one page had an id twice. There, an id names no row: variants may share it.
+    with_shared_ids: HashSet<u64>,
 }
 
 impl SeenRows {
@@ -28,11 +30,24 @@ impl SeenRows {
     /// Notes a row of this page, and returns whether an earlier page had it, byte for byte. `name` is that of its array
     /// or element.
     pub(super) fn note(&mut self, name: &str, row: &[u8]) -> bool {
-        let hash = self.hasher.hash_one((name, row));
-        let is_repeated = self.earlier_pages.contains(&hash);
-        if !is_repeated && self.earlier_pages.len() + self.this_page.len() < ROWS_MAX {
-            self.this_page.push(hash);
+        self.note_hash(self.hasher.hash_one((name, row)))
+    }
+
+    /// Notes the id of a row, and returns whether an earlier page had it. This finds a row that has changed on its way, as
+    /// by its position or a signed URL.
+    pub(super) fn note_id(&mut self, name: &str, id: &str) -> bool {
+        let array = self.hasher.hash_one(name);
+        let hash = self.hasher.hash_one((name, "id", id));
+        if self.this_page.contains(&hash) {
+            self.with_shared_ids.insert(array);
         }
-        is_repeated
+        !self.with_shared_ids.contains(&array) && self.note_hash(hash)
+    }
+
+    fn note_hash(&mut self, hash: u64) -> bool {
+        if self.earlier_pages.len() + self.this_page.len() < ROWS_MAX {
+            self.this_page.insert(hash);
+        }
+        self.earlier_pages.contains(&hash)
     }
 }

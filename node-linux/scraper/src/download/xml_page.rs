@@ -11,7 +11,7 @@ use quick_xml::{
 use super::{
     list_page::{Part, Structure},
     paging::{Paging, is_about_list, is_about_pages, is_error, may_hold_list},
-    row_count::RowCount,
+    row_count::{RowCount, is_product},
     seen_rows::SeenRows,
 };
 
@@ -117,8 +117,10 @@ fn count_rows(counts: &HashMap<String, Occurrences>) -> RowCount {
     let mut rows = RowCount::new(largest.map_or(0, |it| it.count - it.repeated));
     rows.repeated = largest.map_or(0, |it| it.repeated);
     for (name, Occurrences { count, repeated, depth, .. }) in counts {
+        // Different products have equal parts, such as `<variant size="S"/>`. So a part is a repeat only beside repeated rows.
+        let new = if rows.repeated > 0 || is_product(name) { count - repeated } else { *count };
         // A single element beside the products, such as `<shop>`, does not add to their depth.
-        rows.add_records(name, Some(*depth).filter(|_| *count > 1), count - repeated);
+        rows.add_records(name, Some(*depth).filter(|_| *count > 1), new);
     }
     rows
 }
