@@ -29,13 +29,14 @@ const NO_STANDBY: &str = "SELECT 1::bigint WHERE current_setting('synchronous_st
                           AND current_setting('synchronous_commit') NOT IN ('off', 'local') \
                           AND NOT EXISTS (SELECT FROM pg_stat_replication)";
 
-/// Returns a row if a standby streams from this server, and commits do not wait for it. A logical subscriber is no standby.
-/// Most accounts see only `pid` in `pg_stat_replication`, and so cannot tell which of several standbys is synchronous.
-const ASYNCHRONOUS_STANDBY: &str = "SELECT 1::bigint FROM pg_stat_replication AS sender \
+/// Returns the number of standbys that stream from this server, and how many of them confirm each commit. A logical subscriber
+/// is no standby. Most accounts see only `pid` in `pg_stat_replication`. For them, only a single standby counts as synchronous.
+/// With `ANY`, no standby is sure to have a commit.
+const STANDBYS: &str = "SELECT COUNT(*), CASE WHEN COUNT(sync_state) = 0 THEN 1 \
+         ELSE COUNT(*) FILTER (WHERE sync_state = 'sync') END \
+     FROM pg_stat_replication AS sender \
      WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = sender.pid AND slot_type = 'logical') \
-     AND sender.state IS DISTINCT FROM 'backup' \
-     AND (sender.sync_state = 'async' OR current_setting('synchronous_standby_names') = '' \
-          OR current_setting('synchronous_commit') IN ('off', 'local'))";
+     AND sender.state IS DISTINCT FROM 'backup'";
 
 /// Returns a row if commits wait for no standby at all.
 const WAITS_FOR_NONE: &str = "SELECT 1::bigint WHERE current_setting('synchronous_standby_names') = '' \
@@ -76,13 +77,22 @@ pub async fn connect(servers: &Servers, findings: &mut Vec<Finding>) -> Result<O
 /// Returns a warning if the promotion of a standby would lose confirmed commits.
 async fn lossy_failover(primary: &mut Connection, has_other_server: bool) -> Option<Finding> {
     // An account that may not read these views still has a working database.
-    let mut finds = async |query| primary.script(query).await.is_ok_and(|answer| answer.has_rows());
-    let is_lossy = finds(ASYNCHRONOUS_STANDBY).await || has_other_server && finds(WAITS_FOR_NONE).await;
-    is_lossy.then(|| {
-        Finding::warning(
+    let (standbys, synchronous): (i64, i64) = primary.script(STANDBYS).await.ok()?.one().ok()?;
+    let waits_for_none = primary.script(WAITS_FOR_NONE).await.ok()?.has_rows();
+
+    if waits_for_none && (standbys > 0 || has_other_server) {
+        return Some(Finding::warning(
             "a standby is asynchronous, so a failover to it loses the latest confirmed records",
             "If that standby can become the primary, name it in synchronous_standby_names, and set \
              synchronous_commit = on.",
+        ));
+    }
+    // A single standby is synchronous under `ANY`, too.
+    (standbys > synchronous.max(1)).then(|| {
+        Finding::warning(
+            format!("of {standbys} standbys, some may be asynchronous, and lack the latest confirmed records"),
+            "Let a failover choose only a standby that synchronous_standby_names has made synchronous, or the one that \
+             has received the most.",
         )
     })
 }
