@@ -32,6 +32,17 @@ pub struct Rollback {
     pub lost_until_ms: i64,
 }
 
+impl Rollback {
+    /// Time for which a loss is a problem. No sign could tell that it has been made good.
+    pub const LIFETIME_MS: i64 = 24 * 60 * 60 * 1000;
+
+    /// Returns whether the loss is still a problem.
+    #[must_use]
+    pub fn is_recent(&self, now_ms: i64) -> bool {
+        now_ms.saturating_sub(self.found_at_ms) < Self::LIFETIME_MS
+    }
+}
+
 impl Store {
     /// Returns the latest loss that any process has noticed.
     pub async fn rollback(&self) -> Result<Option<Rollback>, DatabaseError> {
@@ -72,7 +83,11 @@ impl Store {
             _ => {
                 let survivor: Option<ChangeMark> =
                     write.session.run(SURVIVOR, &[&lost.id, &lost.stored_at_ms]).await?.first()?;
-                let kept_until_ms = survivor.map(|survivor| survivor.stored_at_ms);
+                let mut kept_until_ms = survivor.map(|survivor| survivor.stored_at_ms);
+                // This loss replaces the known one, so its period must include that of a loss which is still shown.
+                if let Some(known) = known.filter(|known| known.is_recent(write.now_ms)) {
+                    kept_until_ms = kept_until_ms.min(known.kept_until_ms);
+                }
                 Rollback { found_at_ms: write.now_ms, kept_until_ms, lost_until_ms: lost.stored_at_ms }
             }
         };

@@ -180,6 +180,11 @@ impl Subject {
         matches!(self, Self::ManagerReplica | Self::ScraperReplica)
     }
 
+    /// Returns whether the end of such a fault is good news. Lost changes stay lost when their problem expires.
+    fn can_resolve(self) -> bool {
+        self != Self::Rollback
+    }
+
     /// Returns whether no restart or failover causes such a fault, so that waiting would not end it.
     fn is_certain(self) -> bool {
         matches!(

@@ -37,10 +37,13 @@ pub(super) struct DiskWatch {
     fault: watch::Sender<Option<Fault>>,
 }
 
-/// The size of a disk, and the bytes that an ordinary account may still use.
+/// A measurement of one disk, in bytes.
 #[derive(Clone, Copy, Debug)]
 struct Space {
+    /// The id of its file system.
+    disk: u64,
     size: u64,
+    /// What an ordinary account may still use.
     free: u64,
 }
 
@@ -71,9 +74,13 @@ impl DiskWatch {
             // Most machines lack the folders of the servers.
             let Some(space) = measure(folder.clone()).await else { continue };
             if space.is_low(self.free_min, was_low) {
-                let Space { size, free } = space;
-                let cause = format!("The disk of {} has {} free, of {}.", folder.display(), text(free), text(size));
-                return Some(Fault::new("disk", Subject::Disk, "Disk space", &cause, REMEDY, now_ms()));
+                let Space { disk, size, free } = space;
+                let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+                let cause =
+                    format!("The disk of {} on {host} has {} free, of {}.", folder.display(), text(free), text(size));
+                // Managers that share a disk, as under Compose, share its notice. Each other disk gets its own.
+                let id = format!("disk-{disk:x}");
+                return Some(Fault::new(&id, Subject::Disk, "Disk space", &cause, REMEDY, now_ms()));
             }
         }
         None
@@ -97,7 +104,7 @@ impl Space {
 async fn measure(folder: PathBuf) -> Option<Space> {
     let counts = spawn_blocking(move || rustix::fs::statvfs(&folder)).await.ok()?.ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(counts.f_frsize);
-    Some(Space { size: bytes(counts.f_blocks), free: bytes(counts.f_bavail) })
+    Some(Space { disk: counts.f_fsid, size: bytes(counts.f_blocks), free: bytes(counts.f_bavail) })
 }
 
 /// Formats a size such as `380 MB` or `3.2 GB`.
@@ -113,7 +120,7 @@ mod tests {
     use super::*;
 
     fn space(size_mb: u64, free_mb: u64) -> Space {
-        Space { size: size_mb * MB, free: free_mb * MB }
+        Space { disk: 0, size: size_mb * MB, free: free_mb * MB }
     }
 
     #[test]

@@ -110,7 +110,7 @@ impl FaultLog {
         }
 
         // A fault that was too short for a notice needs none about its end.
-        self.entries.retain(|_, entry| !entry.has_ended() || entry.has_lasted());
+        self.entries.retain(|_, entry| !entry.has_ended() || entry.has_lasted() && entry.fault.subject.can_resolve());
         let age = self.age;
         self.series.retain(|_, series| !series.repeats.is_over_after(age - series.seen_at));
     }
@@ -256,7 +256,8 @@ impl FaultLog {
         if !entry.has_ended() {
             return false;
         }
-        let others = self.entries.values().filter(|other| other.shares_notice_with(entry) && !other.has_ended());
+        let will_resolve = |other: &&Entry| !other.has_ended() && other.fault.subject.can_resolve();
+        let others = self.entries.values().filter(will_resolve).filter(|other| other.shares_notice_with(entry));
         let reminders: Vec<_> = others.map(|other| other.news(Duration::ZERO, now_ms)).collect();
         !reminders.is_empty() && reminders.iter().all(Option::is_none)
     }
