@@ -41,7 +41,7 @@ Examples:
   symphony health pipeline             whether the cluster stores, and why not
 
 `pipeline` asks the managers of web.managers, or else the one on this machine. \
-It fails if a scraper, the queue, the leader or the database does. If no manager answers, it tries the servers.
+It fails if a scraper, the queue, the manager, the leader or the database does. If no manager answers, it tries the servers.
 
 For a role, --wait ends at once if RabbitMQ refuses the login or the queues, if the certificate of the broker or the \
 database is refused, or if the node has retired.";
@@ -80,7 +80,7 @@ pub(crate) struct HealthOptions {
     /// Role on this machine, `pipeline` for the whole cluster, or URL; without a path, /readyz is requested
     #[arg(value_name = "ROLE|URL", value_parser = parse_target)]
     target: HealthTarget,
-    /// Longest wait for the response
+    /// Longest wait for the response of a role or URL
     #[arg(long, value_name = "DURATION", default_value = "3s", value_parser = humantime::parse_duration)]
     timeout: Duration,
     /// Keep asking for this long, until it is ready

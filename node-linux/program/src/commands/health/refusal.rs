@@ -25,9 +25,12 @@ struct NodeState {
 /// login is not among them, because it ends the role at its start.
 pub(super) async fn find(role: Role, client: &WebClient, url: &str, config: &Config, tls: &Tls) -> Option<String> {
     let report = client.health_with_token(url).await.ok()?;
-    let mut errors = [DATABASE, BROKER].into_iter().filter_map(|name| report.error_of(name));
-    if let Some(error) = errors.find(|error| Refusal::is_quoted_in(error)) {
-        return Some(error);
+    for (name, url) in [(DATABASE, &config.database.url), (BROKER, &config.broker.url)] {
+        // The error quotes each host. Of several, one that is still starting may yet have a good certificate.
+        let has_one_host = !url.expose().rsplit('@').next().is_some_and(|hosts| hosts.contains(','));
+        if let Some(error) = report.error_of(name).filter(|error| has_one_host && Refusal::is_quoted_in(error)) {
+            return Some(error);
+        }
     }
 
     match role {
