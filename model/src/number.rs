@@ -52,6 +52,8 @@ enum Sign {
     None,
     Plus,
     Minus,
+    /// As in `3-` and `(3)`.
+    AccountingMinus,
 }
 
 impl Decimal {
@@ -89,6 +91,7 @@ impl<'a> NumberText<'a> {
     /// Reads a text such as `-10,42`, `1 250.5` or `1.5E-03`.
     pub fn parse(text: &'a str) -> Option<Self> {
         let (sign, unsigned) = match (without_minus(text), text.strip_prefix('+')) {
+            (Some(unsigned), _) if text.ends_with(['-', ')']) => (Sign::AccountingMinus, unsigned),
             (Some(unsigned), _) => (Sign::Minus, unsigned),
             (None, Some(unsigned)) => (Sign::Plus, unsigned),
             (None, None) => (Sign::None, text),
@@ -127,22 +130,35 @@ impl<'a> NumberText<'a> {
         self.with_point.zip(self.with_comma).is_some_and(|(point, comma)| point != comma)
     }
 
-    /// Returns whether it has a minus, or may have decimal places. Measurements do, and article numbers rarely.
-    pub fn is_negative_or_fractional(&self) -> bool {
-        let mut readings = self.with_point.iter().chain(&self.with_comma);
-        self.sign == Sign::Minus || readings.any(|digits| !digits.fraction.is_empty())
+    /// Returns whether it may have decimal places.
+    pub fn may_have_fraction(&self) -> bool {
+        self.with_point.iter().chain(&self.with_comma).any(|digits| !digits.fraction.is_empty())
     }
 
-    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN or `+4930123456`.
+    /// Returns whether it begins with a minus, or may have decimal places. Measurements do, and article numbers rarely.
+    pub fn is_negative_or_fractional(&self) -> bool {
+        self.sign == Sign::Minus || self.may_have_fraction()
+    }
+
+    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN or `+49 170`.
     pub fn is_code(&self) -> bool {
-        let Some(Digits { grouped, fraction }) = self.with_point.or(self.with_comma) else { return false };
+        // No code has a decimal comma, so `05,5` is only padded.
+        let Some(Digits { grouped, fraction }) = self.with_point else { return false };
         let has_leading_zero = grouped.len() > 1 && grouped.starts_with('0');
         let is_plain = fraction.is_empty() && is_digits(grouped);
+        let has_gaps = fraction.is_empty() && grouped.contains(' ');
         match self.sign {
             Sign::None => has_leading_zero || (is_plain && grouped.len() >= CODE_DIGITS_MIN),
-            Sign::Plus => is_plain && grouped.len() >= TELEPHONE_DIGITS_MIN,
-            Sign::Minus => false,
+            Sign::Plus => has_gaps || (is_plain && grouped.len() >= TELEPHONE_DIGITS_MIN),
+            Sign::Minus | Sign::AccountingMinus => false,
         }
+    }
+
+    /// Returns whether it stays a text even in a column of numbers.
+    fn is_code_in(&self, column: &NumberColumn) -> bool {
+        // `100-` and `(3)` are amounts only beside others with decimal places.
+        let is_reference = self.sign == Sign::AccountingMinus && !column.has_fractions;
+        !self.may_have_fraction() && (self.is_code() || is_reference)
     }
 
     /// Returns the number as JSON writes it, with all of its decimal places. An ambiguous one needs the separator of its
@@ -155,7 +171,7 @@ impl<'a> NumberText<'a> {
             None => return None,
         };
 
-        let sign = if self.sign == Sign::Minus { "-" } else { "" };
+        let sign = if matches!(self.sign, Sign::Minus | Sign::AccountingMinus) { "-" } else { "" };
         let point = if digits.fraction.is_empty() { "" } else { "." };
         let exponent = self.exponent.map(|power| format!("e{power}")).unwrap_or_default();
         let json = format!("{sign}{:0>1}{point}{}{exponent}", digits.whole(), digits.fraction);
@@ -238,7 +254,7 @@ mod tests {
     #[test]
     fn leading_zeros_and_many_digits_make_a_code() {
         let is_code = |text| NumberText::parse(text).unwrap().is_code();
-        assert_eq!(["0815", "007.10", "4006381333931", "+4930123456"].map(is_code), [true; 4]);
-        assert_eq!(["0", "0,5", "-04.5", "+12", "1250000"].map(is_code), [false; 5]);
+        assert_eq!(["0815", "007.10", "4006381333931", "+4930123456", "+49 170"].map(is_code), [true; 5]);
+        assert_eq!(["0", "0,5", "-04.5", "+12", "1250000", "05,5", "+1 250.5"].map(is_code), [false; 7]);
     }
 }

@@ -12,7 +12,7 @@ pub use self::removal::Removal;
 use crate::{
     alert::{Channel, Event, Examined, Limit, Rule, Rules, Scope, Watch},
     change::{
-        Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
+        Change, ChangeKind, Dirty, FieldChange, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
     },
     definition::Names,
@@ -42,6 +42,8 @@ pub struct Update<'a> {
     pub damaged_fields: Vec<String>,
     /// How the numbers in the cells of a list are read.
     pub numbers: ListNumbers,
+    /// Whether a row that returns is another event, such as the next alarm of a pump.
+    pub rows_come_and_go: bool,
     rules: &'a Rules,
     /// The watches of the items, as rules.
     watches: HashMap<String, Vec<Rule>>,
@@ -136,6 +138,7 @@ impl<'a> Update<'a> {
             export_times: Vec::new(),
             damaged_fields: Vec::new(),
             numbers: ListNumbers::default(),
+            rows_come_and_go: false,
             rules,
             watches: by_item,
             last_id,
@@ -201,7 +204,10 @@ impl<'a> Update<'a> {
             }
         };
         let Some(mut change) = change.and_then(|change| reading.judge(change)) else { return };
-        change.values.numbers = self.numbers.of_changed(&change.values.fields);
+        if self.rows_come_and_go && change.kind == ChangeKind::Back && !change.values.retired {
+            self.restart_numbers(&mut change);
+        }
+        change.values.numbers = self.numbers.of_changed(&change.values.fields, change.values.old_at_ms);
         if change.corrects_price() {
             self.states.get_mut(&change.item_id).into_iter().for_each(ItemState::forget_old_price);
         }
@@ -279,6 +285,17 @@ impl<'a> Update<'a> {
     /// Returns the number of the changes of these kinds so far.
     pub fn count(&self, kinds: &[ChangeKind]) -> u64 {
         self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
+    }
+
+    /// Records the numbers of a returned row as first values, so that those beyond a limit cross it.
+    fn restart_numbers(&self, change: &mut Change) {
+        let Some(state) = self.states.get(&change.item_id) else { return };
+        for (name, value) in &state.item.fields {
+            // A price has its own events, which compare it with the price before.
+            if !value.is_object() && self.numbers.new.number(name, value).is_some() {
+                change.values.fields.insert(name.clone(), FieldChange { old: None, new: Some(value.clone()) });
+            }
+        }
     }
 
     /// Notes a message with the id of another site's item, unless the user has removed that site.

@@ -1,14 +1,22 @@
 //! Decides whether a number that crosses its limit again is a new event, or only wobbles.
 //!
 //! An excursion begins when a number crosses its limit. It ends when the number is clearly back, or has stayed back for
-//! [`CALM_MS`]. A missing value ends nothing. People are [told](super::told) of an excursion once.
+//! some time: [`SETTLED_MS`] if it jumps across the limit, and else [`CALM_MS`]. A missing value ends nothing. People are
+//! [told](super::told) of an excursion once.
 
 use super::NumberLimit;
-use crate::{change::Change, number::NumberColumns};
+use crate::{
+    change::{Change, ChangeKind},
+    number::NumberColumns,
+};
 
 /// A number that has stayed back for this time has ended its excursion, however close to the limit it is. The temperature
 /// of a machine may stay a degree below its limit for hours, and then cross it again.
 const CALM_MS: i64 = 12 * 3_600_000;
+
+/// The same time for a number that jumps across its limit. Its normal value may be close to the limit, as 231 V is to
+/// `below 220`. A shorter return is a loose contact.
+const SETTLED_MS: i64 = 3_600_000;
 
 /// A number is clearly back at this share of the limit from it: at 90 for `above 100`.
 const MARGIN_SHARE: f64 = 0.1;
@@ -17,14 +25,15 @@ const MARGIN_SHARE: f64 = 0.1;
 const MARGIN_MIN: f64 = 1.0;
 
 /// The excursion to which a crossing belongs, as far as the item's history is known.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Excursion {
     limit: NumberLimit,
     /// Id of the crossing.
     crossing_id: i64,
-    /// Id and time of the earliest known change of the excursion.
+    /// Id, time and number of the earliest known change of the excursion.
     first_id: i64,
     first_at_ms: i64,
+    first_number: Option<f64>,
     /// Whether the history has shown the end of the excursion before this one.
     is_start_known: bool,
 }
@@ -32,13 +41,16 @@ pub(super) struct Excursion {
 impl Excursion {
     /// Begins with a change that crosses a limit.
     pub(super) fn new(limit: NumberLimit, crossing: &Change) -> Self {
-        Self {
+        let mut excursion = Self {
             limit,
             crossing_id: crossing.id,
             first_id: crossing.id,
             first_at_ms: crossing.at_ms,
+            first_number: None,
             is_start_known: false,
-        }
+        };
+        excursion.add_earlier(crossing);
+        excursion
     }
 
     pub(super) fn limit(&self) -> &NumberLimit {
@@ -47,19 +59,35 @@ impl Excursion {
 
     /// Adds the change before those that are known.
     pub(super) fn add_earlier(&mut self, change: &Change) {
-        let number = change.values.number(&self.limit.field, NumberColumns::NONE).and_then(|number| number.new);
-        let Some(excess) = number.and_then(|number| self.limit.excess(number)).filter(|_| !self.is_start_known) else {
+        if self.is_start_known {
             return;
-        };
+        }
+        let Some(numbers) = change.values.number(&self.limit.field, NumberColumns::NONE) else { return };
+        let Some(number) = numbers.new else { return };
 
-        if excess > 0.0 {
+        if self.limit.is_beyond(Some(number)) {
             self.first_id = change.id;
             self.first_at_ms = change.at_ms;
+            self.first_number = Some(number);
         } else {
-            let is_clearly_back = self.limit.level().is_some_and(|level| -excess >= margin(level));
-            let has_stayed_back = self.first_at_ms.saturating_sub(change.at_ms) >= CALM_MS;
-            self.is_start_known = is_clearly_back || has_stayed_back;
+            self.is_start_known = self.is_ended_by(numbers.old, number, change.at_ms);
         }
+        // The first number of a row that has returned continues nothing.
+        self.is_start_known |= change.kind == ChangeKind::Back && numbers.old.is_none();
+    }
+
+    /// Returns whether a number that is back has ended the excursion before this one. `old` is the number before it.
+    fn is_ended_by(&self, old: Option<f64>, number: f64, at_ms: i64) -> bool {
+        let Some(level) = self.limit.level() else { return false };
+        let last_beyond = old.filter(|_| self.limit.is_beyond(old));
+        let mut beyond = last_beyond.into_iter().chain(self.first_number);
+
+        // A flag has no values in between, so only time tells its events from its flapping.
+        let is_flag = is_zero_or_one(number) && beyond.clone().all(is_zero_or_one);
+        let is_clearly_back = !is_flag && (number - level).abs() >= margin(level);
+        let has_jumped = is_flag || beyond.any(|other| (other - number).abs() > margin(level));
+        let needed_ms = if has_jumped { SETTLED_MS } else { CALM_MS };
+        is_clearly_back || self.first_at_ms.saturating_sub(at_ms) >= needed_ms
     }
 
     /// Returns whether the history so far shows neither that the crossing begins the excursion, nor that it continues it.
@@ -75,6 +103,10 @@ impl Excursion {
         // An excursion may be longer than the history that is read. Had it ended before, its new start would have been told.
         !self.is_start_known || change_id >= self.first_id
     }
+}
+
+fn is_zero_or_one(number: f64) -> bool {
+    [0.0, 1.0].contains(&number)
 }
 
 /// Returns the distance from a limit at which a number is clearly back.
@@ -97,20 +129,23 @@ mod tests {
         item::Item,
     };
 
-    /// Returns the places of the readings that a person hears of. They are some hours apart, and `-` is a missing one.
-    fn heard(limit: &str, readings: &str, hours: i64) -> Vec<i64> {
+    /// Returns the places of the readings that a person hears of. They are some minutes apart. `-` is a missing one, and
+    /// `^` marks that of a row which has returned.
+    fn heard(limit: &str, readings: &str, minutes: i64) -> Vec<i64> {
         let limit: NumberLimit = format!("t {limit}").parse().unwrap();
         let mut last: Option<Item> = None;
         let mut history = Vec::new();
         let mut all = Vec::new();
         for (id, reading) in (0..).zip(readings.split(' ')) {
+            let is_back = reading.starts_with('^');
+            let reading = reading.trim_start_matches('^');
             let value = if reading == "-" { Value::Null } else { reading.into() };
             let item =
                 json!({"id": "a", "site": "s", "url": "", "title": "t", "fields": {"t": value}, "scraped_at_ms": 1});
             let item = serde_json::from_value(item).unwrap();
-            let values = ChangedValues::between(last.as_ref(), &item);
-            let at_ms = id * hours * 3_600_000;
-            let kind = ChangeKind::Changed;
+            let values = ChangedValues::between(last.as_ref().filter(|_| !is_back), &item);
+            let at_ms = id * minutes * 60_000;
+            let kind = if is_back { ChangeKind::Back } else { ChangeKind::Changed };
             let change = Change { id, kind, item_id: "a".into(), site: "s".into(), at_ms, stored_at_ms: 0, values };
 
             if limit.is_crossed_by(&change.values) {
@@ -135,13 +170,33 @@ mod tests {
 
     #[test]
     fn a_wobble_of_days_is_one_event_but_half_a_day_of_calm_ends_it() {
-        assert_eq!(heard("above 100", &["101 99"; 20].join(" "), 4), [0]);
-        assert_eq!(heard("above 100", "101 99 98 99 101 99 98 101", 4), [0, 4]);
+        assert_eq!(heard("above 100", &["101 99"; 20].join(" "), 240), [0]);
+        assert_eq!(heard("above 100", "101 99 98 99 101 99 98 101", 240), [0, 4]);
     }
 
     #[test]
     fn a_missing_value_is_no_return_and_hides_none() {
-        assert_eq!(heard("below 25", "- 20 - 20 - 19", 48), [1]);
+        assert_eq!(heard("below 25", "- 20 - 20 - 19", 2880), [1]);
         assert_eq!(heard("below 25", "20 - 100 - 20", 1), [0, 4]);
+    }
+
+    #[test]
+    fn a_number_that_jumps_from_a_normal_value_near_its_limit_is_told_again_unless_it_flaps() {
+        for (limit, readings) in [
+            ("above 0", "0 1 0 1 0 1"),
+            ("above 0.5", "0 1 0 1 0 1"),
+            ("below 1", "1 0 1 0 1 0"),
+            ("below 220", "231 0 231 0 231 190"),
+        ] {
+            assert_eq!(heard(limit, readings, 60), [1, 3, 5], "{limit}");
+            assert_eq!(heard(limit, readings, 1), [1], "{limit}");
+        }
+        assert_eq!(heard("below 220", "231 0 231 215 0", 60), [1, 3]);
+        assert_eq!(heard("above 8", "8 9 8 9 8 9", 60), [1]);
+    }
+
+    #[test]
+    fn a_row_that_returns_begins_another_excursion() {
+        assert_eq!(heard("above 3", "5 ^9 2.9 4 ^2.9 4", 1), [0, 1, 5]);
     }
 }

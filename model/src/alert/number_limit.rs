@@ -53,7 +53,7 @@ impl NumberLimit {
     }
 
     /// Returns how far a number is beyond the limit. The result is negative for a number on the other side.
-    pub(super) fn excess(&self, number: f64) -> Option<f64> {
+    fn excess(&self, number: f64) -> Option<f64> {
         let level = self.level()?;
         Some(match self.side {
             Side::Above => number - level,
@@ -61,7 +61,7 @@ impl NumberLimit {
         })
     }
 
-    fn is_beyond(&self, number: Option<f64>) -> bool {
+    pub(super) fn is_beyond(&self, number: Option<f64>) -> bool {
         number.and_then(|number| self.excess(number)).is_some_and(|excess| excess > 0.0)
     }
 }
@@ -114,7 +114,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::item::Item;
+    use crate::{
+        alert::{Rule, Rules},
+        change::MessageKind,
+        item::Item,
+        update::Update,
+    };
 
     fn is_crossed(limit: &str, old: &Value, new: &Value) -> bool {
         let item = |level: &Value| {
@@ -155,6 +160,25 @@ mod tests {
             ["", "above 30", "t above", "t > 30", "t above 1,299", "t above 30 °C", "t above inf", "t below NaN"]
         {
             assert!(text.parse::<NumberLimit>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_row_that_returns_beyond_its_limit_crosses_it_only_where_rows_come_and_go() {
+        let pump = |level: &str, at_ms: i64| {
+            let fields = json!({"level": level});
+            let item =
+                json!({"id": "a", "site": "s", "url": "", "title": "t", "fields": fields, "scraped_at_ms": at_ms});
+            serde_json::from_value::<Item>(item).unwrap()
+        };
+        let rules = Rules::from_iter([Rule { limits: vec!["level above 3".parse().unwrap()], ..Rule::default() }]);
+        for (rows_come_and_go, level, alerts) in [(true, "9", 2), (true, "5", 2), (true, "2", 1), (false, "9", 1)] {
+            let mut update = Update::new(Vec::new(), &[], &rules, 0, 10);
+            update.rows_come_and_go = rows_come_and_go;
+            update.apply(pump("5", 1), MessageKind::New);
+            assert_eq!(update.leave("s", 2), 1);
+            update.apply(pump(level, 3), MessageKind::New);
+            assert_eq!(update.alerts.len(), alerts, "{rows_come_and_go} {level}");
         }
     }
 }

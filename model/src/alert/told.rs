@@ -26,7 +26,7 @@ const OFFER_EVENTS: [Event; 5] =
     [Event::Target, Event::AnyFall, Event::PriceFell, Event::PriceBelow, Event::BackInStock];
 
 /// What a change tells a person. The database stores this as JSON.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct News {
     /// Id of the change.
     pub change_id: i64,

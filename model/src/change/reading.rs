@@ -138,10 +138,8 @@ pub(crate) fn without_recognised(change: &Change) -> Change {
             (None, Some(new)) => has_other_price && values.price.is_some() && Money::of(new) == values.price,
             // A phrase that is now understood moves from `stock` to `availability`.
             (Some(_), None) if is_stock => has_other_stock || values.stock.is_none(),
-            // Release 0.2.5 has stored a stock of `12.500` kg as 12500.
-            (Some(Value::Number(old)), Some(Value::String(new))) if is_stock => {
-                has_other_stock || !is_misread_count(old, new)
-            }
+            // Release 0.2.4 has read the stock with the separator of the prices, and stored `12.500` kg as 12500.
+            (Some(Value::Number(old)), Some(new)) if is_stock => has_other_stock || !is_misread_count(old, new),
             _ => true,
         }
     });
@@ -154,10 +152,19 @@ pub(crate) fn without_recognised(change: &Change) -> Change {
     change
 }
 
-/// Returns whether a cell gives this count if its decimal separator is taken for one of thousands.
-fn is_misread_count(count: &Number, cell: &str) -> bool {
-    let without_unit = cell.trim_end_matches(|char: char| !char.is_ascii_digit());
-    let Some(number) = NumberText::parse(without_unit).filter(NumberText::is_ambiguous) else { return false };
+/// Returns whether a count and a new stock can be the same cell, read with the two decimal separators.
+fn is_misread_count(count: &Number, stock: &Value) -> bool {
+    let Some(count) = count.as_i64() else { return false };
+    if let Some(pieces) = stock.as_i64() {
+        // `12.000` is a whole number with either separator.
+        return count.checked_mul(1000) == Some(pieces) || pieces.checked_mul(1000) == Some(count);
+    }
+
+    let Some(cell) = stock.as_str() else { return false };
+    let without_unit = || NumberText::parse(cell.trim_end_matches(|char: char| !char.is_ascii_digit()));
+    let Some(number) = NumberText::parse(cell).or_else(without_unit).filter(NumberText::is_ambiguous) else {
+        return false;
+    };
     [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| number.to_json(Some(decimal)) == Some(count.to_string()))
 }
 
@@ -263,9 +270,14 @@ mod tests {
 
     #[test]
     fn a_stock_that_was_read_as_thousands_raises_no_alert_beside_a_change() {
-        let stock = |old: Value, new: &str| reread(json!({"stock": old}), json!({"stock": new}), Cause::Unknown);
-        assert_eq!(stock(json!(12500), "12.500"), Verdict::Correction);
-        assert_eq!(stock(json!(12500), "11.500"), Verdict::ReadingChanged(vec![Event::Changed]));
+        let stock = |old: i64, new: Value| reread(json!({"stock": old}), json!({"stock": new}), Cause::Unknown);
+        for (old, new) in [(12500, json!("12.500")), (-12500, json!("12.500-")), (12000, json!(12)), (12, json!(12000))]
+        {
+            assert_eq!(stock(old, new), Verdict::Correction, "{old}");
+        }
+        for (old, new) in [(12500, json!("11.500")), (12000, json!(11))] {
+            assert_eq!(stock(old, new), Verdict::ReadingChanged(vec![Event::Changed]), "{old}");
+        }
     }
 
     #[test]

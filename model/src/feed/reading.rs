@@ -23,9 +23,15 @@ pub struct ListReading {
     pub key: ListKey,
     /// The decimal separator of the prices; none if no cell tells it, as in a workbook.
     pub decimal: Option<String>,
-    /// The other columns with numbers, of all sheets; none if release 0.2.5 or an earlier one has read the list.
+    /// The other columns with numbers, of all sheets; none if release 0.2.4 or an earlier one has read the list.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub numbers: Option<NumberColumns>,
+    /// Those of this sheet alone, if all sheets are read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sheet_numbers: Option<NumberColumns>,
+    /// The headings of all columns, if rows come and go. A list without rows must have them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub all_headings: Vec<String>,
     /// The number by which all prices are divided, such as 100 for cents; none if they count as they are.
     pub divisor: Option<u32>,
     /// The sheets with prices that were left out.

@@ -2,7 +2,7 @@
 //!
 //! An item keeps the texts of its cells. Its feed remembers how each column is read.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -12,6 +12,9 @@ use crate::{
     change::{FieldChange, NumberChange},
     item::nested,
 };
+
+/// The end of a problem that lasts.
+const OPEN_END_MS: i64 = i64::MAX;
 
 /// The columns of a feed that hold numbers, by the names of their fields. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +33,18 @@ pub struct NumberColumn {
     /// The problem and its remedy, if it has ambiguous cells and no known separator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// The time of its latest problem. Limits have read the cells of that time without the separator.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem_ms: Option<Range<i64>>,
+    /// Whether it has a cell such as `1.250`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_decimal: bool,
+    /// Whether such a cell has meant thousands, in any list since the column has had its separator.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_thousands: bool,
+    /// Whether a cell may have decimal places.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_fractions: bool,
 }
 
 /// The columns of a list that is being stored, and those of the list before it.
@@ -53,7 +68,7 @@ impl NumberColumns {
     /// Returns a cell as JSON writes its number, for an export. Returns none if the cell stays a text.
     pub fn exported(&self, field: &str, cell: &str) -> Option<String> {
         let column = self.0.get(field)?;
-        column.parse(cell).filter(|number| !number.is_code())?.to_json(column.decimal)
+        column.parse(cell).filter(|number| !number.is_code_in(column))?.to_json(column.decimal)
     }
 
     /// Returns the problems of the ambiguous columns, with the names of their fields.
@@ -61,15 +76,27 @@ impl NumberColumns {
         self.0.iter().filter_map(|(field, column)| Some((field.as_str(), column.problem.as_deref()?)))
     }
 
-    /// Adds the columns of another sheet of the same list.
-    pub fn add_sheet(&mut self, sheet: &Self) {
-        for (field, other) in &sheet.0 {
-            let column = self.0.entry(field.clone()).or_insert_with(|| other.clone());
-            column.decimal = column.decimal.or(other.decimal);
-            column.problem = column.problem.take().or_else(|| other.problem.clone());
-            if column.decimal.zip(other.decimal).is_some_and(|(own, other)| own != other) {
-                column.decimal = None;
-            }
+    /// Joins the columns of the sheets of a list. An item does not know its sheet, so a field has one separator.
+    pub fn of_sheets<'a>(sheets: impl Iterator<Item = &'a Self>) -> Self {
+        let mut by_field: BTreeMap<&String, Vec<&NumberColumn>> = BTreeMap::new();
+        for (field, column) in sheets.flat_map(|sheet| &sheet.0) {
+            by_field.entry(field).or_default().push(column);
+        }
+        Self(
+            by_field.into_iter().map(|(field, columns)| (field.clone(), NumberColumn::join(field, &columns))).collect(),
+        )
+    }
+
+    /// Notes which problems begin, last or end with a list of this time. `earlier` are the columns of the list before.
+    pub fn date_problems(&mut self, earlier: &Self, at_ms: i64) {
+        for (field, column) in &mut self.0 {
+            let before = earlier.0.get(field).and_then(|column| column.problem_ms.clone());
+            column.problem_ms = match (before, column.problem.is_some()) {
+                (Some(before), true) if before.end == OPEN_END_MS => Some(before),
+                (_, true) => Some(at_ms..OPEN_END_MS),
+                (Some(before), false) if before.end == OPEN_END_MS => Some(before.start..at_ms),
+                (before, false) => before,
+            };
         }
     }
 
@@ -89,6 +116,34 @@ impl NumberColumns {
 }
 
 impl NumberColumn {
+    /// Joins the columns of one field. The sheets that need a separator decide it.
+    fn join(field: &str, columns: &[&Self]) -> Self {
+        let needs_decimal = columns.iter().any(|column| column.needs_decimal);
+        let deciding = columns.iter().filter(|column| column.needs_decimal == needs_decimal);
+        let mut decimals = deciding.filter_map(|column| column.decimal);
+        let first = decimals.next();
+        let is_mixed = decimals.any(|other| Some(other) != first);
+        let mixed_problem = (is_mixed && needs_decimal).then(|| {
+            format!(
+                "the sheets have different decimal separators in column {field:?}: give them the same, or read each `sheet` \
+                 with a feed of its own"
+            )
+        });
+
+        let mut units: Vec<_> = columns.iter().flat_map(|column| column.units.iter().cloned()).collect();
+        units.sort();
+        units.dedup();
+        Self {
+            decimal: first.filter(|_| !is_mixed),
+            units,
+            problem: columns.iter().find_map(|column| column.problem.clone()).or(mixed_problem),
+            problem_ms: None,
+            needs_decimal,
+            has_thousands: !is_mixed && columns.iter().any(|column| column.has_thousands && column.decimal == first),
+            has_fractions: columns.iter().any(|column| column.has_fractions),
+        }
+    }
+
     fn parse<'a>(&self, cell: &'a str) -> Option<NumberText<'a>> {
         let without_unit = |unit: &String| NumberText::parse(cell.strip_suffix(unit.as_str())?.trim_end());
         NumberText::parse(cell).or_else(|| self.units.iter().find_map(without_unit))
@@ -96,18 +151,34 @@ impl NumberColumn {
 }
 
 impl ListNumbers {
-    /// Returns the numbers of the changed fields whose texts cannot be read without their columns.
-    pub(crate) fn of_changed(&self, fields: &BTreeMap<String, FieldChange>) -> BTreeMap<String, NumberChange> {
+    /// Returns the numbers of the changed fields whose texts cannot be read without their columns. The old values are
+    /// from `old_at_ms`.
+    pub(crate) fn of_changed(
+        &self,
+        fields: &BTreeMap<String, FieldChange>,
+        old_at_ms: Option<i64>,
+    ) -> BTreeMap<String, NumberChange> {
         let numbers = |(name, field): (&String, &FieldChange)| {
-            // The list before may have left the separator open, or an earlier release may have read it.
-            let is_old_known = self.old.0.get(name).is_some_and(|column| column.decimal.is_some());
-            let old_columns = if is_old_known { &self.old } else { &self.new };
-
+            let old_columns = self.columns_at(name, old_at_ms);
             let old = field.old.as_ref().and_then(|value| old_columns.number_by_column(name, value));
             let new = field.new.as_ref().and_then(|value| self.new.number_by_column(name, value));
             (old.is_some() || new.is_some()).then(|| (name.clone(), NumberChange { old, new }))
         };
         fields.iter().filter_map(numbers).collect()
+    }
+
+    /// Returns the columns that read the stored value of a field.
+    fn columns_at(&self, field: &str, at_ms: Option<i64>) -> &NumberColumns {
+        // An earlier release may have read the list before.
+        let Some(column) = self.old.0.get(field) else { return &self.new };
+        let had_problem = column.problem_ms.as_ref().zip(at_ms).is_some_and(|(time, at_ms)| time.contains(&at_ms));
+        let is_misread = had_problem && (column.problem.is_none() || column.decimal.is_none());
+        match column.decimal {
+            // With its true number, a value that limits have missed would count as reported.
+            _ if is_misread => NumberColumns::NONE,
+            Some(_) => &self.old,
+            None => &self.new,
+        }
     }
 }
 
@@ -139,9 +210,42 @@ mod tests {
         )]);
         let read = |old: Value| {
             let list = ListNumbers { old: weight(&old), new: weight(&json!({"decimal": ","})) };
-            list.of_changed(&fields)["weight"]
+            list.of_changed(&fields, None)["weight"]
         };
         assert_eq!(read(json!({"decimal": "."})), NumberChange { old: Some(1.25), new: Some(1300.0) });
         assert_eq!(read(json!({})), NumberChange { old: Some(1250.0), new: Some(1300.0) });
+    }
+
+    #[test]
+    fn a_value_from_the_time_of_a_problem_is_read_as_limits_have_read_it() {
+        let fields = BTreeMap::from([(
+            "weight".to_owned(),
+            FieldChange { old: Some("1.250".into()), new: Some("1.400".into()) },
+        )]);
+        let clear = json!({"decimal": ","});
+        let ambiguous = json!({"problem": "set `decimal`"});
+        let mut last = NumberColumns::default();
+        for (at_ms, column) in [(1, &clear), (2, &ambiguous), (3, &ambiguous), (4, &clear), (5, &clear)] {
+            let mut next = weight(column);
+            next.date_problems(&last, at_ms);
+            last = next;
+        }
+
+        let list = ListNumbers { old: last, new: weight(&clear) };
+        let old = [1, 2, 3, 4].map(|at_ms| list.of_changed(&fields, Some(at_ms))["weight"].old);
+        assert_eq!(old, [Some(1250.0), None, None, Some(1250.0)]);
+    }
+
+    #[test]
+    fn the_sheets_that_need_a_separator_decide_it_or_have_a_problem() {
+        let sheet = |decimal: &str, needs: bool| weight(&json!({"decimal": decimal, "needs_decimal": needs}));
+        for (sheets, decimal, problems) in [
+            ([sheet(".", false), sheet(",", true), sheet(".", false)], Some(Decimal::Comma), 0),
+            ([sheet(".", true), sheet(",", true), sheet(".", true)], None, 1),
+            ([sheet(".", false), sheet(",", false), sheet(".", false)], None, 0),
+        ] {
+            let joined = NumberColumns::of_sheets(sheets.iter());
+            assert_eq!((joined.0["weight"].decimal, joined.problems().count()), (decimal, problems), "{sheets:?}");
+        }
     }
 }

@@ -126,7 +126,18 @@ fn read(
     let mut list = CheckedList { table, sheets, export_times, keys, keyless: KeylessRows::default(), diff };
     list.check_rows(row_limit, report)?;
 
+    if report.items == 0 && report.problems.is_empty() && context.settings.rows_come_and_go {
+        list.sheets.iter().try_for_each(|sheet| sheet.check_headings(context.memory))?;
+    }
+
     report.reading = list.reading();
+    let joined_problems = report.reading.iter().flat_map(|reading| &reading.numbers).flat_map(NumberColumns::problems);
+    for (field, problem) in joined_problems {
+        // The problem of a single sheet is reported below, with the name of that sheet.
+        if list.sheets.iter().flat_map(|sheet| sheet.layout.numbers.problems()).all(|(other, _)| other != field) {
+            remarks.warn(problem.to_owned());
+        }
+    }
     if list.keyless.are_too_many() {
         remarks.warn("no item is marked as gone, because too many rows have a damaged key".to_owned());
     }
@@ -229,10 +240,8 @@ impl CheckedList {
     /// Returns what the feed remembers of the list.
     fn reading(&self) -> Option<ListReading> {
         let (first, further) = self.sheets.split_first()?;
-        let mut numbers = NumberColumns::default();
-        self.sheets.iter().for_each(|sheet| numbers.add_sheet(&sheet.layout.numbers));
         Some(ListReading {
-            numbers: Some(numbers),
+            numbers: Some(NumberColumns::of_sheets(self.sheets.iter().map(|sheet| &sheet.layout.numbers))),
             valid_until_ms: self.sheets.iter().filter_map(|sheet| sheet.layout.calendar.next_change_ms()).min(),
             export_times: self.export_times.clone(),
             has_variants: self.table.has_variants(),

@@ -412,3 +412,36 @@ fn an_empty_array_beside_other_members_counts_if_the_feed_names_it() {
     let first = r#"{"count": 1, "alarms": [{"id": "AL1", "name": "Pump"}]}"#;
     assert!(assert_fate(&settings, first, r#"{"count": 0, "alarms": []}"#, Stored).items.is_empty());
 }
+
+#[test]
+fn a_reply_a_single_row_or_cut_headings_are_no_list_without_rows() {
+    let first = "id,name,level\nA1,Pump,5\nA2,Fan,2\n";
+    for text in [
+        r#"<response status="503" message="down"/>"#,
+        r#"<alarm id="A9" name="Fire" level="9"/>"#,
+        r#"{"errors": []}"#,
+        "id,na",
+        "id,name",
+        "id,name,lev",
+    ] {
+        let mut buyer = Buyer::new(coming_and_going(), first);
+        assert_ne!(buyer.receive(text), Stored, "{text}");
+        assert_eq!(buyer.items.len(), 2, "{text}");
+    }
+    for text in ["id,name,level", r#"<alarms xmlns="urn:plant" version="2" count="0"/>"#] {
+        assert!(assert_fate(&coming_and_going(), first, text, Stored).items.is_empty(), "{text}");
+    }
+}
+
+#[test]
+fn a_named_empty_array_beside_an_error_is_refused() {
+    let mut settings = coming_and_going();
+    settings["sheet"] = json!("alarms");
+    let first = r#"{"alarms": [{"id": "AL1", "name": "Pump"}]}"#;
+    for (member, fate) in
+        [(r#""error": "down""#, Fate::Refused), (r#""status": 503"#, Fate::Refused), (r#""error": null"#, Stored)]
+    {
+        let next = format!(r#"{{{member}, "alarms": []}}"#);
+        assert_eq!(Buyer::new(settings.clone(), first).receive(&next), fate, "{next}");
+    }
+}

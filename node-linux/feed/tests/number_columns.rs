@@ -89,3 +89,30 @@ fn codes_and_formulas_stay_texts() {
         assert_eq!(table.report.warnings, [""; 0], "{heading}");
     }
 }
+
+#[test]
+fn a_column_that_has_had_thousands_keeps_its_separator() {
+    let mut memory = column("litres", &["1.250", "980,5"], None).memory();
+    for (cells, numbers) in
+        [(["1.240", "980"], "1240 980"), (["990", "970"], "990 970"), (["1.220", "970"], "1220 970")]
+    {
+        let next = column_after("litres", &cells, None, &memory);
+        assert_eq!((exported(&next, "litres").as_str(), next.report.warnings.len()), (numbers, 0));
+        memory = next.memory();
+    }
+}
+
+#[test]
+fn padded_numbers_are_exported_as_numbers_and_references_as_texts() {
+    for (cells, expected) in [
+        (&["04,5", "05,5", "12,5"][..], "4.5 5.5 12.5"),
+        (&["05.5", "12.5"], "5.5 12.5"),
+        (&["100-", "(3)", "4,5"], "-100 -3 4.5"),
+        (&["100-", "(3)", "4"], r#""100-" "(3)" 4"#),
+        (&["+49 170", "170 123"], r#""+49 170" "170 123""#),
+        (&["1.10", "1.1", "2.3"], r#""1.10" "1.1" "2.3""#),
+        (&["1.10", "1.25"], "1.10 1.25"),
+    ] {
+        assert_eq!(exported(&column("level", cells, None), "level"), expected);
+    }
+}

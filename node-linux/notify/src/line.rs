@@ -159,8 +159,8 @@ impl<'a> Line<'a> {
 
         let crossing = |(path, limits): (&str, Vec<_>)| {
             let field = self.change.values.field(path)?;
-            let number =
-                if self.change.kind == ChangeKind::New { named(path, field.new) } else { field_move(path, field) };
+            let is_first = self.change.kind != ChangeKind::Changed && field.old.is_none();
+            let number = if is_first { named(path, field.new) } else { field_move(path, field) };
             Some(format!("{number} ({})", limits.join(", ")))
         };
         by_path.into_iter().filter_map(crossing).take(PARTS_MAX).collect()

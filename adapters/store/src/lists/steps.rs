@@ -93,8 +93,11 @@ impl Store {
             reading.mark_gone(&mut write, list, &gone).await?;
         }
 
-        if let Some(remembered) = end {
+        if let Some(mut remembered) = end {
             list.state = ListState::Stored;
+            if let Some(numbers) = &mut remembered.reading.numbers {
+                numbers.date_problems(old_numbers.unwrap_or(NumberColumns::NONE), list.started_at_ms);
+            }
             let remembered = LastList { reader: Some(LIST_READER), reader_since_ms, ..remembered };
             last::keep(&mut write, &list.settings.name, &remembered).await?;
             finish(&mut write, list, mail(list)).await?;
@@ -153,6 +156,7 @@ impl ListReading<'_> {
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
         let ids = value::keys(items.iter().map(|item| &item.id))?;
         let mut update = update::read(write, ids, rules).await?;
+        update.rows_come_and_go = list.settings.rows_come_and_go;
         if let Some(reading) = &list.report.reading {
             update.export_times.clone_from(&reading.export_times);
             update.damaged_fields.clone_from(&reading.damaged_fields);

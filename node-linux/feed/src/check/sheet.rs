@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use symphony_model::feed::{
-    ALL_SHEETS, ColumnRole, FeedSettings, ListReading, ListReport, ShownRow, outline::ListOutline,
+    ALL_SHEETS, ColumnRole, FeedMemory, FeedSettings, ListReading, ListReport, ShownRow, outline::ListOutline,
 };
 
 use crate::{
@@ -46,6 +46,8 @@ pub(super) struct Sheet {
     pub(super) rows_before: u32,
     /// See [`ListReading::other_sheets`].
     left_out: Vec<String>,
+    /// See [`ListReading::all_headings`].
+    all_headings: Vec<String>,
 }
 
 /// Returns at least one sheet. The report gets the columns and the first rows of the first.
@@ -101,11 +103,27 @@ impl Sheet {
         names.chain(self.layout.others.values().cloned()).collect()
     }
 
+    /// Refuses a sheet without rows that lacks a heading of the last list. The file has rather broken off, or is a message.
+    pub(super) fn check_headings(&self, memory: &FeedMemory) -> Result<(), Refusal> {
+        let memory = memory.for_sheet(self.view.sheet().unwrap_or_default());
+        let mut expected = memory.reading().into_iter().flat_map(|last| &last.all_headings);
+        let is_present =
+            |heading: &str| self.all_headings.iter().any(|own| own.to_lowercase() == heading.to_lowercase());
+        match expected.find(|heading| !is_present(heading)) {
+            Some(heading) => Err(Refusal(format!(
+                "the list has no rows, and lacks the heading {heading:?} of the last list: it may be cut off, so ask for it again"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     pub(super) fn reading(&self) -> ListReading {
         ListReading {
             sheet: self.view.sheet().map(str::to_owned),
             other_sheets: self.left_out.clone(),
             outline: Some(self.outline.clone()),
+            sheet_numbers: self.label.as_ref().map(|_| self.layout.numbers.clone()),
+            all_headings: self.all_headings.clone(),
             ..self.layout.reading()
         }
     }
@@ -183,9 +201,17 @@ impl Finder<'_> {
             ..ListOutline::default()
         };
         layout.sample.forget_cells();
-        self.sheets.push(Sheet { view, layout, outline, remarks, label, index, rows_before, left_out });
+        let all_headings = if context.settings.rows_come_and_go { all_headings(&layout) } else { Vec::new() };
+        self.sheets.push(Sheet { view, layout, outline, remarks, label, index, rows_before, left_out, all_headings });
         Ok(())
     }
+}
+
+/// Returns the headings of a sheet, with those of the ignored columns.
+fn all_headings(Layout { headings, .. }: &Layout) -> Vec<String> {
+    let texts =
+        headings.row.cells.iter().map(|cell| cell.text.as_str()).chain(headings.ignored.values().map(String::as_str));
+    texts.filter(|text| !text.is_empty()).map(excerpt).collect()
 }
 
 /// Labels the headings and the titles above them in the report.

@@ -3,6 +3,8 @@
 //! One `0.750` makes `12.500` in the same column 12.5. Without such a cell, the setting `decimal` decides, then the
 //! same column of the last list, and then the prices. If none of them does, the column has a problem.
 
+use std::collections::BTreeSet;
+
 use symphony_model::number::{Decimal, NumberColumn, NumberText};
 
 use super::{price::has_digit, stock};
@@ -11,8 +13,13 @@ use crate::cell::Cell;
 /// Most units that are remembered for a column of stock.
 const UNITS_MAX: usize = 16;
 
+/// Most cells such as `1.1` and `1.10` that are compared with each other.
+const TENTHS_MAX: usize = 2000;
+
 /// Counts the notations in a column.
 #[derive(Clone, Debug, Default)]
+// Each is an independent observation.
+#[allow(clippy::struct_excessive_bools)]
 pub(crate) struct NumberStatistics {
     numbers: u64,
     /// Other cells with digits, such as dates. Words such as `n/a` only stand for a missing number.
@@ -31,6 +38,12 @@ pub(crate) struct NumberStatistics {
     has_ambiguous_point: bool,
     /// Whether a text is like `1,234`.
     has_ambiguous_comma: bool,
+    /// Whether a workbook holds a number such as 1.234. Its text needs a separator like any other.
+    has_typed_ambiguous: bool,
+    has_fractions: bool,
+    has_minus: bool,
+    /// The texts such as `1.1` and `1.10`.
+    tenths: BTreeSet<String>,
     units: Vec<String>,
 }
 
@@ -52,6 +65,12 @@ impl NumberStatistics {
         };
         self.add_number(cell, number);
 
+        self.has_minus |= cell.text.starts_with(['-', '−']);
+        let places = cell.text.split_once('.').map_or("", |(_, places)| places);
+        if matches!(places.as_bytes(), [_] | [_, b'0']) && self.tenths.len() < TENTHS_MAX {
+            self.tenths.insert(cell.text.clone());
+        }
+
         if number.is_code() {
             self.codes += 1;
         } else if number.is_negative_or_fractional() {
@@ -72,12 +91,12 @@ impl NumberStatistics {
 
     /// Decides how the column is read; none if it holds no numbers. `name` is the column in the words of a message.
     pub(crate) fn decide(self, name: &str, hints: Hints<'_>) -> Option<NumberColumn> {
-        if self.others > self.numbers || self.codes > self.measurements {
+        if self.others > self.numbers || self.codes > self.measurements || self.is_numbering() {
             return None;
         }
         if self.numbers == 0 {
             // A column keeps its separator while it is empty.
-            return hints.last.map(|last| NumberColumn { problem: None, ..last.clone() });
+            return hints.last.map(|last| NumberColumn { problem: None, needs_decimal: false, ..last.clone() });
         }
 
         let (decimal, problem) = match self.decimal(hints) {
@@ -88,12 +107,29 @@ impl NumberStatistics {
                 (None, Some(problem))
             }
         };
-        Some(NumberColumn { decimal, units: self.units, problem })
+        let had_thousands = hints.last.is_some_and(|last| last.has_thousands && last.decimal == decimal);
+        Some(NumberColumn {
+            decimal,
+            problem,
+            problem_ms: None,
+            needs_decimal: self.has_ambiguous_point || self.has_ambiguous_comma || self.has_typed_ambiguous,
+            has_thousands: had_thousands || decimal.is_some_and(|decimal| self.makes_thousands(decimal)),
+            has_fractions: self.has_fractions,
+            units: self.units,
+        })
+    }
+
+    /// Returns whether the cells count rooms or chapters. As numbers, `1.1` and `1.10` would be the same.
+    fn is_numbering(&self) -> bool {
+        let has_twins = self.tenths.iter().any(|text| self.tenths.contains(&format!("{text}0")));
+        has_twins && !self.has_minus && !self.has_comma && !self.has_ambiguous_comma
     }
 
     fn add_number(&mut self, cell: &Cell, number: NumberText<'_>) {
         self.numbers += 1;
+        self.has_fractions |= number.may_have_fraction();
         if cell.is_number {
+            self.has_typed_ambiguous |= number.is_ambiguous();
             self.has_typed_fraction |= cell.text.contains('.');
         } else if number.is_ambiguous() {
             let has_comma = cell.text.contains(',');
@@ -132,12 +168,18 @@ impl NumberStatistics {
         }
     }
 
-    /// Returns the separator of the last list, unless it would make thousands of the ambiguous cells. After `12.500`, a
-    /// list with `12,500` has rather changed its notation than its values.
+    /// Returns the separator of the last list, unless it would make thousands in a column that has had none. After
+    /// `12.500`, a list with `12,500` has rather changed its notation than its values.
     fn remembered(&self, last: Option<&NumberColumn>) -> Option<Decimal> {
-        last?.decimal.filter(|decimal| match decimal {
-            Decimal::Point => !self.has_ambiguous_comma,
-            Decimal::Comma => !self.has_ambiguous_point,
-        })
+        let last = last?;
+        last.decimal.filter(|decimal| last.has_thousands || !self.makes_thousands(*decimal))
+    }
+
+    /// Returns whether an ambiguous cell has thousands with this decimal separator.
+    fn makes_thousands(&self, decimal: Decimal) -> bool {
+        match decimal {
+            Decimal::Point => self.has_ambiguous_comma,
+            Decimal::Comma => self.has_ambiguous_point,
+        }
     }
 }

@@ -62,20 +62,22 @@ pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, Databas
 
 /// Returns the columns whose numbers have two meanings. `numbers` has the columns of each feed.
 pub(super) fn ambiguous_columns(defined: &Defined, numbers: &HashMap<String, NumberColumns>) -> Vec<ProblemEntry> {
+    const REMEDY: &str = "Open the list, and set its decimal separator or correct its cells. Until then, limits and charts may \
+                          misread the column. Then look for rows that are already beyond a limit: the new setting alone \
+                          sends no alert about them.";
+
     let mut entries = Vec::new();
     for feed in defined.feeds.active().map(|feed| &feed.name) {
         let problems = numbers.get(feed).into_iter().flat_map(NumberColumns::problems);
-        entries.extend(problems.map(|(field, problem)| {
-            ProblemEntry {
-                kind: ProblemKind::List,
-                title: format!("Ambiguous numbers in “{field}” ({feed})"),
-                cause: format!("In the last list, {problem}."),
-                remedy: "Open the list, and set its decimal separator. Until then, limits and charts may misread the column.".to_owned(),
+        entries.extend(problems.map(|(field, problem)| ProblemEntry {
+            kind: ProblemKind::List,
+            title: format!("Ambiguous numbers in “{field}” ({feed})"),
+            cause: format!("In the last list, {problem}."),
+            remedy: REMEDY.to_owned(),
             page: format!("/app/lists/{}", encoded(feed)),
-                count: 1,
-                since_ms: None,
-                detail: None,
-            }
+            count: 1,
+            since_ms: None,
+            detail: None,
         }));
     }
     entries

@@ -44,7 +44,9 @@ impl NumberSurvey {
         let is_same_notation =
             |last: Option<&str>| last.zip(prices).is_none_or(|(last, now)| last.starts_with(now.mark()));
         let last_reading = memory.reading().filter(|last| is_same_notation(last.decimal.as_deref()));
-        let last = last_reading.and_then(|last| last.numbers.as_ref()).unwrap_or(NumberColumns::NONE);
+        let last = last_reading
+            .and_then(|last| last.sheet_numbers.as_ref().or(last.numbers.as_ref()))
+            .unwrap_or(NumberColumns::NONE);
 
         let mut numbers = NumberColumns::default();
         let mut decide = |column: usize, field: &str, statistics: NumberStatistics| {

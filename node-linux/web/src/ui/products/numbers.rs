@@ -153,6 +153,13 @@ impl Readings {
             Some((field, number)) => [Reading::new(field.old, number.old), Reading::new(field.new, number.new)],
             None => [unchanged.clone(), unchanged.clone()],
         };
+        // A row that has returned does not say which number it has had before.
+        for later in
+            self.moves.iter_mut().rev().take_while(|later| new.is_some() && later.old.is_none() && later.new.is_none())
+        {
+            later.old.clone_from(&new);
+            later.new.clone_from(&new);
+        }
         self.moves.push(Move::new(change, old, new));
     }
 
