@@ -145,6 +145,11 @@ impl ProductAlert {
 }
 
 impl ProductRow {
+    /// Returns when the last good check began, if the checks since then have failed.
+    pub fn last_good_before_failure_ms(&self) -> Option<i64> {
+        self.summary.failing.as_ref()?.last_good_at_ms
+    }
+
     /// Returns whether the row needs [`ProductRow::derive_recent_prices`] for its verdict.
     pub fn lacks_recent_prices(&self) -> bool {
         self.summary.recent.is_none() && self.summary.recent_until_ms.is_none() && self.summary.lowest.is_some()

@@ -16,7 +16,7 @@ use symphony_model::{
     },
     listing::{ItemSelection, ListedItem},
 };
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, ProductSet};
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
@@ -51,6 +51,27 @@ const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// Most offers of other sources in the chart.
 const OTHERS_DRAWN: usize = 5;
+
+/// The last time at which an item is known to have had its values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct ChartEnd {
+    label: &'static str,
+    at_ms: i64,
+}
+
+impl ChartEnd {
+    fn seen(at_ms: i64) -> Self {
+        Self { label: "Last seen", at_ms }
+    }
+
+    /// Returns the end after a run that has not found the item. Runs before that may have seen it long after its last change.
+    fn after_failure(changed_at_ms: i64, last_good_at_ms: Option<i64>) -> Self {
+        match last_good_at_ms {
+            Some(at_ms) => Self::seen(at_ms.max(changed_at_ms)),
+            None => Self { label: "Last changed", at_ms: changed_at_ms },
+        }
+    }
+}
 
 /// Returns the page, with the reason if its form was refused.
 pub(crate) async fn respond(
@@ -93,7 +114,8 @@ async fn content(
     let numbers = Numbers::read(&web.database, &row).await?;
     let price = price_history::latest(&steps);
     let alerts = WatchSection { web, headers, item: &row, is_offer, price, refusal }.render().await?;
-    let end_ms = last_seen_ms(web, &row).await?;
+    let end = chart_end(web, &row).await?;
+    let end_ms = end.map(|end| end.at_ms);
     let now_ms = time::now_ms();
 
     let (offers, _) = same_product::read(&web.database, item).await?;
@@ -130,7 +152,7 @@ async fn content(
             @if let Some(at_ms) = row.gone_at_ms {
                 p.banner.bad { "This item is gone since " (time::full(at_ms)) ". These are its last values." }
             }
-            @if let Some(at_ms) = end_ms { p.muted { "Last seen " (time::ago(at_ms, now_ms)) "." } }
+            @if let Some(end) = end { p.muted { (end.label) " " (time::ago(end.at_ms, now_ms)) "." } }
             (fields::doubts(item))
             (chart.render(now_ms))
             (numbers.render(id, is_offer, view, end_ms, now_ms))
@@ -144,8 +166,8 @@ async fn content(
     Ok(Some((title.to_owned(), content)))
 }
 
-/// Returns the last time at which an item is known to have had its values; none if its charts reach up to now.
-async fn last_seen_ms(web: &WebState, row: &ListedItem) -> Result<Option<i64>, DatabaseError> {
+/// Returns where the charts of an item end; none if they reach up to now.
+async fn chart_end(web: &WebState, row: &ListedItem) -> Result<Option<ChartEnd>, DatabaseError> {
     // The lines of a gone item end by themselves.
     if row.gone_at_ms.is_some() {
         return Ok(None);
@@ -154,18 +176,24 @@ async fn last_seen_ms(web: &WebState, row: &ListedItem) -> Result<Option<i64>, D
     let defined = web.definitions.current().await?;
     // A list of changes says nothing about the rows that it lacks.
     if defined.feeds.has_changes_only(&item.site) {
-        return Ok(Some(item.scraped_at_ms));
+        return Ok(Some(ChartEnd::seen(item.scraped_at_ms)));
     }
 
     let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result);
-    let Some(last_run) = last_run.filter(|run| run.confirms(&item.id)) else { return Ok(Some(item.scraped_at_ms)) };
+    let Some(last_run) = last_run else { return Ok(Some(ChartEnd::seen(item.scraped_at_ms))) };
+    if !last_run.confirms(&item.id) {
+        // Only a tracked product remembers its last good check.
+        let product = web.database.product_rows(ProductSet::Named(&item.site)).await?.pop();
+        let last_good_at_ms = product.and_then(|product| product.last_good_before_failure_ms());
+        return Ok(Some(ChartEnd::after_failure(item.scraped_at_ms, last_good_at_ms)));
+    }
 
     // A link that gives the same file again confirms its list without a run.
     let has_link = defined.feeds.has_active_link(&item.site);
     if has_link && web.database.failing_links().await?.iter().all(|link| link.feed != item.site) {
         return Ok(None);
     }
-    Ok(Some(last_run.finished_at_ms.max(item.scraped_at_ms)))
+    Ok(Some(ChartEnd::seen(last_run.finished_at_ms.max(item.scraped_at_ms))))
 }
 
 /// Returns whether an item is an offer, or has lost its price. Its latest change has the last price.
@@ -311,4 +339,15 @@ fn similar(name: &str, field: &Value) -> Markup {
     };
     let query = ItemSelection { field: Some(name.to_owned()), value: Some(text.to_owned()), ..items::present() };
     html! { " " a.similar href=(items::url(&query)) aria-label={ "Items with the same " (fields::label(name)) } { "see all" } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_check_does_not_pass_the_last_change_for_the_last_sighting() {
+        assert_eq!(ChartEnd::after_failure(5, Some(90)), ChartEnd::seen(90));
+        assert_eq!(ChartEnd::after_failure(5, None), ChartEnd { label: "Last changed", at_ms: 5 });
+    }
 }
