@@ -60,6 +60,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/compose.md", "Look into the servers", Reads("tests/compose/no-demo")),
     ("docs/compose.md", "Your own servers", Reads("tests/compose/own-servers")),
     ("docs/compose.md", "", Reads("tests/compose/run")),
+    ("docs/troubleshooting.md", "A broken RabbitMQ", Reads("tests/compose/faults")),
     ("docs/configuration.md", "", Here(&["curl", "openssl"], reader::configures)),
     (
         "docs/development.md",

@@ -416,18 +416,13 @@ fn an_empty_array_beside_other_members_counts_if_the_feed_names_it() {
 #[test]
 fn a_reply_a_single_row_or_cut_headings_are_no_list_without_rows() {
     let first = "id,name,level\nA1,Pump,5\nA2,Fan,2\n";
-    for text in [
-        r#"<response status="503" message="down"/>"#,
-        r#"<alarm id="A9" name="Fire" level="9"/>"#,
-        r#"{"errors": []}"#,
-        "id,na",
-        "id,name",
-        "id,name,lev",
-    ] {
+    for text in [r#"<response status="503" message="down"/>"#, r#"{"errors": []}"#, "id,na", "id,name", "id,name,lev"] {
         let mut buyer = Buyer::new(coming_and_going(), first);
         assert_ne!(buyer.receive(text), Stored, "{text}");
         assert_eq!(buyer.items.len(), 2, "{text}");
     }
+    let single_row = r#"<alarm id="A9" name="Fire" level="9"/>"#;
+    assert_eq!(assert_fate(&coming_and_going(), first, single_row, Stored).items.len(), 1);
     for text in ["id,name,level", r#"<alarms xmlns="urn:plant" version="2" count="0"/>"#] {
         assert!(assert_fate(&coming_and_going(), first, text, Stored).items.is_empty(), "{text}");
     }

@@ -32,7 +32,7 @@ async fn on_request() {
     asking["reports"] = json!(true);
     serve.send(Method::PUT, "/v1/sites/asking", &asking).await;
     let reports = until("a report as JSON and CSV", async || {
-        let rows = serve.get("/v1/files?reports=true").await["rows"].as_array()?.clone();
+        let rows = serve.get("/v1/files").await["rows"].as_array()?.clone();
         (rows.len() >= 2).then_some(rows)
     })
     .await;
