@@ -7,7 +7,7 @@ use serde_json::{Value, value::RawValue};
 
 use super::{
     list_page::{Part, Structure},
-    row_count::RowCount,
+    row_count::{RowCount, is_product},
     seen_rows::SeenRows,
 };
 
@@ -115,7 +115,8 @@ impl Walk<'_> {
             }
             let has_known_id = id_of(element).is_some_and(|id| self.seen.note_id(name, id));
             // Different products have equal variants, such as `{"size": "S"}`.
-            let has_known_bytes = level == Level::Outermost && self.seen.note(name, element.as_bytes());
+            let is_row = level == Level::Outermost || is_product(name);
+            let has_known_bytes = is_row && self.seen.note(name, element.as_bytes());
             if has_known_id || has_known_bytes {
                 elements.repeated += 1;
             } else {
