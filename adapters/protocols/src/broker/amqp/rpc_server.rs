@@ -39,9 +39,7 @@ const UNAVAILABLE_REMEDY: &str = "Start the nodes of RabbitMQ that are missing, 
 
 /// Why a manager has stopped answering, or could not begin.
 enum End {
-    /// The account lacks a right.
-    Refused(lapin::Error),
-    /// The server has answered with another error, or has ended the subscription.
+    /// The server has answered with an error, or has ended the subscription.
     Failed(lapin::Error),
     /// The server says nothing, so the state of the subscription is unknown.
     Silent(&'static str),
@@ -73,9 +71,9 @@ pub(super) async fn serve(
             backoff.reset();
         }
 
-        let is_refused = matches!(end, End::Refused(_));
+        let is_refused = matches!(&end, End::Failed(error) if code(error) == Some(ACCESS_REFUSED));
         let reason = match end {
-            End::Refused(error) | End::Failed(error) => Failure::from_reading(name.as_str(), &error).reason,
+            End::Failed(error) => Failure::from_reading(name.as_str(), &error).reason,
             End::Silent(reason) => {
                 // The server may yet accept a late subscription, and pass requests to a consumer that nobody reads.
                 // Only the end of the connection is sure to remove it.
@@ -103,7 +101,7 @@ async fn answer_all(
 ) -> End {
     let Subscription { channel, requests } = match timeout(REPLY_TIMEOUT, queue.subscribe(connection)).await {
         Ok(Ok(subscription)) => subscription,
-        Ok(Err(error)) => return End::from(error),
+        Ok(Err(error)) => return End::Failed(error),
         Err(_) => return End::Silent("the broker did not answer in time"),
     };
     tracing::info!(queue = %queue.topology.requests(), "answering requests");
@@ -114,15 +112,9 @@ async fn answer_all(
     let requests = requests.chain(stream::once(async { Err(cancelled()) }));
     tokio::select! {
         ended = requests.try_for_each_concurrent(None, |request| answer(&channel, request, answerer)) => {
-            End::from(ended.err().unwrap_or_else(cancelled))
+            End::Failed(ended.err().unwrap_or_else(cancelled))
         }
         () = queue.forgets_consumers(connection) => End::Silent("the queue no longer shows this consumer"),
-    }
-}
-
-impl From<lapin::Error> for End {
-    fn from(error: lapin::Error) -> Self {
-        if code(&error) == Some(ACCESS_REFUSED) { Self::Refused(error) } else { Self::Failed(error) }
     }
 }
 

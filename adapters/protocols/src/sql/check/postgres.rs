@@ -30,10 +30,9 @@ const NO_STANDBY: &str = "SELECT 1::bigint WHERE current_setting('synchronous_st
                           AND NOT EXISTS (SELECT FROM pg_stat_replication)";
 
 /// Returns the number of standbys that stream from this server, and how many of them confirm each commit. A logical subscriber
-/// is no standby. Most accounts see only `pid` in `pg_stat_replication`. For them, only a single standby counts as synchronous.
+/// is no standby. Most accounts see only `pid` in `pg_stat_replication`. For them, no standby counts as synchronous.
 /// With `ANY`, no standby is sure to have a commit.
-const STANDBYS: &str = "SELECT COUNT(*), CASE WHEN COUNT(sync_state) = 0 THEN 1 \
-         ELSE COUNT(*) FILTER (WHERE sync_state = 'sync') END \
+const STANDBYS: &str = "SELECT COUNT(*), COUNT(*) FILTER (WHERE sync_state = 'sync') \
      FROM pg_stat_replication AS sender \
      WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = sender.pid AND slot_type = 'logical') \
      AND sender.state IS DISTINCT FROM 'backup'";
@@ -87,7 +86,7 @@ async fn lossy_failover(primary: &mut Connection, has_other_server: bool) -> Opt
              synchronous_commit = on.",
         ));
     }
-    // A single standby is synchronous under `ANY`, too.
+    // Commits wait for some standby. So a single one is synchronous, even if the count does not show that.
     (standbys > synchronous.max(1)).then(|| {
         Finding::warning(
             format!("of {standbys} standbys, some may be asynchronous, and lack the latest confirmed records"),
