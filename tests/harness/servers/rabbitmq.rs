@@ -240,7 +240,8 @@ impl RabbitMq {
     fn command(&self, script: &str) -> Command {
         let scripts = env::var_os("RABBITMQ_BIN").map_or_else(|| SCRIPTS.into(), PathBuf::from);
         let program = Some(scripts.join(script)).filter(|program| program.is_file()).or_else(|| programs::find(script));
-        let (mut command, folder) = (Command::new(&self.launcher), self.folder.path());
+        let folder = self.folder.path();
+        let mut command = Command::new(&self.launcher);
         command
             .arg(program.expect("RabbitMQ is installed"))
             .env("HOME", folder)

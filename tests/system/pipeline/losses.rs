@@ -1,5 +1,5 @@
-//! A failover of the database and a disk that fills up either lose nothing, or the owner is told. All roles run as real
-//! processes.
+//! Failovers of the database, and a disk that fills up. Each must lose nothing, or tell the owner of the loss. All roles run
+//! as real processes.
 
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
@@ -104,7 +104,7 @@ async fn promote_synchronous(mut pair: Pair) {
     store(&setup, 1).await;
     until_true(&pair.on_standby, "SELECT COUNT(*) = 1 FROM items").await;
 
-    // The standby confirms what it has received, but shows it only later.
+    // With its replay paused, the standby still confirms commits, but reads do not see them.
     run(&pair.on_standby, "SELECT pg_wal_replay_pause()").await;
     until_true(&pair.on_standby, "SELECT pg_get_wal_replay_pause_state() = 'paused'").await;
     store(&setup, 2).await;

@@ -4,7 +4,7 @@
 //! webpki knows only the first way, and refuses the self-signed certificates of `openssl req -x509`, because they are
 //! marked as authorities. Either way, dates and name are checked, and the server must prove that it has the key.
 //!
-//! webpki lets every root sign, whatever the root's certificate says. So only authorities become roots.
+//! webpki does not check `CA:TRUE` in a root certificate. So only the certificates of authorities become roots.
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ impl Verifier {
         Self { trusted: Vec::new(), roots: RootCertStore::empty(), verifies_name: true, algorithms }
     }
 
-    /// Trusts a certificate as a server's own. If it is that of an authority, also trusts what it has signed.
+    /// Trusts a certificate as a server's own. An authority's certificate also vouches for those that it has signed.
     pub(crate) fn trust(&mut self, certificate: CertificateDer<'static>) -> Result<(), Error> {
         let (_, fields) = parse_x509_certificate(&certificate).map_err(|_| CertificateError::BadEncoding)?;
         if is_authority(&fields) {

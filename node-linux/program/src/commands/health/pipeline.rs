@@ -67,7 +67,7 @@ async fn check_queue(report: &mut PipelineReport, config: &Config, tls: &Tls) {
     let seems_empty = |stage: &&mut Stage| {
         stage.name == StageName::Queue && stage.state == StageState::Working && stage.backlog == Some(0)
     };
-    // `serve` and `dev` have a queue of their own, whatever `broker.url` says.
+    // `serve` and `dev` have an embedded queue, so `broker.url` may name an unrelated server.
     if Running::find(config).is_none()
         && let Some(stage) = report.stages.iter_mut().find(seems_empty)
         && let Some(flaw) = queue_failure(config.broker.url.expose(), &config.broker.queue, tls).await
