@@ -7,9 +7,9 @@ pub(crate) mod members;
 mod redundancy;
 mod replacement;
 mod silence;
-mod told;
 pub(crate) mod value;
 mod work;
+mod work_deadline;
 
 use core::ops::ControlFlow;
 
@@ -19,8 +19,8 @@ use self::{
 };
 pub use self::{
     members::MemberTask,
-    told::ToldTime,
     value::{ConfirmTask, WriteTask},
+    work_deadline::WorkDeadline,
 };
 use crate::{
     Alarm, Command, CommandError, Duration, Instant, MemberError, MemberKind, Node, Receipt, Retirement, Role,
@@ -175,11 +175,16 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         node.handle_command(now, command)
     }
 
-    /// Releases the held lease, as soon as the time that the work was told is over.
-    pub fn release_lease(&mut self, node: &mut Node<P, V>, now: Instant, told: ToldTime) -> Result<(), CommandError> {
-        if now < told.until() {
+    /// Releases the held lease, as soon as the work's deadline has passed.
+    pub fn release_lease(
+        &mut self,
+        node: &mut Node<P, V>,
+        now: Instant,
+        deadline: WorkDeadline,
+    ) -> Result<(), CommandError> {
+        if now < deadline.until() {
             // A hardware timer may still drive an output.
-            self.lease_limit = self.lease_limit.min(told.until());
+            self.lease_limit = self.lease_limit.min(deadline.until());
             return Ok(());
         }
         node.handle_command(now, Command::ReleaseLease)
@@ -313,7 +318,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         give(node, now, self.pause_command());
     }
 
-    /// Releases the lease on behalf of work that has hung or failed, once the time that it was told is over.
+    /// Releases the lease on behalf of work that has hung or failed, once its deadline has passed.
     fn check_lease_limit(&mut self, node: &mut Node<P, V>, now: Instant) {
         let is_over = now >= self.lease_limit;
         if is_over {

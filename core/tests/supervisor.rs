@@ -14,6 +14,6 @@ mod retirement;
 mod shared_value;
 mod silence;
 mod step_down;
-mod told_time;
 mod watchdog;
+mod work_deadline;
 mod world;

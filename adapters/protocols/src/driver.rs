@@ -18,9 +18,9 @@ mod steps;
 mod tally;
 mod tenure;
 mod timer;
-mod told;
 mod value;
 mod work;
+mod work_deadline;
 
 use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, thread};
 
@@ -53,8 +53,8 @@ use routes::{Addresses, Resolved};
 use steps::StepRequest;
 pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
 use timer::Timer;
-use told::Told;
 use work::WorkReport;
+use work_deadline::SharedDeadline;
 
 /// The election, as one node sees it.
 #[derive(Clone, Debug, PartialEq)]
@@ -180,7 +180,7 @@ pub struct Commander {
     reports: mpsc::UnboundedSender<WorkReport>,
     status: watch::Receiver<Status>,
     retirement: watch::Receiver<Option<Retirement>>,
-    told: Arc<Told>,
+    work_deadline: Arc<SharedDeadline>,
     listen: SocketAddr,
     has_exclusive_leases: bool,
     pause_file: Arc<Mutex<PathBuf>>,
@@ -319,13 +319,13 @@ impl Driver {
         let (requests, asked) = mpsc::channel(8);
         let (reports, reported) = mpsc::unbounded_channel();
         let (retired, retirement) = watch::channel(None);
-        let told = Arc::new(Told::new(clock));
+        let work_deadline = Arc::new(SharedDeadline::new(clock));
         let links = Links {
             requests: asked,
             reports: reported,
             status: status_sender,
             retirement: retired,
-            told: Arc::clone(&told),
+            work_deadline: Arc::clone(&work_deadline),
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(DriverError::Start)?;
         let (socket, timer) = {
@@ -342,7 +342,7 @@ impl Driver {
             reports,
             status,
             retirement,
-            told,
+            work_deadline,
             listen,
             has_exclusive_leases,
             pause_file: Arc::new(Mutex::new(pause_file)),

@@ -15,5 +15,5 @@ mod mortal_file;
 mod relays;
 #[cfg(target_os = "linux")]
 mod stories;
-mod told_time;
 mod value;
+mod work_deadline;

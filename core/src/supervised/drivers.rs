@@ -5,7 +5,7 @@ use super::SupervisedNode;
 use crate::{
     CommandError, Config, DatagramError, DocumentVersion, Duration, Instant, MemberError, Node, PersistentState,
     Receipt, Retirement, Term,
-    supervisor::{MemberTask, Progress, Supervisor, ToldTime, settled_retirement},
+    supervisor::{MemberTask, Progress, Supervisor, WorkDeadline, settled_retirement},
 };
 
 /// The latest lease that the node has reported. It may have ended.
@@ -58,16 +58,16 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         self.supervisor.limit_lease(now, self.node.held_lease(now))
     }
 
-    /// Releases the lease, as soon as the time that the work was told is over.
-    pub fn release_after(&mut self, now: Instant, told: ToldTime) -> Result<(), CommandError> {
-        self.supervisor.release_lease(&mut self.node, now, told)
+    /// Releases the lease, as soon as the work's deadline has passed.
+    pub fn release_after(&mut self, now: Instant, deadline: WorkDeadline) -> Result<(), CommandError> {
+        self.supervisor.release_lease(&mut self.node, now, deadline)
     }
 
     /// Does that if the lease is ending.
-    pub fn release_if_ending(&mut self, now: Instant, told: ToldTime) {
+    pub fn release_if_ending(&mut self, now: Instant, deadline: WorkDeadline) {
         if self.lease.is_ending && self.node.held_lease(now).is_some() {
             // A lease that cannot be released runs out.
-            let _ = self.release_after(now, told);
+            let _ = self.release_after(now, deadline);
         }
     }
 

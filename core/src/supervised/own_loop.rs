@@ -63,7 +63,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
     #[cold]
     #[inline(never)]
     fn start_over(&mut self, now: Instant) {
-        // The plain node gives up its lease, and does not vote until the time that the work was told is over.
+        // The plain node gives up its lease, and does not vote until the work's deadline has passed.
         self.supervisor.start_over(&mut self.node, now);
         self.own_loop.pace.start_over(now);
         self.own_loop.runs.start_over();

@@ -5,7 +5,7 @@ use core::ops::ControlFlow;
 use super::SupervisedNode;
 use crate::{
     Duration, Instant, Term, WorkFailure,
-    supervisor::{ConfirmTask, ToldTime},
+    supervisor::{ConfirmTask, WorkDeadline},
 };
 
 /// The election timeouts after which a program that polls, but does not ask for its work, has dropped it.
@@ -229,9 +229,9 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
             Asking::No => {}
         }
 
-        let mut told = ToldTime::default();
-        told.tell(runs.off_at);
-        self.release_if_ending(now, told);
+        let mut deadline = WorkDeadline::default();
+        deadline.extend_to(runs.off_at);
+        self.release_if_ending(now, deadline);
     }
 
     pub(super) fn note_transfer(&mut self, now: Instant) {

@@ -2,7 +2,7 @@
 
 use symphony_raft::{
     Alarm, Command, Duration, Event, Instant, MemberError, WorkFailure,
-    supervisor::{MemberTask, Progress, Supervisor, ToldTime},
+    supervisor::{MemberTask, Progress, Supervisor, WorkDeadline},
 };
 
 use crate::common::{Host, VALUE_MAX};
@@ -24,7 +24,7 @@ pub(super) struct Driver {
     may_start: bool,
     running_since: Option<Instant>,
     retry_at: Instant,
-    told: ToldTime,
+    deadline: WorkDeadline,
 }
 
 /// How the work behaves. By default it runs until the node wants to hand over, and then ends in order.
@@ -52,7 +52,7 @@ impl Driver {
             may_start: false,
             running_since: None,
             retry_at: Instant::MIN,
-            told: ToldTime::default(),
+            deadline: WorkDeadline::default(),
         }
     }
 
@@ -143,7 +143,7 @@ impl Driver {
 
         if !self.is_working() && self.has_call && self.may_start && now >= self.retry_at {
             self.running_since = Some(now);
-            self.told.run_began();
+            self.deadline.run_began();
         }
         if !self.is_working() {
             return;
@@ -151,7 +151,7 @@ impl Driver {
 
         if self.work.loads_timer {
             self.timer_until = now + remaining;
-            self.told.tell(self.timer_until);
+            self.deadline.extend_to(self.timer_until);
         }
         if now >= self.fails_at() {
             self.fail();
@@ -163,14 +163,14 @@ impl Driver {
 
     fn end_run(&mut self, is_in_order: bool) {
         if self.running_since.take().is_some() {
-            self.told.run_ended(self.host.now, is_in_order);
+            self.deadline.run_ended(self.host.now, is_in_order);
         }
     }
 
     fn release_unused_lease(&mut self) {
         if !self.may_start && !self.is_working() && self.host.node.held_lease(self.host.now).is_some() {
             // Only a retired node refuses.
-            let _ = self.supervisor.release_lease(&mut self.host.node, self.host.now, self.told);
+            let _ = self.supervisor.release_lease(&mut self.host.node, self.host.now, self.deadline);
         }
     }
 

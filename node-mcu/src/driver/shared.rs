@@ -15,7 +15,7 @@ use heapless::LinearMap;
 use symphony_raft::{
     Command, CommandError, Duration, Instant, NodeId, Retirement,
     supervised::LatestLease,
-    supervisor::{Progress, ToldTime},
+    supervisor::{Progress, WorkDeadline},
 };
 
 use crate::{
@@ -37,7 +37,7 @@ pub(super) struct Shared {
     pub(super) failed_saves: Cell<u32>,
     /// Wakes the runner after a command.
     pub(super) needs_poll: Signal<NoopRawMutex, ()>,
-    told: Cell<ToldTime>,
+    work_deadline: Cell<WorkDeadline>,
     /// Counts the runs of work that have failed or were dropped.
     pub(super) failed_runs: Cell<u32>,
     /// The number of [`Hold`]s.
@@ -48,7 +48,7 @@ pub(super) struct Shared {
 /// A run of the work. It keeps the lease from being released, until it is dropped.
 pub(super) struct Hold<'d> {
     shared: &'d Shared,
-    /// The work has returned without an error, so the time that it was told need not hold.
+    /// The work has returned without an error, so its deadline may be cancelled.
     pub(super) has_ended_in_order: bool,
 }
 
@@ -61,7 +61,7 @@ impl Shared {
             retirement: Cell::new(None),
             failed_saves: Cell::new(0),
             needs_poll: Signal::new(),
-            told: Cell::default(),
+            work_deadline: Cell::default(),
             failed_runs: Cell::new(0),
             holds: Cell::new(0),
             waiting: RefCell::new(MultiWakerRegistration::new()),
@@ -94,10 +94,10 @@ impl Shared {
 
     /// Records that the work has learned the rest of its lease. It has begun after `failed_runs` failures.
     pub(super) fn tell(&self, remaining: Duration, failed_runs: u32) {
-        self.change_told(|told| told.tell(now() + remaining));
+        self.change_work_deadline(|deadline| deadline.extend_to(now() + remaining));
         if failed_runs != self.failed_runs.get() {
             // The caller may be a task that failed work has left behind, with a copy of its lease.
-            self.change_told(ToldTime::owe);
+            self.change_work_deadline(WorkDeadline::make_binding);
         }
     }
 
@@ -122,7 +122,7 @@ impl Shared {
             node.feed_watchdog(now, until - now);
         }
         if self.holds.get() == 0 {
-            node.release_if_ending(now, self.told.get());
+            node.release_if_ending(now, self.work_deadline.get());
         }
 
         let retirement = node.retirement();
@@ -138,7 +138,7 @@ impl Shared {
 
     pub(super) fn hold(&self) -> Hold<'_> {
         self.holds.update(|holds| holds + 1);
-        self.change_told(ToldTime::run_began);
+        self.change_work_deadline(WorkDeadline::run_began);
         Hold { shared: self, has_ended_in_order: false }
     }
 
@@ -174,19 +174,19 @@ impl Shared {
             // The runner releases the lease when the work has ended.
             return Ok(());
         }
-        self.change(|node| node.release_after(now(), self.told.get()))
+        self.change(|node| node.release_after(now(), self.work_deadline.get()))
     }
 
-    fn change_told(&self, change: impl FnOnce(&mut ToldTime)) {
-        let mut told = self.told.get();
-        change(&mut told);
-        self.told.set(told);
+    fn change_work_deadline(&self, change: impl FnOnce(&mut WorkDeadline)) {
+        let mut deadline = self.work_deadline.get();
+        change(&mut deadline);
+        self.work_deadline.set(deadline);
     }
 }
 
 impl Drop for Hold<'_> {
     fn drop(&mut self) {
-        self.shared.change_told(|told| told.run_ended(now(), self.has_ended_in_order));
+        self.shared.change_work_deadline(|deadline| deadline.run_ended(now(), self.has_ended_in_order));
         self.shared.failed_runs.update(|runs| runs.wrapping_add((!self.has_ended_in_order).into()));
         self.shared.holds.update(|holds| holds - 1);
         self.shared.needs_poll.signal(());

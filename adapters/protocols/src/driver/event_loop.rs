@@ -24,8 +24,8 @@ use super::{
     tally::Tally,
     tenure::{NOT_BEGUN, Tenures, UNHEALTHY, WORK_FAILED},
     timer::Timer,
-    told::Told,
     work::WorkReport,
+    work_deadline::SharedDeadline,
 };
 use crate::{
     dual_stack,
@@ -44,7 +44,7 @@ pub(super) struct Links {
     pub(super) reports: mpsc::UnboundedReceiver<WorkReport>,
     pub(super) status: watch::Sender<Status>,
     pub(super) retirement: watch::Sender<Option<Retirement>>,
-    pub(super) told: Arc<Told>,
+    pub(super) work_deadline: Arc<SharedDeadline>,
 }
 
 pub(super) struct EventLoop {
@@ -212,7 +212,7 @@ impl EventLoop {
     fn release_lease(&mut self) -> Result<(), CommandError> {
         // The holds end first, so that `remaining` returns no later time than the one that is read below.
         self.holders = None;
-        self.supervised.release_after(self.clock.now(), self.links.told.time())
+        self.supervised.release_after(self.clock.now(), self.links.work_deadline.get())
     }
 
     fn tests_disk(&self) -> bool {

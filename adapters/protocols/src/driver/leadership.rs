@@ -12,7 +12,7 @@ use std::{
 use symphony_raft::Term;
 use tokio::{sync::watch, time::timeout};
 
-use super::{Commander, Driver, DriverError, LeaseHold, Told, WorkReport};
+use super::{Commander, Driver, DriverError, LeaseHold, SharedDeadline, WorkReport};
 
 /// A lease, as the work of [`Driver::while_leading`] sees it. A clone that outlives the work does not keep the lease.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ use super::{Commander, Driver, DriverError, LeaseHold, Told, WorkReport};
 pub struct Leadership {
     token: Term,
     hold: Weak<LeaseHold>,
-    told: Arc<Told>,
+    work_deadline: Arc<SharedDeadline>,
     is_handover_wanted: watch::Receiver<bool>,
 }
 
@@ -37,7 +37,7 @@ impl Leadership {
     /// that returns without an error gives it up, and must stop its timers and threads before.
     #[must_use]
     pub fn remaining(&self) -> Option<Duration> {
-        self.told.tell(|| remaining(self.hold.upgrade()?.as_ref()))
+        self.work_deadline.extend_to_lease(|| remaining(self.hold.upgrade()?.as_ref()))
     }
 
     /// Waits until the node wants to hand over, or no longer leads. Finish the work then, and return.
@@ -76,7 +76,7 @@ impl Commander {
         self.report(WorkReport::PlainCallBegan)?;
         loop {
             let hold = self.next_lease().await?;
-            let Ok(()) = work_in_lease(hold, &self.told, |lease| never_fails(&mut work, lease)).await;
+            let Ok(()) = work_in_lease(hold, &self.work_deadline, |lease| never_fails(&mut work, lease)).await;
         }
     }
 
@@ -119,7 +119,7 @@ async fn never_fails(work: &mut impl AsyncFnMut(Leadership), lease: Leadership) 
 /// Runs `work` once. Returns when it fails, when the lease has ended, or when it is done and a hand-over is wanted.
 pub(super) async fn work_in_lease<F, E>(
     hold: LeaseHold,
-    told: &Arc<Told>,
+    work_deadline: &Arc<SharedDeadline>,
     work: impl FnOnce(Leadership) -> F,
 ) -> Result<(), E>
 where
@@ -131,13 +131,13 @@ where
     let lease = Leadership {
         token: Term(hold.term()),
         hold: Arc::downgrade(&hold),
-        told: Arc::clone(told),
+        work_deadline: Arc::clone(work_deadline),
         is_handover_wanted,
     };
 
     let mut ended = pin!(watch_lease(LeaseHold::clone(&hold), handover));
     let mut done = pin!(async {
-        let run = told.begin_run();
+        let run = work_deadline.begin_run();
         work(lease.clone()).await?;
         run.end_in_order();
         lease.handover_wanted().await;
@@ -184,8 +184,8 @@ mod tests {
         Holders::new(1, Lease::new(BootTime::now(), duration))
     }
 
-    fn told() -> Arc<Told> {
-        Arc::new(Told::new(Clock::start()))
+    fn work_deadline() -> Arc<SharedDeadline> {
+        Arc::new(SharedDeadline::new(Clock::start()))
     }
 
     /// The test blocks the runtime, so neither a timer nor the driver reports the end.
@@ -201,8 +201,8 @@ mod tests {
             })
             .await;
         };
-        let told = told();
-        let mut running = pin!(work_in_lease(hold.clone(), &told, |lease| never_fails(&mut work, lease)));
+        let work_deadline = work_deadline();
+        let mut running = pin!(work_in_lease(hold.clone(), &work_deadline, |lease| never_fails(&mut work, lease)));
 
         while running.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending() {
             std::thread::sleep(remaining(&hold).unwrap_or_default());
@@ -215,7 +215,8 @@ mod tests {
         let holders = holders(Duration::ZERO);
         let mut has_begun = false;
         let mut work = async |_| has_begun = true;
-        let Ok(()) = work_in_lease(holders.add().unwrap(), &told(), |lease| never_fails(&mut work, lease)).await;
+        let Ok(()) =
+            work_in_lease(holders.add().unwrap(), &work_deadline(), |lease| never_fails(&mut work, lease)).await;
         assert!(!has_begun);
     }
 
@@ -234,8 +235,8 @@ mod tests {
             let _guard = Guard(lease, &was_held);
             std::future::pending::<()>().await;
         };
-        let told = told();
-        let running = work_in_lease(holders.add().unwrap(), &told, |lease| never_fails(&mut work, lease));
+        let work_deadline = work_deadline();
+        let running = work_in_lease(holders.add().unwrap(), &work_deadline, |lease| never_fails(&mut work, lease));
         timeout(Duration::ZERO, running).await.unwrap_err();
         assert!(was_held.get());
     }

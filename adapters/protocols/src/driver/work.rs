@@ -50,7 +50,9 @@ impl Commander {
         let call = Call::begin(self)?;
         loop {
             let hold = self.next_lease().await?;
-            if let Err(failure) = work_in_lease(hold, &self.told, |lease| catch_failure(&mut work, lease)).await {
+            if let Err(failure) =
+                work_in_lease(hold, &self.work_deadline, |lease| catch_failure(&mut work, lease)).await
+            {
                 tracing::error!(error = failure.text, "the leader's work has failed");
                 let backoff = call.report(failure).await?;
                 self.unless_ended(tokio::time::sleep(backoff)).await?;

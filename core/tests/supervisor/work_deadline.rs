@@ -1,6 +1,6 @@
 //! A time that a driver has told the work holds, unless the work ends in order.
 
-use symphony_raft::{Command, Duration, Instant, supervisor::ToldTime};
+use symphony_raft::{Command, Duration, Instant, supervisor::WorkDeadline};
 
 use super::{
     driver::Driver,
@@ -9,14 +9,14 @@ use super::{
 use crate::common::{START, TICK, ms};
 
 #[test]
-fn the_successor_of_failed_work_starts_when_the_told_time_is_over() {
+fn the_successor_of_failed_work_starts_when_the_work_deadline_is_over() {
     assert_successor_waits_for_the_timer(|driver| {
         driver.fail();
     });
 }
 
 #[test]
-fn the_successor_of_dropped_work_starts_when_the_told_time_is_over() {
+fn the_successor_of_dropped_work_starts_when_the_work_deadline_is_over() {
     assert_successor_waits_for_the_timer(Driver::drop_call);
 }
 
@@ -35,7 +35,7 @@ fn work_that_ends_in_order_moves_at_once() {
 }
 
 #[test]
-fn a_step_down_waits_for_the_told_time() {
+fn a_step_down_waits_for_the_work_deadline() {
     let mut world = with_loaded_timer();
     world.cut(1, 2);
     world.run(TIMEOUT);
@@ -57,7 +57,7 @@ fn the_program_sees_no_renewal_while_the_release_waits() {
 }
 
 #[test]
-fn the_program_sees_no_lease_after_the_told_time_even_if_the_driver_is_late() {
+fn the_program_sees_no_lease_after_the_work_deadline_even_if_the_driver_is_late() {
     let mut world = with_loaded_timer();
     world.driver(1).fail();
     let timer_until = world.driver(1).timer_until;
@@ -68,13 +68,13 @@ fn the_program_sees_no_lease_after_the_told_time_even_if_the_driver_is_late() {
 }
 
 #[test]
-fn a_release_at_the_told_time_does_not_wait_for_the_next_update() {
+fn a_release_at_the_work_deadline_does_not_wait_for_the_next_update() {
     let mut world = World::working(&PAIR);
-    let mut told = runs(1);
-    told.tell(world.now);
+    let mut deadline = runs(1);
+    deadline.extend_to(world.now);
 
     let driver = world.driver(1);
-    driver.supervisor.release_lease(&mut driver.host.node, driver.host.now, told).unwrap();
+    driver.supervisor.release_lease(&mut driver.host.node, driver.host.now, deadline).unwrap();
     assert_eq!(world.node(1).held_lease(world.now), None);
 }
 
@@ -91,50 +91,50 @@ fn the_next_lease_is_renewed_again() {
 }
 
 #[test]
-fn the_longest_told_time_holds() {
-    let mut told = runs(1);
-    told.tell(LATER);
-    told.tell(SOON);
-    told.run_ended(NOW, false);
-    assert_eq!(release_time(told), LATER);
+fn the_longest_work_deadline_holds() {
+    let mut deadline = runs(1);
+    deadline.extend_to(LATER);
+    deadline.extend_to(SOON);
+    deadline.run_ended(NOW, false);
+    assert_eq!(release_time(deadline), LATER);
 }
 
 #[test]
 fn a_run_that_ends_in_order_does_not_give_up_the_time_of_one_that_goes_on() {
-    let mut told = runs(2);
-    told.tell(LATER);
-    told.run_ended(NOW, true);
-    assert_eq!(release_time(told), LATER);
+    let mut deadline = runs(2);
+    deadline.extend_to(LATER);
+    deadline.run_ended(NOW, true);
+    assert_eq!(release_time(deadline), LATER);
 }
 
 #[test]
 fn a_run_that_ends_in_order_does_not_give_up_the_time_of_one_that_has_failed() {
-    let mut told = runs(2);
-    told.tell(LATER);
-    told.run_ended(NOW, false);
-    told.run_ended(NOW, true);
-    assert_eq!(release_time(told), LATER);
+    let mut deadline = runs(2);
+    deadline.extend_to(LATER);
+    deadline.run_ended(NOW, false);
+    deadline.run_ended(NOW, true);
+    assert_eq!(release_time(deadline), LATER);
 }
 
 #[test]
-fn the_told_time_ends_when_all_runs_have_ended_in_order() {
-    let mut told = runs(2);
-    told.tell(LATER);
-    told.run_ended(NOW, true);
-    told.run_ended(NOW, true);
-    assert_eq!(release_time(told), NOW);
+fn the_work_deadline_ends_when_all_runs_have_ended_in_order() {
+    let mut deadline = runs(2);
+    deadline.extend_to(LATER);
+    deadline.run_ended(NOW, true);
+    deadline.run_ended(NOW, true);
+    assert_eq!(release_time(deadline), NOW);
 }
 
 #[test]
 fn a_failure_whose_time_is_over_does_not_delay_a_later_run() {
-    let mut told = runs(1);
-    told.tell(NOW);
-    told.run_ended(START, false);
+    let mut deadline = runs(1);
+    deadline.extend_to(NOW);
+    deadline.run_ended(START, false);
 
-    told.run_began();
-    told.tell(LATER);
-    told.run_ended(NOW, true);
-    assert_eq!(release_time(told), NOW);
+    deadline.run_began();
+    deadline.extend_to(LATER);
+    deadline.run_ended(NOW, true);
+    assert_eq!(release_time(deadline), NOW);
 }
 
 /// When [`release_time`] asks for the release. The first election after [`START`] is over by then.
@@ -142,23 +142,23 @@ const NOW: Instant = Instant::from_secs(1010);
 const SOON: Instant = Instant::from_secs(1011);
 const LATER: Instant = Instant::from_secs(1012);
 
-fn runs(count: u32) -> ToldTime {
-    let mut told = ToldTime::default();
+fn runs(count: u32) -> WorkDeadline {
+    let mut deadline = WorkDeadline::default();
     for _ in 0..count {
-        told.run_began();
+        deadline.run_began();
     }
-    told
+    deadline
 }
 
 /// Asks a leader at [`NOW`] to release its lease, and returns when it does.
-fn release_time(told: ToldTime) -> Instant {
+fn release_time(deadline: WorkDeadline) -> Instant {
     let mut world = World::working(&PAIR);
     world.run(NOW - world.now);
 
     let driver = world.driver(1);
     driver.work.hangs = true;
     driver.command(Command::Pause);
-    driver.supervisor.release_lease(&mut driver.host.node, NOW, told).unwrap();
+    driver.supervisor.release_lease(&mut driver.host.node, NOW, deadline).unwrap();
 
     world.run_until(TIMEOUT, |world| world.node(1).held_lease(world.now).is_none());
     world.now

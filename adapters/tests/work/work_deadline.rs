@@ -13,28 +13,28 @@ use symphony_test_support::until;
 use crate::cluster::{Cluster, ERROR_TEXT, TIMEOUT};
 
 #[tokio::test]
-async fn a_told_time_holds_after_an_error() {
-    expect_told_time_to_hold(Ending::Error).await;
+async fn a_work_deadline_holds_after_an_error() {
+    expect_work_deadline_to_hold(Ending::Error).await;
 }
 
 #[tokio::test]
-async fn a_told_time_holds_after_a_panic() {
-    expect_told_time_to_hold(Ending::Panic).await;
+async fn a_work_deadline_holds_after_a_panic() {
+    expect_work_deadline_to_hold(Ending::Panic).await;
 }
 
 #[tokio::test]
-async fn a_told_time_holds_after_a_dropped_call_of_try_while_leading() {
-    expect_told_time_to_hold(Ending::DroppedCall).await;
+async fn a_work_deadline_holds_after_a_dropped_call_of_try_while_leading() {
+    expect_work_deadline_to_hold(Ending::DroppedCall).await;
 }
 
 #[tokio::test]
-async fn a_told_time_holds_after_a_dropped_call_of_while_leading() {
-    expect_told_time_to_hold(Ending::DroppedPlainCall).await;
+async fn a_work_deadline_holds_after_a_dropped_call_of_while_leading() {
+    expect_work_deadline_to_hold(Ending::DroppedPlainCall).await;
 }
 
 #[tokio::test]
-async fn a_told_time_holds_after_the_command_to_release_the_lease() {
-    expect_told_time_to_hold(Ending::ReleaseLease).await;
+async fn a_work_deadline_holds_after_the_command_to_release_the_lease() {
+    expect_work_deadline_to_hold(Ending::ReleaseLease).await;
 }
 
 /// A busy machine can delay any one move. So the work keeps failing until a move is faster than the lease.
@@ -90,7 +90,7 @@ struct Runs {
     successor: OnceLock<Run>,
 }
 
-async fn expect_told_time_to_hold(ending: Ending) {
+async fn expect_work_deadline_to_hold(ending: Ending) {
     let mut cluster = Cluster::without_calls(3, TIMEOUT / 5).await;
     let runs = Arc::new(Runs::default());
     for id in 1..=3 {
