@@ -171,7 +171,7 @@ struct Sender {
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// Starts a node. The caller has prepared its state with [`PersistentState::start`].
-    #[inline(never)] // With `Channels::new`, saves 328 bytes of stack on a Cortex-M0+.
+    #[inline(never)] // With `Connections::new`, saves 328 bytes of stack on a Cortex-M0+.
     pub(crate) fn start(config: Config<PEERS_MAX>, state: PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         const { assert!(PEERS_MAX < crate::MEMBERS_MAX, "PEERS_MAX must be less than MEMBERS_MAX") };
         let Config { settings, seed, has_exclusive_leases, .. } = config;

@@ -17,7 +17,7 @@ use crate::{
     event::{Change, Command, Event},
     keys::KeyRing,
     limits::DATAGRAM_SIZE_MAX,
-    secure::{self, Channels, Local},
+    secure::{self, Connections, Local},
     state::PersistentState,
     stats::Stats,
     time::{Duration, Instant},
@@ -65,7 +65,7 @@ pub enum Output<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 // are counts of 16 or 32 bits, where a time would read better. `node-mcu/ffi/src/layout.rs` checks the size.
 #[derive(Clone, Debug)]
 pub struct Node<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
-    pub(crate) channels: Channels<PEERS_MAX, VALUE_MAX>,
+    pub(crate) connections: Connections<PEERS_MAX, VALUE_MAX>,
     pub(crate) election: MaybeRecorded<PEERS_MAX, VALUE_MAX>,
 }
 
@@ -74,7 +74,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     #[must_use]
     pub fn new(config: Config<PEERS_MAX>, mut state: PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         state.start(&config);
-        Self { channels: Channels::new(&config, &state, now), election: MaybeRecorded::start(config, state, now) }
+        Self { connections: Connections::new(&config, &state, now), election: MaybeRecorded::start(config, state, now) }
     }
 
     /// The smallest buffer for [`Self::poll`]: the longest datagram of a node with this many peers, and this long a
@@ -111,7 +111,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         {
             return Output::Send { to, datagram };
         }
-        Output::Wait(self.election.wait(self.channels.next_request()))
+        Output::Wait(self.election.wait(self.connections.next_request()))
     }
 
     /// Moves to `now`, does what is due, and returns the present time.
@@ -120,12 +120,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         self.election.handle_timers(now);
         if self.leader().is_none() {
             // Only a leader repeats its document, so silence does not show that the document is gone.
-            self.channels.too_large_alarm.prolong(now, &self.election.settings().timing);
+            self.connections.too_large_alarm.prolong(now, &self.election.settings().timing);
         }
-        self.channels.expire_alarms(now);
-        if self.channels.is_exhausted() {
+        self.connections.expire_alarms(now);
+        if self.connections.is_exhausted() {
             self.election.count_boot();
-            self.restart_channels(now);
+            self.restart_connections(now);
         }
         now
     }
@@ -133,21 +133,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     pub(crate) fn poll_event(&mut self) -> Option<Event> {
         let Document { version, own, .. } = self.document();
         let is_removed = own.kind == MemberKind::NonMember && *version != DocumentVersion::NONE;
-        self.channels.removal_alarm.set(is_removed && self.leader().is_none());
-        let alarm = self.channels.poll_alarm(local(&self.election)).map(Event::Alarm);
+        self.connections.removal_alarm.set(is_removed && self.leader().is_none());
+        let alarm = self.connections.poll_alarm(local(&self.election)).map(Event::Alarm);
         alarm.or_else(|| self.election.poll_event())
     }
 
     /// Writes the next datagram, and returns its receiver and its length. A message to a peer that is not known yet is
     /// dropped. The election repeats what matters.
     fn poll_datagram(&mut self, now: Instant, buffer: &mut [u8]) -> Option<(NodeId, usize)> {
-        if let Some(datagram) = self.channels.poll_visitor(local(&self.election), buffer) {
+        if let Some(datagram) = self.connections.poll_visitor(local(&self.election), buffer) {
             return Some(datagram);
         }
-        let mut next = self.channels.poll_handshake(now, local(&self.election), self.role() == Role::Leader, buffer);
+        let mut next = self.connections.poll_handshake(now, local(&self.election), self.role() == Role::Leader, buffer);
         while next.is_none() {
             let (peer, outgoing) = self.election.poll_message()?;
-            let length = self.channels.encrypt(local(&self.election), peer, &outgoing, buffer);
+            let length = self.connections.encrypt(local(&self.election), peer, &outgoing, buffer);
             next = length.map(|length| (peer, length));
         }
         let (peer, length) = next?;
@@ -194,13 +194,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let now = self.advance(now);
         let members = self.document().count_members_after(change.member);
         let value = change.value.unwrap_or(self.document().value());
-        let with_room = self.channels.peers_with_room(members, value.len());
+        let with_room = self.connections.peers_with_room(members, value.len());
 
         let result = self.election.change_within_room(now, change, with_room);
         if result.is_ok() && change.member.is_some() {
-            self.channels.has_skipped_boots = false;
+            self.connections.has_skipped_boots = false;
         }
-        self.channels.update(now, local(&self.election));
+        self.connections.update(now, local(&self.election));
         result
     }
 
@@ -219,18 +219,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     fn advance(&mut self, now: Instant) -> Instant {
         if self.election.clock_went_back(now) && !self.election.state().retired {
             self.election.restart(now);
-            self.channels.raise_clock_alarm();
-            self.restart_channels(now);
+            self.connections.raise_clock_alarm();
+            self.restart_connections(now);
         }
         self.election.advance(now)
     }
 
-    /// Starts the channels over with the boot that was just counted; retires if it could not be counted.
-    fn restart_channels(&mut self, now: Instant) {
+    /// Starts the connections over with the boot that was just counted; retires if it could not be counted.
+    fn restart_connections(&mut self, now: Instant) {
         if self.election.state().retired {
-            self.channels.retire(Retirement::Exhausted);
+            self.connections.retire(Retirement::Exhausted);
         } else {
-            self.channels.restart(now, self.election.settings().timing.heartbeat_interval);
+            self.connections.restart(now, self.election.settings().timing.heartbeat_interval);
         }
     }
 
@@ -295,7 +295,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     /// Returns the alarms that go on.
     pub fn alarms(&self) -> impl Iterator<Item = Alarm> + '_ {
-        self.channels.alarms(local(&self.election))
+        self.connections.alarms(local(&self.election))
     }
 
     /// Returns counters, and the reasons for the role.
@@ -313,7 +313,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// Returns this run of this node, as its peers know it.
     #[must_use]
     pub fn incarnation(&self) -> Incarnation {
-        self.channels.incarnation(local(&self.election))
+        self.connections.incarnation(local(&self.election))
     }
 }
 
@@ -339,7 +339,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     }
 }
 
-/// Takes only the election, so that `channels` can be borrowed mutably at the same time.
+/// Takes only the election, so that `connections` can be borrowed mutably at the same time.
 const fn local<const PEERS_MAX: usize, const VALUE_MAX: usize>(
     election: &MaybeRecorded<PEERS_MAX, VALUE_MAX>,
 ) -> Local<'_, PEERS_MAX, VALUE_MAX> {
@@ -402,7 +402,7 @@ mod tests {
         let leader = usize::from(nodes[1].role() == Role::Leader);
         assert_eq!(nodes[leader].role(), Role::Leader);
         let (before, term) = (nodes[leader].incarnation(), nodes[leader].term());
-        nodes[leader].channels.wear_out();
+        nodes[leader].connections.wear_out();
         run(&mut nodes, &mut now, Duration::from_millis(500));
         let after = nodes[leader].incarnation();
         assert_eq!((after.boot, after.salt), (Boot(before.boot.0 + 1), before.salt));
@@ -417,7 +417,7 @@ mod tests {
         let mut node = node(1);
         let first = next(&mut node, START).0.unwrap();
         node.handle_saved(START, &first);
-        node.channels.wear_out();
+        node.connections.wear_out();
         assert!(next(&mut node, START).1.is_some(), "the last datagram of this boot");
         let second = next(&mut node, START).0.unwrap();
         assert_eq!(second.boot, Boot(first.boot.0 + 1));
@@ -436,7 +436,7 @@ mod tests {
         let state = next(&mut node, START).0.unwrap();
         assert_eq!((state.boot, state.retired), (Boot(u32::MAX), false));
         node.handle_saved(START, &state);
-        node.channels.wear_out();
+        node.connections.wear_out();
         assert!(next(&mut node, START).1.is_some());
         let retired = next(&mut node, START).0.unwrap();
         assert!(retired.retired);

@@ -18,9 +18,9 @@
 //! `docs/protocol.md` in the repository specifies every byte and every rule, and `tests/vectors` has datagrams of every
 //! kind. [`Envelope`] reads and decrypts single datagrams.
 
-mod channel;
 mod cipher;
 mod claim;
+mod connection;
 mod content;
 mod datagram;
 mod handshake;
@@ -41,9 +41,9 @@ use crate::{
     time::{Duration, Instant},
     types::{ClusterId, Incarnation, Session},
 };
-pub(crate) use channel::Source;
-use channel::{Channel, RateLimit};
 use claim::check_claim;
+pub(crate) use connection::Source;
+use connection::{Connection, RateLimit};
 pub use content::Handshake;
 pub(crate) use content::{Reply, Request};
 
@@ -95,11 +95,11 @@ impl<'a> Payload<'a> {
     }
 }
 
-/// The encrypted channels to all peers.
+/// The encrypted connections to all peers.
 #[derive(Clone, Debug)]
-pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
+pub(crate) struct Connections<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     session: Session,
-    channels: Vec<Channel, PEERS_MAX>,
+    connections: Vec<Connection, PEERS_MAX>,
     /// After this many messages without an answer, a peer gets a handshake request.
     unanswered_max: u16,
     /// For datagrams of nodes that are not peers.
@@ -120,7 +120,7 @@ pub(crate) struct Channels<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     pub(crate) removal_alarm: AlarmState,
 }
 
-impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
     #[inline(never)] // See the measurement at `Election::start`.
     pub(crate) fn new(config: &Config<PEERS_MAX>, state: &PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         let mut rng = Rng::new([config.seed, u64::from_le_bytes(state.salt), state.boot.0.into()]);
@@ -128,10 +128,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         // One heartbeat more than fit into the shortest election timeout. A follower answers each one that it hears, so
         // a peer that leaves this many unanswered has been silent for longer than that timeout.
         let heartbeats = timing.election_timeout_min.as_micros() / timing.heartbeat_interval.as_micros().max(1) + 1;
-        let mut channels = Self {
+        let mut connections = Self {
             // Zero stands for no session.
             session: Session(rng.up_to(u32::MAX - 1) + 1),
-            channels: Vec::new(),
+            connections: Vec::new(),
             unanswered_max: u16::try_from(heartbeats).unwrap_or(u16::MAX).max(UNANSWERED_MIN),
             unknown_id_limit: RateLimit::new(now),
             visitor: None,
@@ -148,24 +148,24 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         };
         if state.retired {
             let is_own = state.document.own.id == config.settings.id;
-            channels.retire(if is_own { Retirement::Earlier } else { Retirement::OtherId });
+            connections.retire(if is_own { Retirement::Earlier } else { Retirement::OtherId });
         }
-        channels.update(now, Local { settings: &config.settings, state });
-        channels
+        connections.update(now, Local { settings: &config.settings, state });
+        connections
     }
 
-    /// Opens a channel for each new peer in the persistent state, at the same index.
+    /// Opens a connection for each new peer in the persistent state, at the same index.
     pub(crate) fn update(&mut self, now: Instant, local: Local<'_, PEERS_MAX, VALUE_MAX>) {
         for (index, peer) in local.state.peers.iter().enumerate() {
-            if self.channels.get(index).is_some_and(|channel| channel.peer == peer.id) {
+            if self.connections.get(index).is_some_and(|connection| connection.peer == peer.id) {
                 continue;
             }
-            // A visitor has a counter of its own. Beside that of the channel, it would repeat nonces.
+            // A visitor has a counter of its own. Beside that of the connection, it would repeat nonces.
             self.end_visit(peer.id);
-            let new = Channel::new(peer.id, self.highest_counter(), now, local.settings.timing.heartbeat_interval);
-            match self.channels.get_mut(index) {
-                Some(channel) => *channel = new,
-                None => drop(self.channels.push(new)),
+            let new = Connection::new(peer.id, self.highest_counter(), now, local.settings.timing.heartbeat_interval);
+            match self.connections.get_mut(index) {
+                Some(connection) => *connection = new,
+                None => drop(self.connections.push(new)),
             }
         }
     }
@@ -173,7 +173,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     /// Returns the counter after which datagrams to a new receiver continue. It may have been a peer or a visitor
     /// earlier in this run, so counting from 1 again could repeat nonces.
     fn highest_counter(&self) -> u32 {
-        self.channels.iter().map(|channel| channel.sent).fold(self.sent_to_visitors, u32::max)
+        self.connections.iter().map(|connection| connection.sent).fold(self.sent_to_visitors, u32::max)
     }
 
     /// Starts over with the next boot. Counters begin at 1 again, and peers must learn of the new incarnation.
@@ -184,8 +184,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         self.sent_to_visitors = 0;
         self.other_cluster_alarm = RecurringAlarm::CLEAR;
         self.too_large_alarm = RecurringAlarm::CLEAR;
-        for channel in &mut self.channels {
-            channel.restart(now, heartbeat_interval);
+        for connection in &mut self.connections {
+            connection.restart(now, heartbeat_interval);
         }
     }
 
@@ -228,22 +228,22 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if header.to != local.settings.id {
             return Err(DatagramError::Receiver);
         }
-        let mut peers = self.channels.iter_mut().zip(&local.state.peers).enumerate();
-        let (from, (channel, peer)) =
+        let mut peers = self.connections.iter_mut().zip(&local.state.peers).enumerate();
+        let (from, (connection, peer)) =
             peers.find(|(_, (_, peer))| peer.id == header.from).ok_or(DatagramError::Sender)?;
         let known = peer.incarnation;
         let sender = envelope.sender(&known);
-        if !is_for_session(&envelope, self.session, &known, channel) {
+        if !is_for_session(&envelope, self.session, &known, connection) {
             // The datagram is of an earlier run of either node, or the peer has restarted and is not known yet.
             return Err(DatagramError::Session);
         }
         // Only the known incarnation has a replay window. Others can send nothing but handshakes.
         let is_known = sender == known;
-        if is_known && !channel.received.is_new(header.counter) {
+        if is_known && !connection.received.is_new(header.counter) {
             return Err(DatagramError::Replayed);
         }
         let knows_receiver = header.to_session == self.session;
-        channel.check_rate(now, check_claim(&known, &sender), knows_receiver)?;
+        connection.check_rate(now, check_claim(&known, &sender), knows_receiver)?;
 
         let receiver = Incarnation { salt: local.state.salt, boot: local.state.boot, session: self.session };
         let settings = local.settings;
@@ -251,14 +251,14 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
 
         if is_known {
             // The window moves only now, because a forged counter must not shut out genuine datagrams.
-            channel.received.insert(header.counter);
-            channel.unanswered = 0;
+            connection.received.insert(header.counter);
+            connection.unanswered = 0;
         }
         if let Content::Message(Message { term, body, .. }) = content
             && body.grants_vote()
         {
             // A copy of the peer that has forgotten this vote learns of it from a handshake reply, and retires.
-            channel.voted_term = channel.voted_term.max(term);
+            connection.voted_term = connection.voted_term.max(term);
         }
         let is_request = header.kind == Kind::HandshakeRequest;
         let source = Source { sender, counter: header.counter, is_request, knows_receiver };
@@ -277,9 +277,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if self.retirement.is_some() || !peer.incarnation.is_known() {
             return None;
         }
-        let channel = self.channels.get_mut(to)?;
-        let counter = channel.next_counter()?;
-        channel.record_message(self.unanswered_max);
+        let connection = self.connections.get_mut(to)?;
+        let counter = connection.next_counter()?;
+        connection.record_message(self.unanswered_max);
         let plaintext = match outgoing {
             Outgoing::Message(message) => Plaintext::Message(*message),
             Outgoing::Document => Plaintext::Document,
@@ -293,7 +293,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         self.too_large_alarm.expire(now);
         // One alarm about the other cluster is enough.
         if self.other_cluster_alarm.state.exists()
-            && self.channels.iter().any(|channel| channel.members_differ.exists())
+            && self.connections.iter().any(|connection| connection.members_differ.exists())
         {
             self.other_cluster_alarm = RecurringAlarm::CLEAR;
         }
@@ -318,16 +318,17 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         if self.removal_alarm.report() {
             return Some(Alarm::Removed);
         }
-        let mut peers = self.channels.iter_mut().zip(&local.state.peers);
-        peers.find_map(|(channel, peer)| {
-            let mut alarms = channel.alarms_mut(peer.id).into_iter();
+        let mut peers = self.connections.iter_mut().zip(&local.state.peers);
+        peers.find_map(|(connection, peer)| {
+            let mut alarms = connection.alarms_mut(peer.id).into_iter();
             alarms.find_map(|(state, alarm)| state.report().then_some(alarm))
         })
     }
 
     /// Returns all alarms that are still active, whether reported or not.
     pub(crate) fn alarms(&self, local: Local<'_, PEERS_MAX, VALUE_MAX>) -> impl Iterator<Item = Alarm> {
-        let of_peers = self.channels.iter().zip(&local.state.peers).flat_map(|(channel, peer)| channel.alarms(peer.id));
+        let of_peers =
+            self.connections.iter().zip(&local.state.peers).flat_map(|(connection, peer)| connection.alarms(peer.id));
         let (other, too_large) = (self.other_cluster_alarm, self.too_large_alarm);
         let own = [
             self.retirement.map(Alarm::Retired),
@@ -342,8 +343,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     /// Makes the counters nearly reach their end.
     #[cfg(test)]
     pub(crate) fn wear_out(&mut self) {
-        for channel in &mut self.channels {
-            channel.wear_out();
+        for connection in &mut self.connections {
+            connection.wear_out();
         }
     }
 }
@@ -355,14 +356,14 @@ const fn cluster_tag(cluster: ClusterId) -> [u8; 2] {
 
 /// Returns whether a datagram belongs to the current runs of both nodes. A handshake request may belong to any, because
 /// its sender does not know this run yet.
-fn is_for_session(envelope: &Envelope, own: Session, known: &Incarnation, channel: &Channel) -> bool {
+fn is_for_session(envelope: &Envelope, own: Session, known: &Incarnation, connection: &Connection) -> bool {
     let Header { kind, from_session, to_session, .. } = envelope.header;
     let answers = envelope.handshake.map_or(0, |handshake| handshake.answers);
     let is_current = match kind {
         Kind::Message | Kind::Document => to_session == own && from_session == known.session,
         Kind::HandshakeRequest => answers == 0,
         // A reply to a request that was answered before, or of an earlier run, may be a replay.
-        Kind::HandshakeReply => to_session == own && channel.has_requested(answers),
+        Kind::HandshakeReply => to_session == own && connection.has_requested(answers),
     };
     is_current && from_session != Session(0)
 }

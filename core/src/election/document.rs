@@ -13,7 +13,7 @@
 //! | 5 | Every node except a leader accepts a newer document from any peer | `receive_document` |
 //! | 6 | A document is *committed* when a majority of its voters confirms it while they are in the document's term | `is_committed` |
 //! | 7 | The leader's latest document decides who counts for its lease | `quorum_time` |
-//! | 8 | Nodes that began with different documents refuse each other | `Channels::handle_reply` |
+//! | 8 | Nodes that began with different documents refuse each other | `Connections::handle_reply` |
 //!
 //! If members and value never change, no leader writes a document, and an election needs no extra save.
 

@@ -64,15 +64,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     }
 
     fn receive_from_peer(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
-        let Received { from, payload, source } = self.channels.decrypt(now, local(&self.election), datagram)?;
+        let Received { from, payload, source } = self.connections.decrypt(now, local(&self.election), datagram)?;
         let peer = *self.state().peers.get(from).ok_or(DatagramError::Sender)?;
         let mut proof = Proof::Nothing;
         let is_fresh = match payload {
             Payload::Message(_) if self.must_skip_boots_for(peer.id) => {
                 // The message is dropped, so the joiner gets its vote only when it knows the new incarnation.
-                self.channels.has_skipped_boots = true;
+                self.connections.has_skipped_boots = true;
                 self.election.skip_boots();
-                self.restart_channels(now);
+                self.restart_connections(now);
                 true
             }
             Payload::Message(message) => {
@@ -86,7 +86,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 true
             }
             Payload::Request(request) => {
-                if let Some(reason) = self.channels.handle_request(now, local(&self.election), from, source, &request) {
+                if let Some(reason) =
+                    self.connections.handle_request(now, local(&self.election), from, source, &request)
+                {
                     self.retire(reason);
                 }
                 self.note_lease_kind(from, source);
@@ -114,7 +116,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// Every copy of its state so far can elect itself. A copy from this run would start with the next boot, and pass
     /// for a restart. So the node first skips boots, and its peers then know all those copies as old.
     fn must_skip_boots_for(&self, peer: NodeId) -> bool {
-        if self.role() != Role::Leader || self.channels.has_skipped_boots || !self.election.has_quorum_of_one() {
+        if self.role() != Role::Leader || self.connections.has_skipped_boots || !self.election.has_quorum_of_one() {
             return false;
         }
         let kind = self.document().member(peer).kind;
@@ -122,7 +124,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     }
 
     fn retire(&mut self, reason: Retirement) {
-        self.channels.retire(reason);
+        self.connections.retire(reason);
         self.election.retire();
     }
 
@@ -131,29 +133,30 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         let leads = self.state().peers.get(peer).is_some_and(|peer| Some(peer.id) == self.leader());
         // A leader writes its term into the document before its first change. Until then it needs no capacity.
         if leads && self.document().version.term == self.term() {
-            self.channels.declare_capacity(now, self.election.settings(), peer);
+            self.connections.declare_capacity(now, self.election.settings(), peer);
         }
     }
 
     /// Processes the datagram of a node that is not a peer. This node may have missed the change that has added it.
     fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
-        let received = self.channels.decrypt_from_stranger(now, local(&self.election), datagram);
+        let received = self.connections.decrypt_from_stranger(now, local(&self.election), datagram);
         let (id, content) = received.ok_or(DatagramError::Sender)?;
         let own_origin = self.document().origin;
         match content {
             // A recovered cluster tells a joiner its origin early, before a former member can tell it the old one.
             FromStranger::Joiner(request) if self.term().recoveries() > 0 => {
-                self.channels.begin_visit(id, request, own_origin);
+                self.connections.begin_visit(id, request, own_origin);
             }
             // Any other joiner waits until it is added.
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
             // This node may have lost its state, so that its leader is a second one. Only a reply can prove that.
             FromStranger::Request { source, origin, leads, may_know_better: true } if self.leader().is_some() => {
-                self.channels.ask_stranger(id, source, origin, leads);
+                self.connections.ask_stranger(id, source, origin, leads);
             }
             FromStranger::Reply { counter, reply } => {
                 let has_lease = self.election.has_lease();
-                let retirement = self.channels.handle_stranger_reply(local(&self.election), counter, &reply, has_lease);
+                let retirement =
+                    self.connections.handle_stranger_reply(local(&self.election), counter, &reply, has_lease);
                 if let Some(reason) = retirement {
                     self.retire(reason);
                 }
@@ -167,10 +170,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             }
             FromStranger::Request { .. } if self.state().has_spare_place() => {
                 self.election.admit(id);
-                self.channels.update(now, local(&self.election));
+                self.connections.update(now, local(&self.election));
             }
             // Members take up all places, so the stranger can only bring a newer document.
-            FromStranger::Request { source, origin, .. } => self.channels.begin_visit(id, source, origin),
+            FromStranger::Request { source, origin, .. } => self.connections.begin_visit(id, source, origin),
             FromStranger::Message => {}
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
         }
@@ -185,9 +188,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             // An older document that does not fit does no harm.
             if is_newer {
                 let timing = &self.election.settings().timing;
-                self.channels.too_large_alarm.raise(from, now, timing);
+                self.connections.too_large_alarm.raise(from, now, timing);
                 // The alarm may name an earlier leader.
-                self.channels.too_large_alarm.prolong(now, timing);
+                self.connections.too_large_alarm.prolong(now, timing);
             }
             return Err(DatagramError::DocumentTooLarge);
         };
@@ -197,18 +200,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             return Err(DatagramError::Cluster);
         }
         if is_newer {
-            self.channels.too_large_alarm = RecurringAlarm::CLEAR;
-            self.channels.has_skipped_boots = false;
+            self.connections.too_large_alarm = RecurringAlarm::CLEAR;
+            self.connections.has_skipped_boots = false;
         }
         self.election.receive_document(from, document);
-        self.channels.update(now, local(&self.election));
+        self.connections.update(now, local(&self.election));
         Ok(())
     }
 
     fn receive_reply(&mut self, from: usize, source: Source, reply: &Reply) -> HandshakeResult {
         self.election.end_isolation();
         let has_just_started = self.election.has_just_started();
-        let result = self.channels.handle_reply(local(&self.election), from, source, reply, has_just_started);
+        let result = self.connections.handle_reply(local(&self.election), from, source, reply, has_just_started);
         match result {
             HandshakeResult::Refused => {}
             HandshakeResult::Accepted { is_new } => {
@@ -229,7 +232,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     fn note_lease_kind(&mut self, from: usize, source: Source) {
         let peer = self.state().peers.get(from).filter(|peer| peer.incarnation == source.sender);
         if let Some(id) = peer.map(|peer| peer.id).filter(|_| self.election.has_exclusive_leases()) {
-            self.election.set_lease_kind(id, self.channels.is_exclusive(from, &source.sender));
+            self.election.set_lease_kind(id, self.connections.is_exclusive(from, &source.sender));
         }
     }
 }

@@ -3,9 +3,9 @@
 use core::cmp::Ordering;
 
 use super::{
-    Channels, Local, Plaintext, Reply, Request,
-    channel::{NextHandshake, Source},
+    Connections, Local, Plaintext, Reply, Request,
     claim::{Claim, check_claim},
+    connection::{NextHandshake, Source},
     replay,
 };
 use crate::{
@@ -34,7 +34,7 @@ pub(crate) enum HandshakeResult {
     Outdated(Retirement),
 }
 
-impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
     /// Answers a handshake request. It may be a replay, so it proves nothing about the peer's present incarnation.
     ///
     /// Returns why this node must retire, if the request shows that its memory has gone back.
@@ -48,58 +48,58 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
     ) -> Option<Retirement> {
         let own = self.incarnation(local);
         let peer = local.state.peers.get(from)?;
-        let channel = self.channels.get_mut(from)?;
+        let connection = self.connections.get_mut(from)?;
         let is_accepted = check_claim(&peer.incarnation, &source.sender).is_accepted();
         let own_claim = check_claim(&request.known, &own);
-        if is_accepted && own_claim == Claim::Known && request.highest_counter > channel.sent {
+        if is_accepted && own_claim == Claim::Known && request.highest_counter > connection.sent {
             // The peer has received a datagram that this run has yet to send, so the machine has resumed from a
             // snapshot. Counters only rise, so that holds in a replay too.
             return Some(Retirement::RolledBack { by: peer.id });
         }
-        channel.reply_to(source, &peer.incarnation);
+        connection.reply_to(source, &peer.incarnation);
 
         // The recorded request of an earlier incarnation must not replace what the present one has declared.
         if request.has_exclusive_leases && is_accepted {
-            channel.exclusive_session = source.sender.session;
+            connection.exclusive_session = source.sender.session;
         }
         // Only the capacity of the known incarnation counts. Another may run firmware with a different capacity.
         if source.sender == peer.incarnation && request.capacity != Capacity::UNKNOWN {
-            channel.capacity = request.capacity;
+            connection.capacity = request.capacity;
         }
 
         // The peer may not have heard of this node's exclusive leases. Only a request tells it.
-        let must_announce = self.has_exclusive_leases && (channel.looks_for_peer() || !source.knows_receiver);
+        let must_announce = self.has_exclusive_leases && (connection.looks_for_peer() || !source.knows_receiver);
         // The peer may have restarted, or may know a later run of this node. Only its reply to a request proves either.
         if source.sender != peer.incarnation || !own_claim.is_accepted() || must_announce {
-            channel.look_for_peer(now, local.settings.timing.heartbeat_interval);
+            connection.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
         None
     }
 
     /// Returns whether this incarnation of a peer has said that it has exclusive leases.
     pub(crate) fn is_exclusive(&self, peer: usize, incarnation: &Incarnation) -> bool {
-        self.channels.get(peer).is_some_and(|channel| channel.exclusive_session == incarnation.session)
+        self.connections.get(peer).is_some_and(|connection| connection.exclusive_session == incarnation.session)
     }
 
     /// Declares this node's capacity to a peer, once for each pair of incarnations.
     pub(crate) fn declare_capacity(&mut self, now: Instant, settings: &Settings, to: usize) {
-        if let Some(channel) = self.channels.get_mut(to) {
-            channel.declare_capacity(now, settings.timing.heartbeat_interval);
+        if let Some(connection) = self.connections.get_mut(to) {
+            connection.declare_capacity(now, settings.timing.heartbeat_interval);
         }
     }
 
     /// Asks a peer for a sign of life.
     pub(crate) fn probe(&mut self, peer: NodeId) {
-        if let Some(channel) = self.channels.iter_mut().find(|channel| channel.peer == peer) {
-            channel.probe();
+        if let Some(connection) = self.connections.iter_mut().find(|connection| connection.peer == peer) {
+            connection.probe();
         }
     }
 
     /// Returns the peers that have declared room for so many members, and for a value of this length.
     pub(crate) fn peers_with_room(&self, members: usize, value_length: usize) -> VoterSet {
         let mut peers = VoterSet::EMPTY;
-        for (index, channel) in self.channels.iter().enumerate() {
-            if channel.capacity.holds(members, value_length) {
+        for (index, connection) in self.connections.iter().enumerate() {
+            if connection.capacity.holds(members, value_length) {
                 peers.insert(index);
             }
         }
@@ -116,11 +116,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         has_just_started: bool,
     ) -> HandshakeResult {
         let own = self.incarnation(local);
-        let (Some(peer), Some(channel)) = (local.state.peers.get(from), self.channels.get_mut(from)) else {
+        let (Some(peer), Some(connection)) = (local.state.peers.get(from), self.connections.get_mut(from)) else {
             return HandshakeResult::Refused;
         };
         if reply.wants_reply {
-            channel.reply_to(source, &peer.incarnation);
+            connection.reply_to(source, &peer.incarnation);
         }
 
         if reply.origin == 0 {
@@ -131,8 +131,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
         let is_other_cluster = own_origin != 0 && own_origin != reply.origin;
         // Nodes of release 0.0 compute the origin of the same members in another way.
         let is_too_old = is_other_cluster && reply.origin == compat::members_digest(&local.state.document);
-        channel.too_old.set(is_too_old);
-        channel.members_differ.set(is_other_cluster && !is_too_old);
+        connection.too_old.set(is_too_old);
+        connection.members_differ.set(is_other_cluster && !is_too_old);
         if is_other_cluster {
             // Two groups that began with different members could each elect a leader.
             return HandshakeResult::Refused;
@@ -140,16 +140,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
 
         let claim = check_claim(&peer.incarnation, &source.sender);
         match claim {
-            Claim::Impostor => channel.impostor.set(true),
-            Claim::RolledBack => channel.rolled_back.set(true),
+            Claim::Impostor => connection.impostor.set(true),
+            Claim::RolledBack => connection.rolled_back.set(true),
             Claim::Known | Claim::New => {}
         }
         if !claim.is_accepted() {
             // A copy of the peer must not vote, and must not make this node retire either.
             return HandshakeResult::Refused;
         }
-        channel.impostor.set(false);
-        channel.rolled_back.set(false);
+        connection.impostor.set(false);
+        connection.rolled_back.set(false);
 
         if let Some(retirement) = check_own_state(local.state, &own, peer.id, reply) {
             // A joining node may hear the cluster from before a recovery, in which another node had its id.
@@ -166,16 +166,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             return HandshakeResult::Outdated(retirement);
         }
 
-        channel.peer_found();
+        connection.peer_found();
         if claim == Claim::Known {
             return HandshakeResult::Accepted { is_new: false };
         }
 
         // The new incarnation has counters of its own.
-        channel.received = replay::Window::starting_with(source.counter);
+        connection.received = replay::Window::starting_with(source.counter);
         // The peer may run other firmware now.
-        channel.capacity = Capacity::UNKNOWN;
-        channel.declares_capacity = false;
+        connection.capacity = Capacity::UNKNOWN;
+        connection.declares_capacity = false;
         HandshakeResult::Accepted { is_new: true }
     }
 
@@ -191,15 +191,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
             return None;
         }
         let interval_max = local.settings.timing.election_timeout_max * REQUEST_INTERVAL_MAX;
-        for ((index, channel), peer) in self.channels.iter_mut().enumerate().zip(&local.state.peers) {
-            let Some(next) = channel.next_handshake(now, interval_max) else { continue };
-            let counter = channel.next_counter()?;
+        for ((index, connection), peer) in self.connections.iter_mut().enumerate().zip(&local.state.peers) {
+            let Some(next) = connection.next_handshake(now, interval_max) else { continue };
+            let counter = connection.next_counter()?;
             let origin = local.state.document.origin;
             let (receiver, plaintext) = match next {
                 NextHandshake::Request => {
-                    channel.record_request(counter);
-                    let capacity =
-                        if channel.declares_capacity { Capacity::new(PEERS_MAX, VALUE_MAX) } else { Capacity::UNKNOWN };
+                    connection.record_request(counter);
+                    let capacity = if connection.declares_capacity {
+                        Capacity::new(PEERS_MAX, VALUE_MAX)
+                    } else {
+                        Capacity::UNKNOWN
+                    };
                     let request = Request {
                         origin,
                         has_exclusive_leases: self.has_exclusive_leases,
@@ -207,18 +210,19 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
                         report: self.report,
                         capacity,
                         known: peer.incarnation,
-                        highest_counter: channel.received.highest(),
+                        highest_counter: connection.received.highest(),
                     };
                     (peer.incarnation, Plaintext::Request(request))
                 }
                 NextHandshake::Reply(source) => {
                     // A reply to a reply never asks in turn, or there would be no end to it. A node with exclusive
                     // leases asks with a request instead, because only a request declares them.
-                    let wants_reply = source.is_request && channel.looks_for_peer() && !self.has_exclusive_leases;
+                    let wants_reply = source.is_request && connection.looks_for_peer() && !self.has_exclusive_leases;
                     if wants_reply {
-                        channel.record_request(counter);
+                        connection.record_request(counter);
                     }
-                    let reply = Reply { origin, wants_reply, known: peer.incarnation, voted_term: channel.voted_term };
+                    let reply =
+                        Reply { origin, wants_reply, known: peer.incarnation, voted_term: connection.voted_term };
                     (source.sender, Plaintext::Reply { answers: source.counter, reply })
                 }
             };
@@ -229,7 +233,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_M
 
     /// Returns when the next handshake request is due.
     pub(crate) fn next_request(&self) -> Instant {
-        let requests = self.channels.iter().map(|channel| channel.request_at);
+        let requests = self.connections.iter().map(|connection| connection.request_at);
         if self.retirement.is_some() { Instant::MAX } else { requests.fold(Instant::MAX, Instant::min) }
     }
 }

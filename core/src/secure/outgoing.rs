@@ -1,6 +1,6 @@
 //! Writes a datagram for a peer or for the visitor.
 
-use super::{Channels, Endpoints, Envelope, HandshakeHeader, Header, Kind, Local, Reply, Request, cluster_tag};
+use super::{Connections, Endpoints, Envelope, HandshakeHeader, Header, Kind, Local, Reply, Request, cluster_tag};
 use crate::{
     config::Settings,
     message::Message,
@@ -20,7 +20,7 @@ pub(super) enum Plaintext {
     },
 }
 
-impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
     /// Encodes and encrypts a datagram into `buffer`, and returns its length. The counter must be new for node `to`.
     pub(super) fn write_datagram(
         &self,

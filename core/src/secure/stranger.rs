@@ -1,8 +1,8 @@
 //! Datagrams of nodes that are not peers.
 
 use super::{
-    Channels, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request, channel::Source,
-    claim::check_claim, handshake::check_own_state,
+    Connections, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request, claim::check_claim,
+    connection::Source, handshake::check_own_state,
 };
 use crate::{
     alarm::Retirement,
@@ -22,7 +22,7 @@ pub(crate) enum FromStranger<'a> {
     /// A handshake request. Its sender `may_know_better` if it has met a node with the receiver's id, and leads or would
     /// refuse the receiver's incarnation.
     Request { source: Source, origin: u32, leads: bool, may_know_better: bool },
-    /// The reply of a stranger that this node has [asked](Channels::ask_stranger).
+    /// The reply of a stranger that this node has [asked](Connections::ask_stranger).
     Reply { counter: u32, reply: Reply },
     /// The handshake request of a joining node that has no origin yet.
     Joiner(Source),
@@ -69,7 +69,7 @@ enum Owed {
     Version,
 }
 
-impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Channels<PEERS_MAX, VALUE_MAX> {
+impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
     /// Decrypts a datagram whose sender is not a peer. Returns the sender and the content; none if it is refused. A
     /// request of another origin raises an alarm.
     pub(crate) fn decrypt_from_stranger<'a>(

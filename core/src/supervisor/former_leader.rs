@@ -29,7 +29,7 @@ impl FormerLeader {
         } else if now >= self.next_probe_at {
             self.next_probe_at = now + interval;
             for follower in node.election.peers(now).filter(|peer| peer.id != leader) {
-                node.channels.probe(follower.id);
+                node.connections.probe(follower.id);
             }
         }
     }

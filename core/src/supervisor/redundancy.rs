@@ -145,7 +145,7 @@ impl<const P: usize> Redundancy<P> {
             if is_missed_by_leader || !must_probe(node, member.id) {
                 member.forget_probes();
             } else if member.is_probe_due(index == turn, leader.is_some()) {
-                node.channels.probe(member.id);
+                node.connections.probe(member.id);
             }
         }
     }
@@ -181,14 +181,14 @@ impl<const P: usize> Redundancy<P> {
             report.with_own_faults(self.saves.are_failing(), self.unfit_for > GRACE)
         };
 
-        let is_news = core::mem::replace(&mut node.channels.report, report.0) != report.0;
+        let is_news = core::mem::replace(&mut node.connections.report, report.0) != report.0;
         let is_repeated = report != Report::NONE && self.ticks.is_multiple_of(REPORT_INTERVAL);
         if !is_news && !is_repeated {
             return;
         }
         for member in &self.members {
             if node.leader() == Some(member.id) || leads && node.document().member(member.id).kind.has_vote() {
-                node.channels.probe(member.id);
+                node.connections.probe(member.id);
             }
         }
     }

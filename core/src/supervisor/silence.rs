@@ -102,7 +102,7 @@ impl<const P: usize> Silence<P> {
 
         let mut next_probe_at = self.next_probe_at;
         for id in self.quiet_members() {
-            node.channels.probe(id);
+            node.connections.probe(id);
             next_probe_at = now + self.probe_interval();
         }
         self.next_probe_at = next_probe_at;

@@ -133,7 +133,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "The alarm about a document that is too large ends although the node has no leader.",
         &[
             part("node.rs", "handle_timers", "self.leader().is_none()", "false"),
-            part("node/receive.rs", "receive_document", "self.channels.too_large_alarm.prolong(now, timing);", ""),
+            part("node/receive.rs", "receive_document", "self.connections.too_large_alarm.prolong(now, timing);", ""),
         ],
     )
     .found_by(Finder::CoreTest("small_members::the_alarm_lasts_while_nobody_leads")),

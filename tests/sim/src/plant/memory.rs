@@ -33,7 +33,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "snapshot-unnoticed",
         "A machine that has resumed from a snapshot goes on with its used counters.",
-        &[part("secure/handshake.rs", "handle_request", "request.highest_counter > channel.sent", "false")],
+        &[part("secure/handshake.rs", "handle_request", "request.highest_counter > connection.sent", "false")],
     )
     .found_by(Finder::Memory),
     plant(

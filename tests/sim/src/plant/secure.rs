@@ -4,8 +4,8 @@ use super::{Change, Finder, Plant, body, part, plant};
 
 /// Only the reply to the latest handshake request counts.
 const LATEST_REQUEST_ONLY: [Change; 2] = [
-    body("secure/channel.rs", "record_request", "self.first_request = counter;"),
-    body("secure/channel.rs", "has_requested", "counter != 0 && self.first_request == counter"),
+    body("secure/connection.rs", "record_request", "self.first_request = counter;"),
+    body("secure/connection.rs", "has_requested", "counter != 0 && self.first_request == counter"),
 ];
 
 /// All of them.
@@ -17,7 +17,7 @@ pub(super) const PLANTS: &[Plant] = &[
             "secure.rs",
             "decrypt",
             "let settings = local.settings;",
-            "if is_known { channel.received.insert(header.counter); } let settings = local.settings;",
+            "if is_known { connection.received.insert(header.counter); } let settings = local.settings;",
         )],
     ),
     plant(
@@ -43,12 +43,12 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "counter-not-raised",
         "All datagrams have the same counter.",
-        &[part("secure/channel.rs", "next_counter", "self.sent.checked_add(1)?", "self.sent.max(1)")],
+        &[part("secure/connection.rs", "next_counter", "self.sent.checked_add(1)?", "self.sent.max(1)")],
     ),
     plant(
         "old-reply-accepted",
         "A reply to an earlier handshake request is accepted.",
-        &[body("secure/channel.rs", "has_requested", "counter != 0")],
+        &[body("secure/connection.rs", "has_requested", "counter != 0")],
     ),
     plant(
         "request-believed",
@@ -87,7 +87,7 @@ pub(super) const PLANTS: &[Plant] = &[
         "messages-rate-limited",
         "The rate limit for handshakes applies to messages, too.",
         &[part(
-            "secure/channel.rs",
+            "secure/connection.rs",
             "check_rate",
             "has_own_session || self.looks_for_peer() || self.stranger_limit.allow(now)",
             "self.stranger_limit.allow(now)",
@@ -113,10 +113,10 @@ pub(super) const PLANTS: &[Plant] = &[
             part(
                 "secure/handshake.rs",
                 "handle_request",
-                "channel.look_for_peer(now, local.settings.timing.heartbeat_interval);",
-                "let is_news = !channel.looks_for_peer(); \
-             channel.look_for_peer(now, local.settings.timing.heartbeat_interval); \
-             for other in self.channels.iter_mut().filter(|other| is_news && other.looks_for_peer()) { \
+                "connection.look_for_peer(now, local.settings.timing.heartbeat_interval);",
+                "let is_news = !connection.looks_for_peer(); \
+             connection.look_for_peer(now, local.settings.timing.heartbeat_interval); \
+             for other in self.connections.iter_mut().filter(|other| is_news && other.looks_for_peer()) { \
              other.look_for_peer(now, local.settings.timing.heartbeat_interval); }",
             ),
         ],
@@ -129,11 +129,11 @@ pub(super) const PLANTS: &[Plant] = &[
             part(
                 "secure/handshake.rs",
                 "poll_handshake",
-                "source.is_request && channel.looks_for_peer()",
-                "source.is_request && !channel.has_requested(counter)",
+                "source.is_request && connection.looks_for_peer()",
+                "source.is_request && !connection.has_requested(counter)",
             ),
             part(
-                "secure/channel.rs",
+                "secure/connection.rs",
                 "look_for_peer",
                 "self.request_at = self.request_at.min(now + heartbeat_interval);",
                 "if !self.looks_for_peer() { self.request_at = now + heartbeat_interval; }",

@@ -13,12 +13,17 @@ pub(super) const PLANTS: &[Plant] = &[
     fuzzed(
         "only-messages-count-once",
         "Documents and handshakes count as often as they arrive.",
-        &[part("secure.rs", "decrypt", "is_known && !channel", "is_known && header.kind == Kind::Message && !channel")],
+        &[part(
+            "secure.rs",
+            "decrypt",
+            "is_known && !connection",
+            "is_known && header.kind == Kind::Message && !connection",
+        )],
     ),
     fuzzed(
         "capacity-kept",
         "The capacity of a peer outlasts its restart.",
-        &[part("secure/handshake.rs", "handle_reply", "channel.capacity = Capacity::UNKNOWN;", "")],
+        &[part("secure/handshake.rs", "handle_reply", "connection.capacity = Capacity::UNKNOWN;", "")],
     ),
     fuzzed(
         "capacity-of-any-run",
@@ -36,8 +41,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "secure/handshake.rs",
             "handle_reply",
-            "channel.peer_found();",
-            "channel.peer_found(); channel.received = replay::Window::starting_with(source.counter);",
+            "connection.peer_found();",
+            "connection.peer_found(); connection.received = replay::Window::starting_with(source.counter);",
         )],
     ),
     fuzzed(
@@ -46,8 +51,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "secure/handshake.rs",
             "handle_reply",
-            "channel.received = replay::Window::starting_with(source.counter);",
-            "channel.received.insert(source.counter);",
+            "connection.received = replay::Window::starting_with(source.counter);",
+            "connection.received.insert(source.counter);",
         )],
     ),
     fuzzed(
@@ -61,8 +66,8 @@ pub(super) const PLANTS: &[Plant] = &[
         &[part(
             "secure/handshake.rs",
             "is_exclusive",
-            "channel.exclusive_session == incarnation.session",
-            "channel.exclusive_session.0 != 0",
+            "connection.exclusive_session == incarnation.session",
+            "connection.exclusive_session.0 != 0",
         )],
     ),
     plant(

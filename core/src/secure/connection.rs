@@ -1,4 +1,4 @@
-//! The state of the channel to one peer.
+//! The state of the connection to one peer.
 
 use super::{claim::Claim, replay::Window};
 use crate::{
@@ -27,7 +27,7 @@ pub(super) enum NextHandshake {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Channel {
+pub(super) struct Connection {
     pub(super) peer: NodeId,
     /// The counters received from the known incarnation of the peer.
     pub(super) received: Window,
@@ -63,8 +63,8 @@ pub(super) struct Channel {
     pub(super) too_old: AlarmState,
 }
 
-impl Channel {
-    /// Returns the channel to a peer that this node looks for.
+impl Connection {
+    /// Returns the connection to a peer that this node looks for.
     pub(super) fn new(peer: NodeId, sent: u32, now: Instant, heartbeat_interval: Duration) -> Self {
         Self {
             peer,
