@@ -2,8 +2,8 @@
 
 use crate::{config::Timing, time::Instant, types::NodeId};
 
-/// A problem that needs a person. Unless stated otherwise, those about peers are proved by an authentic, fresh answer of
-/// the peer, and end when the peer answers as it should.
+/// A problem that needs a person. Unless stated otherwise, those about peers are proved by an authentic, fresh answer
+/// of the peer, and end when the peer answers as it should.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -51,9 +51,9 @@ pub enum Alarm {
     },
     /// This node knows no leader, and its document no longer lists it. It does not count for any majority.
     Removed,
-    /// The leader's work has failed on this node, so the node leaves it to the others for a while. A supervised node raises
-    /// this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed; and before the first
-    /// call, when that begins. It also lasts while the node leaves the work to a leader of lower priority.
+    /// The leader's work has failed on this node, so the node leaves it to the others for a while. A supervised node
+    /// raises this alarm. It ends ten minutes after the backoff; after a hang, when the watchdog is fed; and before the
+    /// first call, when that begins. It also lasts while the node leaves the work to a leader of lower priority.
     WorkFailed(WorkFailure),
     /// A member is not at its configured address, so datagrams do not reach it. Only a driver raises this alarm. A
     /// replayed datagram can raise it for a member that is silent.
@@ -61,9 +61,9 @@ pub enum Alarm {
         /// The member, which may be this node.
         node: NodeId,
     },
-    /// A member is dead, cut off, or has another key, so the next failure may end all work. A supervised node raises this
-    /// alarm: on the leader, and on a node that has no leader. The member has then been silent for 20 of the longest
-    /// election timeouts, and for at least 30 seconds.
+    /// A member is dead, cut off, or has another key, so the next failure may end all work. A supervised node raises
+    /// this alarm: on the leader, and on a node that has no leader. The member has then been silent for 20 of the
+    /// longest election timeouts, and for at least 30 seconds.
     MemberSilent {
         /// The member.
         node: NodeId,
@@ -75,16 +75,16 @@ pub enum Alarm {
         old: NodeId,
     },
     /// Two members with a vote answer the leader, but not each other, so they may be unable to elect the next one. A
-    /// supervised node raises this alarm, on both of them and on the leader, when their probes have failed for as long as
-    /// a member may be [silent](Self::MemberSilent).
+    /// supervised node raises this alarm, on both of them and on the leader, when their probes have failed for as long
+    /// as a member may be [silent](Self::MemberSilent).
     Unreachable {
         /// The member with the lower id.
         node: NodeId,
         /// The other member.
         peer: NodeId,
     },
-    /// The saves of a member fail or hang, so it can neither vote nor take over. A supervised node raises this alarm, on
-    /// that member and on the leader. It ends with a save that succeeds.
+    /// The saves of a member fail or hang, so it can neither vote nor take over. A supervised node raises this alarm,
+    /// on that member and on the leader. It ends with a save that succeeds.
     CannotSave {
         /// The member, which may be this node.
         node: NodeId,
@@ -165,8 +165,8 @@ pub enum Retirement {
         /// The peer.
         by: NodeId,
     },
-    /// A peer knows a later run, vote or datagram of this node: the state is an old copy, or the machine has resumed
-    /// from a snapshot.
+    /// A peer knows a later incarnation, vote or datagram of this node: the state is an old copy, or the machine has
+    /// resumed from a snapshot.
     RolledBack {
         /// The peer.
         by: NodeId,

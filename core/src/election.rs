@@ -360,7 +360,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 Some(heartbeat) if self.now - heartbeat.at < self.settings.timing.election_timeout_min => {
                     heartbeat.term
                 }
-                // The promise of an earlier run lasts. That run has followed no later leader than this one.
+                // A promise from before the restart lasts. Its leader's term is at most that of the latest heartbeat.
                 Some(heartbeat) if is_bound => heartbeat.term,
                 _ => return is_bound,
             }

@@ -113,7 +113,7 @@ pub enum DatagramError {
     Sender,
     /// It was encrypted with a key that this node does not have.
     Key,
-    /// It belongs to an earlier run of the sender or of this node, or the two have not met yet.
+    /// It belongs to an earlier incarnation of the sender or of this node, or the two have not met yet.
     Session,
     /// It was received before, or is too old to tell.
     Replayed,
@@ -246,8 +246,8 @@ pub enum ChangeError {
         to: NodeId,
     },
     /// The previous change is not committed yet, or this leader has just been elected. Try again after the next
-    /// [`crate::Event::Committed`]. With exclusive leases, a change of the voters may have to wait up to one lease more.
-    /// A leader that leaves just after the document has grown may have to wait for one more confirmation.
+    /// [`crate::Event::Committed`]. With exclusive leases, a change of the voters may have to wait up to one lease
+    /// more. A leader that leaves just after the document has grown may have to wait for one more confirmation.
     InProgress {
         /// A member that has not confirmed it yet; none if this node itself is saving it.
         waiting_for: Option<NodeId>,
@@ -265,7 +265,8 @@ pub enum ChangeError {
     /// The value is longer than `VALUE_MAX`.
     ValueTooLong,
     /// The leader would be no voter after a change that adds a member or lengthens the value, and no majority has
-    /// declared room for that. Without room, nobody could lead. Make that part of the change before, or at the next leader.
+    /// declared room for that. Without room, nobody could lead. Make that part of the change before, or at the next
+    /// leader.
     GrowsWhileLeaving,
     /// The leader would be no voter after the change, and the majority would need this member. The member answers, but
     /// does not confirm the present document. It has no room for it, or cannot save it.

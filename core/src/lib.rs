@@ -219,8 +219,8 @@ pub use self::{diagnostics::*, members::*, wire::*};
 /// Changes of the members and of the shared value.
 ///
 /// All members keep one [`Document`], which lists them and has the value. The leader proposes a [`Change`] with
-/// [`Node::change`], and [`Event::Committed`] reports when a majority has saved it. The two drivers do both in one call,
-/// which fails with a [`MemberError`] or a [`ValueError`].
+/// [`Node::change`], and [`Event::Committed`] reports when a majority has saved it. The two drivers do both in one
+/// call, which fails with a [`MemberError`] or a [`ValueError`].
 pub mod members {
     pub use crate::{
         document::{Document, DocumentVersion},
@@ -245,7 +245,7 @@ pub mod diagnostics {
     };
 }
 
-/// What nodes send to each other, and how they tell one run of a peer from another.
+/// What nodes send to each other, and how they tell one incarnation of a peer from another.
 ///
 /// A program needs these types only to learn addresses from datagrams ([`Receipt`]), to log refused ones
 /// ([`DatagramError`]), or to decode them. `docs/protocol.md` in the repository specifies every byte.

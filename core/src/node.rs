@@ -60,9 +60,9 @@ pub enum Output<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 /// The clock must keep running while the machine sleeps (on Linux `CLOCK_BOOTTIME`), and should not go back. If it goes
 /// back by more than a heartbeat interval, as a counter does that wraps, the node gives up its lease, raises
 /// [`Alarm::ClockWentBack`], and starts over as after a restart.
-// A node cannot grow freely. C programs reserve `SY_NODE_SIZE` bytes for it, by the formula of the header that they were
-// compiled with, and must keep working with later libraries. That formula has no byte left for each peer. So some fields
-// are counts of 16 or 32 bits, where a time would read better. `node-mcu/ffi/src/layout.rs` checks the size.
+// A node cannot grow freely. C programs reserve `SY_NODE_SIZE` bytes for it, by the formula of the header that they
+// were compiled with, and must keep working with later libraries. That formula has no byte left for each peer. So some
+// fields are counts of 16 or 32 bits, where a time would read better. `node-mcu/ffi/src/layout.rs` checks the size.
 #[derive(Clone, Debug)]
 pub struct Node<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     pub(crate) connections: Connections<PEERS_MAX, VALUE_MAX>,
@@ -310,7 +310,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         self.election.state()
     }
 
-    /// Returns this run of this node, as its peers know it.
+    /// Returns this incarnation of this node, as its peers know it.
     #[must_use]
     pub fn incarnation(&self) -> Incarnation {
         self.connections.incarnation(local(&self.election))

@@ -108,7 +108,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Persistence<PEERS_MAX, VALU
         self.changed(Unsaved::All);
     }
 
-    /// Records the latest run of a peer.
+    /// Records the latest incarnation of a peer.
     pub(crate) fn set_incarnation(&mut self, peer: usize, incarnation: Incarnation) {
         if let Some(known) = self.state.peers.get_mut(peer) {
             known.incarnation = incarnation;

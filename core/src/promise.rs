@@ -8,7 +8,7 @@ use crate::time::Duration;
 /// [`crate::PersistentState::with_promise`].
 pub const PROMISE_ASSUMED: Duration = Duration::from_secs(10);
 
-/// For how long after its end a run may have promised not to vote, or may have reported a lease.
+/// For how long after its end an incarnation may have promised not to vote, or may have reported a lease.
 ///
 /// It counts microseconds in 32 bits. A [`Duration`] would make a [`crate::Node`] larger.
 #[derive(Clone, Copy, Debug, Default, Eq)]
@@ -32,7 +32,7 @@ impl Promise {
         if self.is_known() { Duration::from_micros(self.0.into()) } else { PROMISE_ASSUMED }
     }
 
-    /// Returns a promise that also covers a run with this shortest election timeout.
+    /// Returns a promise that also covers an incarnation with this shortest election timeout.
     pub(crate) fn covering(self, timeout: Duration) -> Self {
         if timeout > self.length() { Self::new(timeout) } else { self }
     }

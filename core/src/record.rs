@@ -1,13 +1,13 @@
 //! Records the inputs of an election, so that [`Replay`] can repeat its decisions.
 //!
-//! Inputs are recorded after decryption, so a recording needs no key and has none. It does have the shared value. Datagrams
-//! that are refused never reach the election, so a stranger cannot fill a recording.
+//! Inputs are recorded after decryption, so a recording needs no key and has none. It does have the shared value.
+//! Datagrams that are refused never reach the election, so a stranger cannot fill a recording.
 //!
-//! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and a
-//! checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
+//! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and
+//! a checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
 //! number of its format in one byte: see [`format_of`]. Format 1 has no such mark. A recording of an earlier format is
-//! replayed by the rules of the release that wrote it: format 1 is of release 0.1, format 2 of release 0.2, and format 3 of
-//! release 0.2.1. Format 4 is of release 0.2.2, and format 5 of releases 0.2.3 and 0.2.4.
+//! replayed by the rules of the release that wrote it: format 1 is of release 0.1, format 2 of release 0.2, and format
+//! 3 of release 0.2.1. Format 4 is of release 0.2.2, and format 5 of releases 0.2.3 and 0.2.4.
 
 mod replay;
 
@@ -63,7 +63,7 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     Document(NodeId, Box<Document<PEERS_MAX, VALUE_MAX>>),
     /// A peer has answered a handshake.
     Handshake,
-    /// This peer has proved a later run.
+    /// This peer has proved a later incarnation.
     Incarnation(NodeId, Incarnation),
     /// This state is on stable storage.
     Saved(Box<PersistentState<PEERS_MAX, VALUE_MAX>>),

@@ -171,7 +171,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
     }
 
     /// Returns the counter after which datagrams to a new receiver continue. It may have been a peer or a visitor
-    /// earlier in this run, so counting from 1 again could repeat nonces.
+    /// earlier in this incarnation, so counting from 1 again could repeat nonces.
     fn highest_counter(&self) -> u32 {
         self.connections.iter().map(|connection| connection.sent).fold(self.sent_to_visitors, u32::max)
     }
@@ -234,7 +234,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let known = peer.incarnation;
         let sender = envelope.sender(&known);
         if !is_for_session(&envelope, self.session, &known, connection) {
-            // The datagram is of an earlier run of either node, or the peer has restarted and is not known yet.
+            // The datagram is of an earlier incarnation of either node, or the peer has restarted and is not known yet.
             return Err(DatagramError::Session);
         }
         // Only the known incarnation has a replay window. Others can send nothing but handshakes.
@@ -354,15 +354,15 @@ const fn cluster_tag(cluster: ClusterId) -> [u8; 2] {
     [first, second]
 }
 
-/// Returns whether a datagram belongs to the current runs of both nodes. A handshake request may belong to any, because
-/// its sender does not know this run yet.
+/// Returns whether a datagram belongs to the current incarnations of both nodes. A handshake request may belong to any,
+/// because its sender does not know this incarnation yet.
 fn is_for_session(envelope: &Envelope, own: Session, known: &Incarnation, connection: &Connection) -> bool {
     let Header { kind, from_session, to_session, .. } = envelope.header;
     let answers = envelope.handshake.map_or(0, |handshake| handshake.answers);
     let is_current = match kind {
         Kind::Message | Kind::Document => to_session == own && from_session == known.session,
         Kind::HandshakeRequest => answers == 0,
-        // A reply to a request that was answered before, or of an earlier run, may be a replay.
+        // A reply to a request that was answered before, or of an earlier incarnation, may be a replay.
         Kind::HandshakeReply => to_session == own && connection.has_requested(answers),
     };
     is_current && from_session != Session(0)

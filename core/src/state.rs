@@ -13,7 +13,7 @@ use crate::{
     types::{Boot, Incarnation, MemberKind, NodeId, Term},
 };
 
-/// The state that must survive a crash: the term, the vote, the document, which run of each peer was met last,
+/// The state that must survive a crash: the term, the vote, the document, which incarnation of each peer was met last,
 /// and the length of the node's [promises](Self::promise).
 ///
 /// Store it so that a crash at any moment leaves either the old or the new state. A node whose state is lost must not
@@ -39,7 +39,7 @@ pub struct PersistentState<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     pub(crate) vote: Option<NodeId>,
     /// Whether this node has shut itself out permanently: see [`crate::Alarm::Retired`].
     pub(crate) retired: bool,
-    /// The latest run of each peer. A node that was removed keeps its place until another one needs it.
+    /// The latest incarnation of each peer. A node that was removed keeps its place until another one needs it.
     pub(crate) peers: Vec<KnownPeer, PEERS_MAX>,
     /// The members and the shared value.
     pub(crate) document: Document<PEERS_MAX, VALUE_MAX>,
@@ -48,13 +48,13 @@ pub struct PersistentState<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     pub(crate) promise: Promise,
 }
 
-/// The latest run of a peer that has proved its identity.
+/// The latest incarnation of a peer that has proved its identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct KnownPeer {
     /// The peer.
     pub id: NodeId,
-    /// Its latest run; all zero if it was never met.
+    /// Its latest incarnation; all zero if it was never met.
     pub incarnation: Incarnation,
 }
 
@@ -174,7 +174,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         self.retired
     }
 
-    /// Returns the latest run of each peer.
+    /// Returns the latest incarnation of each peer.
     #[must_use]
     pub fn peers(&self) -> &[KnownPeer] {
         &self.peers
@@ -186,8 +186,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         &self.document
     }
 
-    /// Returns for how long a node that starts with this state keeps the promises of its earlier runs, even if its
-    /// timeouts are shorter now. That is the longest [`crate::Timing::election_timeout_min`] that may still count.
+    /// Returns for how long a node that starts with this state keeps the promises of its earlier incarnations, even if
+    /// its timeouts are shorter now. That is the longest [`crate::Timing::election_timeout_min`] that may still count.
     ///
     /// It is unknown in a state of release 0.2 or earlier. The node then waits for [`crate::PROMISE_ASSUMED`], or until
     /// it has heard from every other voter that it has no leader.
@@ -201,8 +201,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
 
     /// Returns the state with another [promise](Self::promise).
     ///
-    /// Use it for a state of an earlier release if you know the timeout of its last run, or if work under that run's
-    /// lease may still go on.
+    /// Use it for a state of an earlier release if you know the timeout of its last incarnation, or if work under that
+    /// incarnation's lease may still go on.
     #[must_use]
     pub fn with_promise(self, promise: Option<Duration>) -> Self {
         Self { promise: promise.map_or(Promise::UNKNOWN, Promise::new), ..self }
@@ -266,7 +266,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
                 origin => (DocumentVersion::FIRST, origin),
             };
             if origin == 0 {
-                // A stranger of an earlier run would get requests, and its reply would decide the origin.
+                // A stranger of an earlier incarnation would get requests, and its reply would decide the origin.
                 self.peers.clear();
             }
             let (own, others) = (config.own, config.peers.clone());

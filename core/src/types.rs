@@ -1,4 +1,4 @@
-//! Identities of clusters, nodes, terms and runs.
+//! Identities of clusters, nodes, terms and incarnations.
 //!
 //! Ids, boots and sessions are encoded with a fixed width, because the header of a datagram has a fixed length.
 
@@ -41,8 +41,8 @@ impl Term {
 
 /// How often a node has been started.
 ///
-/// It also rises when a running node needs a new incarnation: by one if its clock goes back or its counters run out, and
-/// by 1,000 before the only voter of a cluster gets a second one.
+/// It also rises when a running node needs a new incarnation: by one if its clock goes back or its counters run out,
+/// and by 1,000 before the only voter of a cluster gets a second one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Boot(#[serde(with = "postcard::fixint::le")] pub u32);
@@ -52,13 +52,13 @@ pub struct Boot(#[serde(with = "postcard::fixint::le")] pub u32);
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Session(#[serde(with = "postcard::fixint::le")] pub u32);
 
-/// One run of one node. All fields are zero if no run is known.
+/// One run of one node. All fields are zero if no incarnation is known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Incarnation {
     /// Random bytes drawn when the node was set up. They tell two devices with the same id apart.
     pub salt: [u8; 8],
-    /// The start that began this run.
+    /// The start that began this incarnation.
     pub boot: Boot,
     /// The random number of that start.
     pub session: Session,

@@ -16,7 +16,8 @@ const QUICK_ROUNDS: u8 = 2;
 /// How often the length of a round is doubled at most.
 const ROUND_DOUBLINGS_MAX: u8 = 3;
 
-/// The results of the latest rounds of pre-votes. They outlast the role, because a node is a follower between two rounds.
+/// The results of the latest rounds of pre-votes. They outlast the role, because a node is a follower between two
+/// rounds.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Rounds {
     /// How many rounds in a row got answers from less than a quorum: see [`Election::round_doublings`].
@@ -41,7 +42,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.become_follower(reason);
 
         if self.keeps_earlier_promise() {
-            // A campaign would be a vote for this node, against the promise of an earlier run.
+            // A campaign would be a vote for this node, against its promise from before the restart.
             self.skip_campaign();
         } else if !self.may_campaign() {
             // A witness, for example, may have the only copy of the newest document.

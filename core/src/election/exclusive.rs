@@ -49,7 +49,7 @@ pub(super) struct WaitingTransfer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
 pub(super) enum LeaseKind {
-    /// The peer was not met in this run.
+    /// The peer was not met in this incarnation.
     Unknown,
     Plain,
     Exclusive,

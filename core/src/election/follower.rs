@@ -91,8 +91,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn heartbeat_reply(&self, peer: &Peer) -> Body {
         // Only a heartbeat that counted makes this node refuse votes: see `protects_leader`.
         let promise = if peer.heartbeat_counted { self.settings.timing.election_timeout_min } else { Duration::ZERO };
-        // The leader counts the promise from the echo. Do not echo `peer.timestamp`: it may come from a later message of
-        // another kind, and the lease would outlast the promise.
+        // The leader counts the promise from the echo. Do not echo `peer.timestamp`: it may come from a later message
+        // of another kind, and the lease would outlast the promise.
         let echo = peer.heartbeat_sent;
         let available = self.may_campaign() && !self.is_reluctant;
         Body::HeartbeatReply { echo, sent: self.now, promise, available }
@@ -179,9 +179,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
 
         Some(match self.leader_heard_ago() {
-            // This run has made no promise, but the run before the restart may have.
+            // No leader was heard since the start, so the refusal is for a promise from before the restart.
             None => Verdict::JustStarted,
-            // The promise of this run is over, and a longer one of an earlier run is not.
+            // The promise to the leader that was last heard has ended. A longer promise from before the restart has
+            // not.
             Some(ago) if ago >= self.settings.timing.election_timeout_min && self.keeps_earlier_promise() => {
                 Verdict::JustStarted
             }
@@ -200,7 +201,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Returns whether a message was sent less than the shortest election timeout ago, as its echo proves.
     fn is_recent(&self, echo: Option<Instant>) -> bool {
-        // An echo from the future was made by an earlier run of this node, on another clock.
+        // An echo from the future was made by an earlier incarnation of this node, on another clock.
         echo.is_some_and(|echo| echo <= self.now && self.now - echo < self.settings.timing.election_timeout_min)
     }
 }

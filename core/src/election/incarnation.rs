@@ -12,7 +12,8 @@ use crate::{
 const BOOTS_SKIPPED: u32 = 1000;
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
-    /// Records a later run of a peer. Its clock may have started again from zero, and it may have missed a document.
+    /// Records a later incarnation of a peer. Its clock may have started again from zero, and it may have missed a
+    /// document.
     pub(crate) fn set_incarnation(&mut self, peer: usize, incarnation: Incarnation) {
         self.persistence.set_incarnation(peer, incarnation);
         let has_changed = self.document().version.term > Term(0);
@@ -36,8 +37,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Counts so many starts that copies of the state do not catch up: see `Node::must_skip_boots_for`.
     pub(crate) fn skip_boots(&mut self) {
         self.count_boots(BOOTS_SKIPPED);
-        // The handshakes interrupt the heartbeats. A promise from before them would end just after the joiner has got its
-        // vote, and the lease with it.
+        // The handshakes interrupt the heartbeats. A promise from before them would end just after the joiner has got
+        // its vote, and the lease with it.
         for peer in &mut self.peers {
             peer.promised_until = Instant::MIN;
         }

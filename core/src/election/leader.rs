@@ -92,7 +92,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         available: bool,
     ) {
         let RoleState::Leader(Leadership { elected_at, .. }) = self.role else { return };
-        // Ignore answers to anything sent before this node was elected, or by an earlier run of it on another clock.
+        // Ignore answers to anything sent before this node was elected, or by an earlier incarnation of it on another
+        // clock.
         let Some(heartbeat_sent) = echo.filter(|echo| (elected_at..=self.now).contains(echo)) else { return };
         if !from.is_current {
             // The reply is to a heartbeat of an earlier term, and promises nothing for this one.

@@ -74,7 +74,8 @@ pub(super) struct Peer {
     /// The peer has got an extra heartbeat in this leadership: see `Election::handle_heartbeat_reply`.
     pub(super) got_extra_heartbeat: bool,
     pub(super) lease_kind: LeaseKind,
-    /// The peer's election timer has ended during this run, so it relies on no promise of an earlier one.
+    /// The peer's election timer has ended since this node started. So the peer has no lease that rests on a promise
+    /// from before the restart.
     #[cfg_attr(feature = "record", serde(skip))]
     pub(super) has_timed_out: bool,
     /// The peer has shown in this leadership that it has room for a document as large as the present one.

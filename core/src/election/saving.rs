@@ -26,7 +26,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
 
         if self.restart_wait_until == Instant::MAX {
-            // This is the first save of this run. Only now can the node send the handshakes that would reveal an old copy.
+            // This is the first save of this incarnation. Only now can the node send the handshakes that would reveal
+            // an old copy.
             self.restart_wait_until = now + self.settings.timing.election_timeout_min;
             self.measure_save(self.stats.change.0);
             self.restart_election_timer();

@@ -43,7 +43,8 @@ pub struct FullSnapshot<const PEERS_MAX: usize> {
     pub is_exclusive: [Option<bool>; PEERS_MAX],
     /// See [`crate::PersistentState::promise`].
     pub promise: Option<Duration>,
-    /// Whether the election timer of each peer has ended during this run. It counts only if the promise is unknown.
+    /// Whether the election timer of each peer has ended since this node started. That matters only if the promise is
+    /// unknown.
     pub has_timed_out: [bool; PEERS_MAX],
     /// Whether each peer is known to have room for the document. It counts only in a leader.
     pub has_room: [bool; PEERS_MAX],

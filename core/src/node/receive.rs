@@ -18,8 +18,8 @@ use crate::{
 pub struct Receipt {
     /// The node that made the datagram.
     pub sender: NodeId,
-    /// Whether the present run of the sender made the datagram for the present run of this node, and it has not arrived
-    /// before. Otherwise it may be a replay. A handshake request is never fresh.
+    /// Whether the present incarnation of the sender made the datagram for the present incarnation of this node, and it
+    /// has not arrived before. Otherwise it may be a replay. A handshake request is never fresh.
     pub is_fresh: bool,
     pub(crate) proof: Proof,
 }
@@ -95,7 +95,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 if source.sender.session == peer.incarnation.session {
                     proof = Proof::Report(request.report);
                 }
-                // Even the request of the known run may have arrived before, when that run had no replay window yet.
+                // Even the request of the known incarnation may have arrived before, when that incarnation had no
+                // replay window yet.
                 false
             }
             Payload::Reply(reply) => {
@@ -113,8 +114,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     /// Returns whether this leader has the only vote, and is about to give a second one to this peer.
     ///
-    /// Every copy of its state so far can elect itself. A copy from this run would start with the next boot, and pass
-    /// for a restart. So the node first skips boots, and its peers then know all those copies as old.
+    /// Every copy of its state so far can elect itself. A copy from this incarnation would start with the next boot,
+    /// and pass for a restart. So the node first skips boots, and its peers then know all those copies as old.
     fn must_skip_boots_for(&self, peer: NodeId) -> bool {
         if self.role() != Role::Leader || self.connections.has_skipped_boots || !self.election.has_quorum_of_one() {
             return false;
@@ -137,22 +138,30 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         }
     }
 
-    /// Processes the datagram of a node that is not a peer. This node may have missed the change that has added it.
+    /// Processes the datagram of a *stranger*: a node that has the key, but is not among this node's peers.
+    ///
+    /// The stranger may be joining, or may be a member that was added by a document which this node has missed. A
+    /// datagram that is of no use for either case is refused. The first arm that matches decides.
     fn receive_from_stranger(&mut self, now: Instant, datagram: &mut [u8]) -> Result<Receipt, DatagramError> {
         let received = self.connections.decrypt_from_stranger(now, local(&self.election), datagram);
         let (id, content) = received.ok_or(DatagramError::Sender)?;
         let own_origin = self.document().origin;
+
         match content {
-            // A recovered cluster tells a joiner its origin early, before a former member can tell it the old one.
+            // After a recovery, the cluster has a new origin. Tell it to the joiner at once, because the joiner would
+            // otherwise take the old origin from a former member.
             FromStranger::Joiner(request) if self.term().recoveries() > 0 => {
                 self.connections.begin_visit(id, request, own_origin);
             }
-            // Any other joiner waits until it is added.
+            // Without a recovery, a joiner gets no answer until it is added to the members.
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
-            // This node may have lost its state, so that its leader is a second one. Only a reply can prove that.
+
+            // The stranger remembers this node, but this node does not remember the stranger. This node may have lost
+            // its state, and the cluster may then have two leaders. A request can be a replay, so ask for a reply.
             FromStranger::Request { source, origin, leads, may_know_better: true } if self.leader().is_some() => {
                 self.connections.ask_stranger(id, source, origin, leads);
             }
+            // The reply to that question shows whether this node's state is outdated.
             FromStranger::Reply { counter, reply } => {
                 let has_lease = self.election.has_lease();
                 let retirement =
@@ -161,23 +170,28 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                     self.retire(reason);
                 }
             }
-            // A node with a leader gets every change from that leader.
+
+            // The remaining arms look for a newer document. A node with a leader gets every document from that leader.
             _ if self.leader().is_some() => return Err(DatagramError::Sender),
-            // This node is joining, and the stranger may be of the cluster before a recovery. The named members get time
-            // to answer first. Afterwards only a leader is heard, because this node's vote could revive a dead cluster.
+            // This node is joining, and has no origin yet. The stranger may belong to the cluster from before a
+            // recovery. So the members in `Config::join` get the restart wait to answer first. After that wait, only a
+            // stranger that leads is heard, because this node's vote could revive a cluster that has lost its majority.
             FromStranger::Request { leads, .. } if own_origin == 0 && (!leads || self.election.has_just_started()) => {
                 return Err(DatagramError::Sender);
             }
+            // The stranger becomes a peer, so that the two nodes can complete a handshake and compare their documents.
             FromStranger::Request { .. } if self.state().has_spare_place() => {
                 self.election.admit(id);
                 self.connections.update(now, local(&self.election));
             }
-            // Members take up all places, so the stranger can only bring a newer document.
+            // Members take up all places for peers. The stranger becomes the visitor, which can only bring a document.
             FromStranger::Request { source, origin, .. } => self.connections.begin_visit(id, source, origin),
+            // If the message has announced a newer document, `decrypt_from_stranger` has arranged to ask for it.
             FromStranger::Message => {}
             FromStranger::Document(bytes) => self.receive_document(now, id, bytes)?,
         }
-        // A stranger has no replay window.
+
+        // A stranger has no replay window, so its datagram proves nothing about the present.
         Ok(Receipt { sender: id, is_fresh: false, proof: Proof::Nothing })
     }
 

@@ -57,7 +57,7 @@ pub struct Handshake {
     pub members_digest: u32,
     /// The latest incarnation of the receiver that the sender knows.
     pub known: Incarnation,
-    /// The latest term in which the receiver voted for the sender, as far as the sender knows in this run.
+    /// The latest term in which the receiver voted for the sender, as far as the sender knows in this incarnation.
     ///
     /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
     /// The highest 6 bits may have its `PEERS_MAX`, the next 10 its `VALUE_MAX`, up to 1,023, and the next 32 the

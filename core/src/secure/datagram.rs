@@ -74,7 +74,7 @@ pub struct Header {
     pub from_session: Session,
     /// The receiver's session; in a handshake request the latest one known, or zero.
     pub to_session: Session,
-    /// The number of datagrams from the sender to the receiver in this run, including this one.
+    /// The number of datagrams from the sender to the receiver in this incarnation, including this one.
     #[serde(with = "postcard::fixint::le")]
     pub counter: u32,
 }

@@ -52,7 +52,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let is_accepted = check_claim(&peer.incarnation, &source.sender).is_accepted();
         let own_claim = check_claim(&request.known, &own);
         if is_accepted && own_claim == Claim::Known && request.highest_counter > connection.sent {
-            // The peer has received a datagram that this run has yet to send, so the machine has resumed from a
+            // The peer has received a datagram that this incarnation has yet to send, so the machine has resumed from a
             // snapshot. Counters only rise, so that holds in a replay too.
             return Some(Retirement::RolledBack { by: peer.id });
         }
@@ -69,7 +69,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
 
         // The peer may not have heard of this node's exclusive leases. Only a request tells it.
         let must_announce = self.has_exclusive_leases && (connection.looks_for_peer() || !source.knows_receiver);
-        // The peer may have restarted, or may know a later run of this node. Only its reply to a request proves either.
+        // The peer may have restarted, or may know a later incarnation of this node. Only its reply to a request proves
+        // either.
         if source.sender != peer.incarnation || !own_claim.is_accepted() || must_announce {
             connection.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }

@@ -19,8 +19,8 @@ const REQUEST_AGE_MAX: u32 = 16;
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    /// A handshake request. Its sender `may_know_better` if it has met a node with the receiver's id, and leads or would
-    /// refuse the receiver's incarnation.
+    /// A handshake request. Its sender `may_know_better` if it has met a node with the receiver's id, and leads or
+    /// would refuse the receiver's incarnation.
     Request { source: Source, origin: u32, leads: bool, may_know_better: bool },
     /// The reply of a stranger that this node has [asked](Connections::ask_stranger).
     Reply { counter: u32, reply: Reply },
@@ -163,9 +163,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
             // cluster in which several voters agree, unless there are two leaders.
             Some(Retirement::RolledBack { .. }) if !leads && local.state.document.votes() > 1 => None,
             Some(retirement) => Some(retirement),
-            // Copies from the nodes' last run pass that check, and a majority of old members can elect a second leader
-            // with them. Of the two leaders, the one that has forgotten the other is outdated. A node with an intact
-            // state forgets a peer only to make room.
+            // Copies from the nodes' last incarnation pass that check, and a majority of old members can elect a second
+            // leader with them. Of the two leaders, the one that has forgotten the other is outdated. A node with an
+            // intact state forgets a peer only to make room.
             None => {
                 let has_forgotten_stranger = reply.known.is_known() && !local.state.peers.is_full();
                 (has_lease && leads && has_forgotten_stranger).then_some(Retirement::RolledBack { by })
