@@ -299,13 +299,15 @@ async fn measure(request: Request, next: Next) -> Response {
     response
 }
 
-/// Returns the label of a method. Unknown ones share a label, because clients can invent any number.
+/// Returns the label of a method. All others share one label, because clients can invent any number of methods.
 fn method_label(method: &Method) -> &'static str {
     match *method {
         Method::GET => "GET",
         Method::HEAD => "HEAD",
         Method::POST => "POST",
         Method::PUT => "PUT",
+        Method::PATCH => "PATCH",
+        Method::DELETE => "DELETE",
         _ => "other",
     }
 }
@@ -391,6 +393,23 @@ pub(super) mod tests {
         let figures = get("/metrics").await.unwrap().text().await.unwrap();
         assert!(figures.contains("\nsymphony_dependency_up{dependency=\"database\"} 0\n"), "{figures}");
         assert!(figures.ends_with("\nsymphony_ready 0\n"), "{figures}");
+    }
+
+    #[tokio::test]
+    async fn metrics_name_the_methods_of_the_api_and_no_invented_one() {
+        let server = start(operations(&Health::new())).await;
+        let named = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
+        for name in named.into_iter().chain(["INVENTED"]) {
+            let method = Method::from_bytes(name.as_bytes()).unwrap();
+            client().request(method, format!("{}/healthz", server.url)).send().await.unwrap();
+        }
+
+        let figures = client().get(format!("{}/metrics", server.url)).send().await.unwrap().text().await.unwrap();
+        for label in named.into_iter().chain(["other"]) {
+            let series = format!("symphony_http_requests_total{{method=\"{label}\",route=\"/healthz\",");
+            assert!(figures.contains(&series), "{series}: {figures}");
+        }
+        assert!(!figures.contains("INVENTED"), "{figures}");
     }
 
     #[tokio::test]
