@@ -108,6 +108,11 @@ async fn routes_and_commands_answer_with_the_old_fields_which_are_described_as_d
         let reference = response["content"]["application/json"]["schema"]["$ref"].as_str().unwrap();
         assert_eq!(document.pointer(&reference[1..]).unwrap()["properties"][field]["deprecated"], true, "{path}");
     }
+
+    // `dlq retry` prints the fields of the other `retry` commands.
+    let arguments = format!("dlq retry --all --json --url {} --set api.token_file=api.token", dev.manager);
+    let [printed, _] = succeed(&mut symphony(dev.folder.path(), &arguments)).await;
+    assert_eq!(serde_json::from_str::<Value>(&printed).unwrap(), json!({ "changed": 0, "retried": 0 }));
 }
 
 #[tokio::test]

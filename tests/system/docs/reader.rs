@@ -329,7 +329,7 @@ pub(crate) fn looks_at_dead_letters(sections: &[Section]) {
             // There are two dead letters, and neither dead mails nor dead files.
             let id = match command.split(' ').nth(1) {
                 Some("dlq") => {
-                    if command.contains("replay") {
+                    if command.contains("retry") {
                         "one"
                     } else {
                         "two"
@@ -341,7 +341,7 @@ pub(crate) fn looks_at_dead_letters(sections: &[Section]) {
             let shown = place.run_with(&command, &variables);
             match command.as_str() {
                 "symphony dlq ls" => assert!(shown.contains("one") && shown.contains("two"), "{shown}"),
-                "symphony dlq replay one" | "symphony dlq discard two" => assert!(shown.starts_with("1 "), "{shown}"),
+                "symphony dlq retry one" | "symphony dlq discard two" => assert!(shown.starts_with("1 "), "{shown}"),
                 _ => assert!(!shown.is_empty(), "{command} prints nothing"),
             }
         }

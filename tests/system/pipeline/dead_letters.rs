@@ -1,5 +1,5 @@
 //! A message that can never be stored becomes a dead letter with a reason, and does not block other messages.
-//! `symphony dlq` shows, replays and discards it. All roles run as real processes.
+//! `symphony dlq` shows, retries and discards it. All roles run as real processes.
 
 use libtest_mimic::Trial;
 use serde_json::json;
@@ -115,10 +115,10 @@ async fn bad_messages_among_items(url: &str) {
     assert_eq!(unknown.wait(), Some(1));
     assert!(unknown.log().contains("nobody has seen"), "{}", unknown.log());
 
-    // Replayed messages are still invalid, so they become dead letters again.
-    let bare = refused(&cluster, "bare", &["replay", "garbage", "--set", "api.token="]);
+    // Retried messages are still invalid, so they become dead letters again.
+    let bare = refused(&cluster, "bare", &["retry", "garbage", "--set", "api.token="]);
     assert!(bare.contains("401") && bare.contains("token"), "{bare}");
-    let back = until("a letter replayed", async || dlq(&cluster, &["replay", "garbage"])).await;
+    let back = until("a letter retried", async || dlq(&cluster, &["retry", "garbage"])).await;
     assert_eq!(back, "1 back in the queue\n");
     let again = until("the letter to be dead again", || async {
         let letters = dead_letters().await?;
@@ -127,6 +127,7 @@ async fn bad_messages_among_items(url: &str) {
     .await;
     assert_eq!(again.reason, listed.entries[0].reason);
     assert!(again.rejected_at_ms > listed.entries[0].rejected_at_ms, "{again:?}");
+    // `replay` is the former name of `retry`.
     until("all letters to be replayed, and dead again", async || {
         let letters = dead_letters().await?;
         let is_new = |letter: &DeadLetterInfo| letter.rejected_at_ms > again.rejected_at_ms;

@@ -28,6 +28,9 @@ pub(crate) enum DlqCommand {
         id: String,
     },
     /// Publish a dead letter, or all, to the queue again
+    Retry(ActionOptions),
+    /// The former name of retry
+    // Not an alias: its JSON has the released field `replayed`, where that of every `retry` has `retried`.
     Replay(ActionOptions),
     /// Delete a dead letter, or all
     Discard(ActionOptions),
@@ -78,7 +81,7 @@ impl DlqCommand {
         match self {
             Self::Ls(list) => &list.manager,
             Self::Show { manager, .. } => manager,
-            Self::Replay(action) | Self::Discard(action) => &action.manager,
+            Self::Retry(action) | Self::Replay(action) | Self::Discard(action) => &action.manager,
         }
     }
 
@@ -88,6 +91,7 @@ impl DlqCommand {
             Self::Show { manager, id } => {
                 manager::run(manager, sources, async |client, url| client.dead_letter(url, id).await, letter)
             }
+            Self::Retry(action) => action.retry::<Retried>(sources, DeadKind::Letters, "back in the queue"),
             Self::Replay(action) => action.retry::<Replayed>(sources, DeadKind::Letters, "back in the queue"),
             Self::Discard(action) => action.discard(sources, DeadKind::Letters),
         }
