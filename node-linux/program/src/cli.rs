@@ -35,21 +35,21 @@ use roles::RoleCommand;
 
 const EXAMPLES: &str = "\
 Examples:
-  symphony serve                    track prices, with a web interface
-  symphony preview URL              show the product and the price at a URL
-  symphony site add URL             track one more shop, without a restart
-  symphony backup prices.backup     save everything in one file
   symphony dev                      see a demonstration of the whole pipeline
-  symphony export -o items.xlsx     save all items as a spreadsheet
-  symphony web -c web.toml --id 2   run web node 2 of a cluster
+  symphony key gen cluster.keys     make the key of a new cluster
   symphony config example           print all keys with their defaults
   symphony config check web         check the configuration of a web node
+  symphony web -c web.toml --id 2   run web node 2 of a cluster
   symphony health web               check whether a role is ready
   symphony member ls                list the members of the election
   symphony value set 42             share a small value with all members
   symphony dlq ls                   list messages that could not be stored
   symphony trace 4fae80             show what happened to an item
-  symphony key gen cluster.keys     make the key of a new cluster
+  symphony serve                    track prices, with a web interface
+  symphony preview URL              show the product and the price at a URL
+  symphony site add URL             track one more shop, without a restart
+  symphony export -o items.xlsx     save all items as a spreadsheet
+  symphony backup prices.backup     save everything in one file
   symphony help exec                show the details of a command
 
 Sources of the configuration; the first one that sets a key wins:
@@ -65,7 +65,10 @@ Exit codes: 0 success, 1 failure, 2 invalid command line, 78 invalid
 configuration, 130 or 143 after a second signal. `status` also has 3 and 4, and
 `replay` has 3: see their help.";
 
-/// Keeps at most one leader among a set of machines, and runs a data pipeline that only the leader can write to.
+/// Raft leader election over UDP, with a data pipeline in which only the elected leader stores data.
+///
+/// A web scraper, RabbitMQ, a manager, three web servers, PostgreSQL, FTP and SMTP run under Docker Compose. The
+/// application that comes with the pipeline is a price tracker.
 #[derive(Debug, Parser)]
 #[command(name = "symphony", subcommand_required = true)]
 #[command(after_long_help = format!("{}\n\n{EXAMPLES}", exec::FIRST_CLUSTER))]

@@ -418,6 +418,15 @@ fn help_and_version_are_no_failures() {
 }
 
 #[test]
+fn the_help_begins_with_the_election_and_the_pipeline_and_names_prices_after_them() {
+    let help = Place::new().success(&["--help"]);
+    let position = |word: &str| help.find(word).unwrap_or_else(|| panic!("no {word:?} in: {help}"));
+    let introduction = ["Raft", "pipeline", "RabbitMQ", "Compose", "price", "Usage:"];
+    assert!(introduction.map(position).is_sorted(), "{help}");
+    assert!(position("Commands to operate a cluster") < position("Commands to track prices"), "{help}");
+}
+
+#[test]
 fn health_is_the_answer_of_the_role() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();

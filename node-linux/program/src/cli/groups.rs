@@ -11,9 +11,7 @@ struct Group {
 }
 
 const GROUPS: [Group; 7] = [
-    Group { heading: "Commands to get started", commands: &["serve", "dev", "help"] },
-    Group { heading: "Commands to track prices", commands: &["preview", "site", "feed", "rule", "alerts", "export"] },
-    Group { heading: "Commands to manage the database", commands: &["backup", "restore", "move", "password"] },
+    Group { heading: "Commands to get started", commands: &["dev", "serve", "help"] },
     Group {
         heading: "Commands to run one role of a cluster",
         commands: &["web", "manager", "scraper", "ftp", "shop", "node", "exec"],
@@ -30,6 +28,8 @@ const GROUPS: [Group; 7] = [
         heading: "Commands to investigate failures",
         commands: &["dlq", "mail", "files", "trace", "record", "replay", "packet"],
     },
+    Group { heading: "Commands to manage the database", commands: &["backup", "restore", "move", "password"] },
+    Group { heading: "Commands to track prices", commands: &["preview", "site", "feed", "rule", "alerts", "export"] },
 ];
 
 /// Describes the command `help`, which clap adds only when it parses the command line.
