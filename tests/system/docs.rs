@@ -76,7 +76,6 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/firmware.md", "Try it without a board", Board(reader::emulates_a_board)),
     ("docs/firmware.md", "Make a board the witness", Reads("tests/firmware/witness.py")),
     ("docs/floating.md", "", Scripts(&["tests/debian/package"])),
-    ("docs/hook.md", "", Here(&[], reader::runs_a_hook)),
     ("docs/messages.md", "", Here(&[], reader::reads_a_report)),
     ("docs/own-data.md", "", Reads("tests/browser/own_data.py")),
     ("docs/performance.md", "", Scripts(&[".ci/steps/benchmarks"])),
@@ -98,6 +97,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/sites.md", "", Tutorial),
     ("docs/api.md", "", Tutorial),
     ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
+    ("docs/exec.md", "Run a hook", Here(&[], reader::runs_a_hook)),
     // The test `exec` runs this example of `--help`.
     ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
     ("docs/data.md", "Backup", Here(reader::BACKUP_PROGRAMS, reader::saves_and_restores)),

@@ -244,8 +244,9 @@ pub(crate) fn runs_a_hook(sections: &[Section]) {
     let variables = [("SYMPHONY_NODE__LISTEN", address()), ("SYMPHONY_NODE__OPERATIONS", address())];
     let script = sections[0].blocks.concat().replace("symphony node", "exec symphony node");
     let node = place.start("node", &script, &variables);
-    let page = Page::read("docs/hook.md");
-    assert!(wait_until(|| node.output().contains(page.block("text"))), "{}{}", node.output(), node.log());
+    let page = Page::read(&sections[0].page);
+    let shown = page.output(&sections[0].blocks[0]).unwrap();
+    assert!(wait_until(|| node.output().contains(shown)), "{}{}", node.output(), node.log());
 }
 
 /// The page must name every member of a real report, and the manager must be able to read its item.
