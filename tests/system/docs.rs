@@ -37,7 +37,7 @@ enum Runner {
 
 use Runner::{Board, Here, Reads, Scripts, Tutorial};
 
-/// Page, section title (`""` for the whole page), and the runner of its commands.
+/// Page, section title (`""` for all sections without a row of their own), and the runner of its commands.
 const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "Try it", Here(&["curl"], reader::tries_it)),
     ("README.md", "The Compose cluster", Reads("tests/browser/compose.py")),
@@ -51,6 +51,8 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
         Scripts(&[".ci/steps/newcomer", ".ci/steps/test", ".ci/steps/timed", ".ci/steps/format", ".ci/steps/lint"]),
     ),
     ("docs/alerts.md", "A first rule", Here(&["aiosmtpd", "python3"], alerts::on_sqlite)),
+    ("docs/cluster.md", "Install the Debian package", Scripts(&["tests/debian/boot", "tests/debian/package"])),
+    ("docs/cluster.md", "Start the services", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     ("docs/cluster.md", "", Here(&["openssl"], reader::founds_a_cluster)),
     ("docs/compose.md", "Log in", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Add a product", Reads("tests/browser/compose.py")),
@@ -96,7 +98,6 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/compare.md", "", Tutorial),
     ("docs/sites.md", "", Tutorial),
     ("docs/api.md", "", Tutorial),
-    ("docs/debian.md", "", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     ("docs/exec.md", "Run a hook", Here(&[], reader::runs_a_hook)),
     // The test `exec` runs this example of `--help`.
     ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
@@ -164,8 +165,10 @@ fn tutorial_sections() -> Vec<Section> {
     rows.flat_map(|(page, title, _)| sections(page, title)).collect()
 }
 
+/// Returns whether a section belongs to the row of its page in [`RUNNERS`] that has this title.
 fn is_in(title: &str, section: &Section) -> bool {
-    title.is_empty() || title == section.title
+    let has_own_row = RUNNERS.iter().any(|(page, named, _)| *page == section.page && *named == section.title);
+    if has_own_row { title == section.title } else { title.is_empty() }
 }
 
 fn every_command_is_run_by_something() {
