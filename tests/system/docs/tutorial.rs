@@ -19,6 +19,9 @@ use browser::Browser;
 
 const TUTORIAL: &str = "docs/tracking.md";
 
+/// The first heading of that page after the tutorial.
+const TUTORIAL_END: &str = "\n## The watchlist\n";
+
 /// The shops of the test are on this machine.
 const SETTINGS: &str = "api.private_network = true\n";
 
@@ -107,7 +110,7 @@ impl Reader {
 
         let mail = mailbox.mails_after(1).remove(0);
         let received = format!("Subject: {}\n\n{}", mail.subject, mail.text);
-        let tutorial = self.with_local_hosts(&Page::read(TUTORIAL).text);
+        let tutorial = self.with_local_hosts(&read_tutorial().text);
         let shown = tutorial[tutorial.find("Subject: ").unwrap()..].split("```").next().unwrap();
         // The item's id depends on the shop's port.
         let link = history_link(&received);
@@ -154,9 +157,17 @@ impl Reader {
     }
 }
 
+/// Returns the tutorial's page, without the sections that follow the tutorial.
+fn read_tutorial() -> Page {
+    let mut page = Page::read(TUTORIAL);
+    let end = page.text.find(TUTORIAL_END).unwrap();
+    page.text.truncate(end);
+    page
+}
+
 /// Follows the menu to each page in the table of "Go on", and then finds the import.
 fn visit_further_pages(browser: &mut Browser) {
-    for row in Page::read(TUTORIAL).rows() {
+    for row in read_tutorial().rows() {
         browser.follow(row[0]);
     }
 
@@ -167,7 +178,7 @@ fn visit_further_pages(browser: &mut Browser) {
 
 /// Returns the text of a button or link, which the tutorial must name in bold.
 fn named(words: &str) -> &str {
-    assert!(Page::read(TUTORIAL).text.contains(&format!("**{words}**")), "the tutorial does not name {words:?}");
+    assert!(read_tutorial().text.contains(&format!("**{words}**")), "the tutorial does not name {words:?}");
     words
 }
 
