@@ -1,4 +1,4 @@
-# Alerts for operators. docs/alarms.md explains each one and how to respond.
+# Alerts for operators. docs/metrics.md explains each one and how to respond.
 groups:
   - name: symphony
     rules:

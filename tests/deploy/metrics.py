@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks the rules and the dashboard of deploy/observability.
 
-Every metric must exist in the sources. Every alert needs a test and a row in docs/alarms.md. A real Prometheus that
+Every metric must exist in the sources. Every alert needs a test and a row in docs/metrics.md. A real Prometheus that
 scrapes `symphony dev` must answer every dashboard query, and fire NoLeader when all nodes are stopped.
 
 Usage: metrics.py PATH_OF_SYMPHONY. Needs prometheus and PyYAML."""
@@ -55,12 +55,12 @@ def check_names(alerts, panels):
                 sys.exit(f"{where}: there is no metric {name} in the sources")
     tests = yaml.safe_load((OBSERVABILITY / "rules.test.yml").read_text())["tests"]
     tested = {case["alertname"] for test in tests for case in test.get("alert_rule_test", []) if case.get("exp_alerts")}
-    page = (ROOT / "docs/alarms.md").read_text()
+    page = (ROOT / "docs/metrics.md").read_text()
     for alert in alerts:
         if alert not in tested:
             sys.exit(f"{alert}: no test makes it fire")
         if f"| `{alert}` |" not in page:
-            sys.exit(f"{alert}: docs/alarms.md does not say what it means")
+            sys.exit(f"{alert}: docs/metrics.md does not say what it means")
     print(f"{len(alerts)} alerts and {len(panels)} dashboard queries name metrics of the sources")
 
 
