@@ -6,7 +6,6 @@ use serde_json::json;
 use symphony_model::{
     alert::{Alert, Channel, Envelope, Notice},
     change::{ChangeKind, ChangeSummary},
-    item::Item,
     records::MailText,
     run::RunResult,
     text::with_separators,
@@ -30,9 +29,11 @@ const LISTED_NEW_MAX: usize = 10;
 /// Most rules that a mail names.
 const RULES_MAX: usize = 3;
 
-/// Most problems that a mail names, and the longest of them in characters.
+/// Most problems that a mail names.
 const FINDINGS_MAX: usize = 10;
-const FINDING_LEN_MAX: usize = 1000;
+
+/// Longest text of a problem, in characters.
+pub(crate) const FINDING_LEN_MAX: usize = 1000;
 
 /// The verdicts on the prices of tracked products, by the ids of their changes.
 pub type VerdictsById = HashMap<i64, Verdict>;
@@ -124,34 +125,6 @@ impl Notices {
             notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
             reason: "Symphony sends this when a site breaks, and when it recovers.".to_owned(),
             ..Draft::default()
-        };
-        draft.notice()
-    }
-
-    /// Returns the notice about tracked products that a run could not read, although their site works.
-    pub fn unread_products(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
-        let entry = |item: &&Item| Entry {
-            title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
-            description: "its page fails, or no longer shows it".to_owned(),
-            site: site.to_owned(),
-            url: item.url.clone(),
-            page: self.item_page(&item.id),
-            ..Entry::default()
-        };
-        let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
-        let what = match entries.as_slice() {
-            [entry] => entry.title.clone(),
-            _ => many(items.len() as u64, "tracked product"),
-        };
-        let findings = result.findings.iter().take(3).map(|finding| shorten(&finding.text, FINDING_LEN_MAX));
-        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
-        let draft = Draft {
-            subject: format!("{what} can no longer be read ({site})"),
-            paragraphs: [intro].into_iter().chain(findings).collect(),
-            entries,
-            notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
-            reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
-                .to_owned(),
         };
         draft.notice()
     }

@@ -4,13 +4,14 @@ use std::collections::HashSet;
 
 use symphony_model::{
     alert::Notice,
-    run::product::ProblemCause,
+    item::Item,
+    run::{RunResult, product::ProblemCause},
     watchlist::{HealthNotice, ProductView},
 };
 
 use crate::{
     draft::{Draft, Entry, Note},
-    notices::{LISTED_MAX, Notices},
+    notices::{FINDING_LEN_MAX, LISTED_MAX, Notices},
     text::{encoded, many, shorten},
 };
 
@@ -73,6 +74,34 @@ impl Notices {
     pub fn overdue_products(&self, products: &[&ProductView]) -> Notice {
         self.problems(format!("The checks of {} are overdue", many(products.len() as u64, "product")), products)
             .notice()
+    }
+
+    /// Returns the notice about tracked products that a run could not read, although their site works.
+    pub fn unread_products(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
+        let entry = |item: &&Item| Entry {
+            title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
+            description: "its page fails, or no longer shows it".to_owned(),
+            site: site.to_owned(),
+            url: item.url.clone(),
+            page: self.item_page(&item.id),
+            ..Entry::default()
+        };
+        let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
+        let what = match entries.as_slice() {
+            [entry] => entry.title.clone(),
+            _ => many(items.len() as u64, "tracked product"),
+        };
+        let findings = result.findings.iter().take(3).map(|finding| shorten(&finding.text, FINDING_LEN_MAX));
+        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
+        let draft = Draft {
+            subject: format!("{what} can no longer be read ({site})"),
+            paragraphs: [intro].into_iter().chain(findings).collect(),
+            entries,
+            notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
+            reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
+                .to_owned(),
+        };
+        draft.notice()
     }
 
     /// Returns a draft about the products that have failed at nearly all shops.
