@@ -1,7 +1,9 @@
 //! Words notifications, and sends those that go over HTTP.
 //!
-//! - `notices`, `list_notices`, `file_notices`, `product_notices`: the wording of alerts, summaries and problems. `line`
-//!   describes one change, `verdict` says whether its price is good, and `draft` lays a notice out.
+//! - `notices`: the wording of alerts, summaries and problems of sites. `line` describes one change, and `draft` lays a
+//!   notice out. `file_notices`: the mail about new files. `text`: helpers.
+//! - Only for prices: `product_notices` and `list_notices` word the problems of tracked products and price lists, `verdict`
+//!   says whether a price is good, and the submodules of `line` describe and rank offers.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
 //! - `sample`, `dry_run`: try a channel or a rule.
@@ -30,10 +32,10 @@ use symphony_model::alert::Rule;
 pub use self::{
     line::Line,
     list_notices::{describe_list_state, list_page},
-    notices::{Notices, VerdictsById},
+    notices::Notices,
     product_notices::product_page,
     text::{describe_pages, encoded, many},
-    verdict::{verdict_label, verdict_reasons},
+    verdict::{VerdictsById, verdict_label, verdict_reasons},
 };
 
 /// Returns the rules of `[[alerts]]`.

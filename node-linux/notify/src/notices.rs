@@ -1,7 +1,5 @@
 //! The wording of alerts, summaries and mails about sites.
 
-use std::collections::HashMap;
-
 use serde_json::json;
 use symphony_model::{
     alert::{Alert, Channel, Envelope, Notice},
@@ -9,15 +7,15 @@ use symphony_model::{
     records::MailText,
     run::RunResult,
     text::with_separators,
-    watchlist::Verdict,
 };
 use symphony_store::{Bundle, RunSummary};
 
 use crate::{
     draft::{Draft, Entry, Note},
     escape,
-    line::Line,
+    line::{Line, ranking},
     text::{encoded, many, shorten},
+    verdict::{self, VerdictsById},
 };
 
 /// Most changes that a mail lists. Some mail programs cut a mail after 100 KB.
@@ -34,9 +32,6 @@ const FINDINGS_MAX: usize = 10;
 
 /// Longest text of a problem, in characters.
 pub(crate) const FINDING_LEN_MAX: usize = 1000;
-
-/// The verdicts on the prices of tracked products, by the ids of their changes.
-pub type VerdictsById = HashMap<i64, Verdict>;
 
 /// Writes the rows of the outbox.
 #[derive(Debug)]
@@ -132,8 +127,9 @@ impl Notices {
     /// Returns a draft with the most important change first. `all` is the page that has the others.
     fn list(&self, changes: &ChangeSummary, channel: &Channel, listed_max: usize, all: &str) -> Draft {
         let total = changes.total();
-        let mut lines = Line::ranked(&changes.first, channel, &self.verdicts);
-        let lead = lines.first().and_then(Line::lead);
+        let mut lines = changes.first.iter().map(|change| Line::new(change, channel)).collect::<Vec<_>>();
+        ranking::sort(&mut lines, &self.verdicts);
+        let lead = lines.first().and_then(|line| verdict::subject(line, &self.verdicts));
         let has_lead = lead.is_some();
         let subject = match (lead.or_else(|| lines.first().map(Line::to_string)), total) {
             (Some(first), 1) => first,
@@ -146,7 +142,7 @@ impl Notices {
         let entry = |line: &Line<'_>| Entry {
             title: line.title(),
             description: line.description(),
-            verdict: line.verdict(),
+            verdict: verdict::explanation(line.change, &self.verdicts),
             site: line.change.site.clone(),
             url: line.change.values.url.clone(),
             is_record: !line.change.values.is_of_offer(),

@@ -1,7 +1,10 @@
-//! Small helpers for the text of notices: plurals, URL encoding and shortening.
+//! Small helpers for the text of notices: plurals, money, URL encoding and shortening.
 
-use symphony_model::text::with_separators;
+use symphony_model::{item::Money, text::with_separators};
 use url::form_urlencoded::byte_serialize;
+
+/// Longest amount of money, in characters.
+const MONEY_LEN_MAX: usize = 80;
 
 /// Returns a number with its noun, such as "1,200 changes".
 pub fn many(count: u64, noun: &str) -> String {
@@ -19,6 +22,16 @@ pub fn describe_pages(pages: usize) -> String {
 /// Encodes a part of a path or a query.
 pub fn encoded(text: &str) -> String {
     byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
+}
+
+/// Returns an amount of money, such as "€19.90". A whole amount has no decimal places: "€20".
+pub(crate) fn format_money(money: &Money) -> String {
+    let amount = match money.amount.split_once('.') {
+        Some((whole, cents)) if cents.bytes().all(|digit| digit == b'0') => whole,
+        _ => money.amount.as_str(),
+    };
+    let money = Money { amount: amount.to_owned(), currency: money.currency.clone() };
+    shorten(&money.to_string(), MONEY_LEN_MAX)
 }
 
 /// Returns the start of a text, in one line.

@@ -1,5 +1,7 @@
 //! The words of a verdict on a price. The pages, mails and messages all take them from here.
 
+use std::collections::HashMap;
+
 use symphony_model::{
     change::{Change, ChangeKind},
     price::percent,
@@ -8,12 +10,15 @@ use symphony_model::{
 };
 
 use crate::{
-    line::{new_stock, plain},
-    text::many,
+    line::{Line, offers::new_stock},
+    text::{format_money, many},
 };
 
 /// The units of the time that was seen, each with its length in milliseconds.
 const UNITS: [(&str, i64); 3] = [("day", 86_400_000), ("hour", 3_600_000), ("minute", 60_000)];
+
+/// The verdicts on the prices of tracked products, by the ids of their changes.
+pub type VerdictsById = HashMap<i64, Verdict>;
 
 /// Returns the verdict in two or three words, such as "Good price".
 pub fn verdict_label(verdict: &Verdict) -> &'static str {
@@ -31,14 +36,14 @@ pub fn verdict_reasons(verdict: &Verdict) -> String {
     let mut sentences = Vec::new();
     if let Some(target) = verdict.target.as_ref().filter(|_| verdict.rating == Rating::TargetReached) {
         let side = if verdict.price.is_same(target) { "At" } else { "Below" };
-        sentences.push(format!("{side} your target of {}.", plain(target)));
+        sentences.push(format!("{side} your target of {}.", format_money(target)));
     }
     let Some(recent) = &verdict.recent else { return sentences.join(" ") };
 
     if let Some(share) = verdict.above_usual().filter(|share| *share != 0) {
         let size = percent(share).trim_start_matches(['+', '−']).replace('\u{a0}', " ");
         let side = if share < 0 { "below" } else { "above" };
-        sentences.push(format!("{size} {side} the usual {}.", plain(&recent.usual)));
+        sentences.push(format!("{size} {side} the usual {}.", format_money(&recent.usual)));
     }
 
     let time = seen_time(verdict.seen_ms);
@@ -48,13 +53,31 @@ pub fn verdict_reasons(verdict: &Verdict) -> String {
     } else if is_only_price && verdict.price.is_same(&recent.lowest) {
         format!("No other price was seen {time}.")
     } else {
-        format!("The lowest price {time} was {}.", plain(&recent.lowest))
+        format!("The lowest price {time} was {}.", format_money(&recent.lowest))
     });
     sentences.join(" ")
 }
 
+/// Returns the subject of a mail that begins with this line, such as "Target reached: Headphones €269, usually €329".
+/// Returns none unless the change has a verdict and a [`headline`].
+pub(crate) fn subject(line: &Line<'_>, verdicts: &VerdictsById) -> Option<String> {
+    let verdict = verdicts.get(&line.change.id)?;
+    let headline = headline(line.change, verdict)?;
+    let doubt = if line.change.values.doubts.contains_key("price") { " (in doubt)" } else { "" };
+    Some(format!("{headline}: {} {}{doubt}", line.title(), price_in_context(verdict)))
+}
+
+/// Returns the verdict on a change with its reasons, as the product's page has them. Returns none unless the change has a
+/// verdict and a [`headline`].
+pub(crate) fn explanation(change: &Change, verdicts: &VerdictsById) -> Option<String> {
+    let verdict = verdicts.get(&change.id).filter(|verdict| headline(change, verdict).is_some())?;
+    let present_price =
+        if is_outdated(change, verdict) { format!("Now {}. ", format_money(&verdict.price)) } else { String::new() };
+    Some(format!("{present_price}{}. {}", verdict_label(verdict), verdict_reasons(verdict)))
+}
+
 /// Returns why a change is worth reading; none if it is not about a price at which the product can be bought.
-pub(crate) fn headline(change: &Change, verdict: &Verdict) -> Option<&'static str> {
+fn headline(change: &Change, verdict: &Verdict) -> Option<&'static str> {
     let step = change.values.price_change().unwrap_or_default();
     let is_back = change.kind == ChangeKind::Back || new_stock(&change.values) == Some(Stock::InStock);
     let opens_for_orders =
@@ -74,16 +97,16 @@ pub(crate) fn headline(change: &Change, verdict: &Verdict) -> Option<&'static st
     }
 }
 
-/// Returns whether the price has moved on since the change, so that the verdict is about another one.
+/// Returns whether the price has moved on since the change, so that the verdict is about another price.
 pub(crate) fn is_outdated(change: &Change, verdict: &Verdict) -> bool {
     change.values.price.as_ref().is_some_and(|price| !price.is_same(&verdict.price))
 }
 
 /// Returns a price with what it is compared to, such as "€269, usually €329".
-pub(crate) fn price_in_context(verdict: &Verdict) -> String {
-    let price = plain(&verdict.price);
+fn price_in_context(verdict: &Verdict) -> String {
+    let price = format_money(&verdict.price);
     match verdict.recent.as_ref().filter(|recent| !recent.usual.is_same(&verdict.price)) {
-        Some(recent) => format!("{price}, usually {}", plain(&recent.usual)),
+        Some(recent) => format!("{price}, usually {}", format_money(&recent.usual)),
         None => price,
     }
 }

@@ -1,0 +1,55 @@
+//! The warnings at the end of a line: why the values that were read from a page or a price list may be wrong.
+
+use serde_json::Value;
+use symphony_model::{
+    change::{Change, ChangeKind},
+    stock::Stock,
+};
+
+use super::{PARTS_MAX, short_value};
+
+/// Appends the warnings about a change, if there are any, to its description.
+pub(super) fn append(description: &mut String, change: &Change) {
+    let Change { kind, values, .. } = change;
+    if values.reading_changed {
+        description.push_str(" (the reading has changed with an upgrade)");
+    }
+
+    if *kind != ChangeKind::Gone && !values.doubts.is_empty() {
+        let doubts: Vec<_> =
+            values.doubts.values().take(PARTS_MAX).map(|doubt| doubt.explain(describe_value)).collect();
+        description.push_str(&format!(" (in doubt: {})", doubts.join("; ")));
+    }
+}
+
+/// Returns a value that a doubt quotes. A code such as `out_of_stock` becomes words.
+fn describe_value(value: &Value) -> String {
+    match value.as_str().and_then(Stock::from_name) {
+        Some(stock) => stock.words().to_owned(),
+        None => short_value(Some(value)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use symphony_model::alert::Channel;
+
+    use super::*;
+    use crate::line::{
+        Line,
+        tests::{change, offer},
+    };
+
+    #[test]
+    fn a_line_tells_both_values_of_a_doubt() {
+        let mut new = offer("€199", 1);
+        new["_doubts"] =
+            json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
+        assert_eq!(
+            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), &Channel::default())
+                .description(),
+            "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
+        );
+    }
+}
