@@ -38,41 +38,47 @@ pub(crate) struct Note {
 pub(crate) struct Entry {
     pub(crate) title: String,
     pub(crate) description: String,
-    /// Whether its price is good.
+    /// The sentences that say whether the price of a tracked product is good.
     pub(crate) verdict: Option<String>,
     pub(crate) site: String,
     /// The URL of the item, as the shop or another program has given it.
     pub(crate) url: String,
     /// Whether the item is no offer, so that its URL leads to no shop.
     pub(crate) is_record: bool,
-    /// Its page in Symphony.
+    /// The URL of the item's page in Symphony.
     pub(crate) page: Option<String>,
 }
 
 impl Draft {
     /// Returns the mail for `to`, or for the recipients of `mail.to` if that is empty.
-    pub(crate) fn to(self, to: &[String]) -> (MailText, Envelope) {
+    pub(crate) fn into_mail(self, to: &[String]) -> (MailText, Envelope) {
         let envelope = Envelope { to: to.to_vec(), html: Some(self.html().into_string()), webhook: None };
         (MailText { body: self.text(), subject: self.subject }, envelope)
     }
 
     /// Returns the mail and the message about a problem.
-    pub(crate) fn notice(self) -> Notice {
-        let paragraphs = self.paragraphs.iter().map(|text| MessageLine { text: text.clone(), url: None });
-        let links = self.notes.iter().filter(|note| note.url.is_some());
-        let links = links.map(|Note { label, url, .. }| MessageLine { text: format!("{label}:"), url: url.clone() });
-        let lines = paragraphs.chain(self.entries.iter().map(Entry::line)).chain(links).collect();
+    pub(crate) fn into_notice(self) -> Notice {
+        let mut lines: Vec<_> =
+            self.paragraphs.iter().map(|text| MessageLine { text: text.clone(), url: None }).collect();
+        lines.extend(self.entries.iter().map(Entry::line));
+        for Note { label, url, .. } in self.notes.iter().filter(|note| note.url.is_some()) {
+            lines.push(MessageLine { text: format!("{label}:"), url: url.clone() });
+        }
+
         let page = self.notes.iter().find_map(|note| note.url.clone());
         let message = Message { title: self.subject.clone(), lines, unlisted: 0, page };
-        let (text, Envelope { html, .. }) = self.to(&[]);
+
+        let (text, Envelope { html, .. }) = self.into_mail(&[]);
         Notice { text, html, message }
     }
 
-    /// Returns the message about `total` changes. A single item gives it its title, unless the subject leads with a verdict.
-    pub(crate) fn message(self, total: u64) -> Message {
+    /// Returns the message for a notification service about `total` changes.
+    pub(crate) fn into_message(self, total: u64) -> Message {
         let unlisted = total.saturating_sub(self.entries.len() as u64);
         let page = self.notes.into_iter().find_map(|note| note.url);
+
         match self.entries.as_slice() {
+            // The title of the message names a single item, so its line does not repeat the name.
             [entry] if unlisted == 0 => {
                 let text = format!("{} ({}){}", entry.description, entry.site, entry.appended_verdict());
                 let title = if entry.verdict.is_some() { self.subject } else { entry.title.clone() };
@@ -84,22 +90,27 @@ impl Draft {
         }
     }
 
+    /// Returns the body of the mail as plain text.
     fn text(&self) -> String {
         let mut text: String = self.paragraphs.iter().flat_map(|paragraph| [paragraph, "\n\n"]).collect();
+
         // Writing to a string cannot fail.
         for entry in &self.entries {
             let _ = writeln!(text, "{}: {}", entry.title, entry.description);
             text.extend(entry.verdict.as_ref().map(|verdict| format!("  {verdict}\n")));
             let label = if entry.is_record { "Source:" } else { "Shop:" };
-            text.extend(entry.shop().map(|url| format!("  {label:<8} {url}\n")));
+            text.extend(entry.web_url().map(|url| format!("  {label:<8} {url}\n")));
             text.extend(entry.page.as_ref().map(|url| format!("  History: {url}\n")));
             text.push('\n');
         }
+
         for Note { text: note, label, url } in &self.notes {
-            let link = url.iter().map(|url| format!("{label}: {url}"));
-            let lines: Vec<_> = Some(note.clone()).filter(|note| !note.is_empty()).into_iter().chain(link).collect();
+            let mut lines = Vec::new();
+            lines.extend((!note.is_empty()).then(|| note.clone()));
+            lines.extend(url.as_ref().map(|url| format!("{label}: {url}")));
             let _ = writeln!(text, "{}\n", lines.join("\n"));
         }
+
         text + "-- \n" + &self.reason + "\n"
     }
 
@@ -129,14 +140,15 @@ impl Draft {
 }
 
 impl Entry {
-    /// Returns the URL if it is one of the web. Others, such as `javascript:`, are left out.
-    fn shop(&self) -> Option<Url> {
+    /// Returns the item's URL if it has the scheme `http` or `https`. Others, such as `javascript:`, are left out.
+    fn web_url(&self) -> Option<Url> {
         Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
     }
 
-    /// The row of a price list has no URL, so it leads to its page.
+    /// Returns the entry as a line of a message.
     fn line(&self) -> MessageLine {
-        let url = self.shop().map(String::from).or_else(|| self.page.clone());
+        // An item without a URL, such as the row of a table, links to its page in Symphony.
+        let url = self.web_url().map(String::from).or_else(|| self.page.clone());
         let text = format!("{}: {} ({}){}", self.title, self.description, self.site, self.appended_verdict());
         MessageLine { text, url }
     }
@@ -145,11 +157,12 @@ impl Entry {
         self.verdict.as_ref().map(|verdict| format!(". {verdict}")).unwrap_or_default()
     }
 
+    /// Returns the entry as a row of the table in the HTML.
     fn row(&self) -> Markup {
         html! {
             tr {
                 td style=(CELL) {
-                    @if let Some(url) = self.shop() { a href=(url) { (self.title) } } @else { (self.title) }
+                    @if let Some(url) = self.web_url() { a href=(url) { (self.title) } } @else { (self.title) }
                     div style=(MUTED) { (self.site) @if let Some(url) = &self.page { " · " a href=(url) { "history" } } }
                 }
                 td style=(CELL) { b { (self.description) } @if let Some(verdict) = &self.verdict { div { (verdict) } } }

@@ -27,7 +27,7 @@ impl Notices {
             reason: "Symphony sends this at most once a day. The setting mail.files changes that.".to_owned(),
             ..Draft::default()
         };
-        draft.to(&[])
+        draft.into_mail(&[])
     }
 }
 

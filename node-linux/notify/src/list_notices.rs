@@ -107,7 +107,7 @@ impl Notices {
         }));
         let subject = format!("{} {description} ({})", shorten(list.file_name(), 80), settings.name);
         let reason = format!("Symphony sent this because {} belongs to the feed \"{}\".", list.path, settings.name);
-        Some(Draft { subject, paragraphs, notes, reason, ..Draft::default() }.notice())
+        Some(Draft { subject, paragraphs, notes, reason, ..Draft::default() }.into_notice())
     }
 }
 

@@ -1,4 +1,7 @@
 //! The wording of alerts, summaries and mails about sites.
+//!
+//! Each change becomes a [`Line`], the lines become a [`Draft`], and the draft becomes a mail or a message. A webhook gets
+//! JSON instead. Only tracked products have verdicts, so the functions of `verdict` return nothing for a record.
 
 use serde_json::json;
 use symphony_model::{
@@ -24,6 +27,9 @@ pub(crate) const LISTED_MAX: usize = 100;
 /// Most changes that a summary lists if all of them are new items, as in a first run.
 const LISTED_NEW_MAX: usize = 10;
 
+/// Longest first line in a subject that also counts further changes, in characters.
+const SUBJECT_LINE_LEN_MAX: usize = 150;
+
 /// Most rules that a mail names.
 const RULES_MAX: usize = 3;
 
@@ -33,11 +39,12 @@ const FINDINGS_MAX: usize = 10;
 /// Longest text of a problem, in characters.
 pub(crate) const FINDING_LEN_MAX: usize = 1000;
 
-/// Writes the rows of the outbox.
+/// Writes the texts for the rows of the outbox.
 #[derive(Debug)]
 pub struct Notices {
     /// Base URL of the pages; empty if it is not known.
     pages: String,
+    /// Empty unless the alerts are about tracked products.
     verdicts: VerdictsById,
 }
 
@@ -47,7 +54,7 @@ impl Notices {
         Self { pages: pages.trim_end_matches('/').to_owned(), verdicts: VerdictsById::new() }
     }
 
-    /// Lets mails and messages about these changes lead with their verdicts.
+    /// Lets mails and messages about these changes begin with their verdicts.
     #[must_use]
     pub fn with_verdicts(self, verdicts: VerdictsById) -> Self {
         Self { verdicts, ..self }
@@ -56,55 +63,55 @@ impl Notices {
     /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
     pub fn alerts(&self, channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
         let changes = match bundle {
-            Bundle::Webhook(alerts) => return self.request(channel, &alerts),
+            Bundle::Webhook(alerts) => return self.webhook_request(channel, &alerts),
             Bundle::Mail(changes) => changes,
         };
-        let draft = self.list(&changes, channel, LISTED_MAX, "/app/changes");
-        if let Some(destination) = &channel.destination {
-            let subject = match draft.entries.first().filter(|it| it.verdict.is_none() && !is_all_new(&changes)) {
-                Some(first) => format!("{}: {}, and more", many(changes.total(), "change"), first.title),
-                None => draft.subject.clone(),
-            };
-            return Draft { subject, ..draft }.message(changes.total()).to(destination);
+        let draft = self.draft_changes(&changes, channel, LISTED_MAX, "/app/changes");
+
+        match &channel.destination {
+            Some(destination) => {
+                let subject = message_title(&draft, &changes);
+                let message = Draft { subject, ..draft }.into_message(changes.total());
+                message.to(destination)
+            }
+            None => Draft { reason: reason_for_alerts(channel), ..draft }.into_mail(&channel.to),
         }
-        Draft { reason: reason(channel), ..draft }.to(&channel.to)
     }
 
-    /// Returns the mail about the changes of a run. That of a tracked product names its `shop`.
-    pub fn run_summary(
-        &self,
-        RunSummary { site, result, changes, .. }: &RunSummary,
-        shop: Option<&str>,
-    ) -> (MailText, Envelope) {
+    /// Returns the mail about the changes of a run. The site of a tracked product has a generated name, so the mail names
+    /// its `shop` instead.
+    pub fn run_summary(&self, summary: &RunSummary, shop: Option<&str>) -> (MailText, Envelope) {
+        let RunSummary { site, result, changes, .. } = summary;
+        let name = shop.unwrap_or(site);
+        let changes_page = match shop {
+            Some(_) => "/app/changes".to_owned(),
+            None => format!("/app/changes?site={}", encoded(site)),
+        };
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
-        let page =
-            if shop.is_some() { "/app/changes".to_owned() } else { format!("/app/changes?site={}", encoded(site)) };
-        let site = shop.unwrap_or(site);
-        let mut draft = self.list(changes, &Channel::default(), listed_max, &page);
-        draft.subject = format!("{} ({site})", draft.subject);
-        draft.paragraphs = vec![format!("{site}: {}.", counts(changes))];
+
+        let mut draft = self.draft_changes(changes, &Channel::default(), listed_max, &changes_page);
+        draft.subject = format!("{} ({name})", draft.subject);
+        draft.paragraphs = vec![format!("{name}: {}.", counts_by_kind(changes))];
+        draft.reason = "Symphony sends this after each run with changes. Rules in [[alerts]] replace it.".to_owned();
+
         if let Some(result) = result {
             if !result.complete {
-                draft.notes.push(Note {
-                    text: "The run was not complete.".to_owned(),
-                    label: "Sites",
-                    url: self.link("/app/sites"),
-                });
+                let text = "The run was not complete.".to_owned();
+                draft.notes.push(Note { text, label: "Sites", url: self.link("/app/sites") });
             }
             if !result.reports.is_empty() {
-                let note = format!("Reports of this run: {}.", shorten(&result.reports.join(", "), FINDING_LEN_MAX));
-                draft.notes.push(Note { text: note, label: "Files", url: self.link("/app/files?reports=true") });
+                let text = format!("Reports of this run: {}.", shorten(&result.reports.join(", "), FINDING_LEN_MAX));
+                draft.notes.push(Note { text, label: "Files", url: self.link("/app/files?reports=true") });
             }
         }
-        draft.reason = "Symphony sends this after each run with changes. Rules in [[alerts]] replace it.".to_owned();
-        draft.to(&[])
+        draft.into_mail(&[])
     }
 
     /// Returns the notice about a site that has broken or recovered with this result.
     pub fn site_condition(&self, site: &str, result: &RunResult) -> Notice {
-        let findings = result.findings.iter().filter(|finding| finding.broken).take(FINDINGS_MAX);
-        let findings: Vec<_> = findings.map(|finding| shorten(&finding.text, FINDING_LEN_MAX)).collect();
-        let (subject, intro) = match findings.first() {
+        let breaking = result.findings.iter().filter(|finding| finding.broken).take(FINDINGS_MAX);
+        let problems: Vec<_> = breaking.map(|finding| shorten(&finding.text, FINDING_LEN_MAX)).collect();
+        let (subject, intro) = match problems.first() {
             Some(first) => (
                 format!("{site} cannot be read: {}", shorten(first, 100)),
                 format!("The scraper cannot read {site}. Its items stay as they are stored, so changes go unnoticed."),
@@ -114,82 +121,118 @@ impl Notices {
                 format!("The latest run has seen {}.", many(result.items_seen, "item")),
             ),
         };
+
         let draft = Draft {
             subject,
-            paragraphs: [intro].into_iter().chain(findings).collect(),
+            paragraphs: [intro].into_iter().chain(problems).collect(),
             notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
             reason: "Symphony sends this when a site breaks, and when it recovers.".to_owned(),
             ..Draft::default()
         };
-        draft.notice()
+        draft.into_notice()
     }
 
-    /// Returns a draft with the most important change first. `all` is the page that has the others.
-    fn list(&self, changes: &ChangeSummary, channel: &Channel, listed_max: usize, all: &str) -> Draft {
-        let total = changes.total();
-        let mut lines = changes.first.iter().map(|change| Line::new(change, channel)).collect::<Vec<_>>();
+    /// Returns a draft that lists up to `listed_max` changes, the most important first. `changes_page` is the path of the
+    /// page that shows all of them.
+    fn draft_changes(
+        &self,
+        changes: &ChangeSummary,
+        channel: &Channel,
+        listed_max: usize,
+        changes_page: &str,
+    ) -> Draft {
+        let mut lines: Vec<_> = changes.first.iter().map(|change| Line::new(change, channel)).collect();
         ranking::sort(&mut lines, &self.verdicts);
-        let lead = lines.first().and_then(|line| verdict::subject(line, &self.verdicts));
-        let has_lead = lead.is_some();
-        let subject = match (lead.or_else(|| lines.first().map(Line::to_string)), total) {
-            (Some(first), 1) => first,
-            (Some(first), _) if has_lead || !is_all_new(changes) => {
-                format!("{}, and {}", shorten(&first, 150), many(total - 1, "more change"))
+        lines.truncate(listed_max);
+
+        let verdict_subject = lines.first().and_then(|line| verdict::subject(line, &self.verdicts));
+        let begins_with_verdict = verdict_subject.is_some();
+        let first_line = verdict_subject.or_else(|| lines.first().map(Line::to_string));
+
+        let total = changes.total();
+        let subject = match first_line {
+            Some(first_line) if total == 1 => first_line,
+            Some(first_line) if begins_with_verdict || !is_all_new(changes) => {
+                format!("{}, and {}", shorten(&first_line, SUBJECT_LINE_LEN_MAX), many(total - 1, "more change"))
             }
+            // Among items that are all new, the first is no more important than the others.
             _ => many(total, "new item"),
         };
-        lines.truncate(listed_max);
-        let entry = |line: &Line<'_>| Entry {
-            title: line.title(),
-            description: line.description(),
-            verdict: verdict::explanation(line.change, &self.verdicts),
-            site: line.change.site.clone(),
-            url: line.change.values.url.clone(),
-            is_record: !line.change.values.is_of_offer(),
-            page: self.item_page(&line.change.item_id),
-        };
-        let mut draft = Draft { subject, entries: lines.iter().map(entry).collect(), ..Draft::default() };
+
+        let entries = lines.iter().map(|line| self.entry(line)).collect();
+        let mut draft = Draft { subject, entries, ..Draft::default() };
         if total > 1 {
-            if !has_lead {
-                draft.paragraphs.push(format!("{}: {}.", many(total, "change"), counts(changes)));
+            if !begins_with_verdict {
+                draft.paragraphs.push(format!("{}: {}.", many(total, "change"), counts_by_kind(changes)));
             }
+
             let unlisted = total.saturating_sub(lines.len() as u64);
-            let note = if unlisted > 0 { format!("And {}.", many(unlisted, "more change")) } else { String::new() };
-            draft.notes.push(Note { text: note, label: "All changes", url: self.link(all) });
+            let text = if unlisted > 0 { format!("And {}.", many(unlisted, "more change")) } else { String::new() };
+            draft.notes.push(Note { text, label: "All changes", url: self.link(changes_page) });
         }
         draft
     }
 
-    fn request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
+    /// Returns the entry of a change in a draft.
+    fn entry(&self, line: &Line<'_>) -> Entry {
+        let change = line.change;
+        Entry {
+            title: line.title(),
+            description: line.description(),
+            verdict: verdict::explanation(change, &self.verdicts),
+            site: change.site.clone(),
+            url: change.values.url.clone(),
+            is_record: !change.values.is_of_offer(),
+            page: self.item_page(&change.item_id),
+        }
+    }
+
+    /// Returns the request to a webhook. Its JSON has each alert as data and as a line of text.
+    fn webhook_request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
         let line = |alert: &Alert| escape::text(&Line::new(&alert.change, channel).to_string());
         let lines: Vec<_> = alerts.iter().map(line).collect();
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
             json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})
         });
+
         // `json!` would copy the alerts once more, and a change can take many megabytes.
         let members = [("rule", json!(channel.rule)), ("text", json!(lines.join("\n"))), ("alerts", entries.collect())];
-        let body = serde_json::Value::from_iter(members);
+        let body = serde_json::Value::from_iter(members).to_string();
+
         let subject = format!("Webhook of the rule \"{}\": {}", channel.rule, many(alerts.len() as u64, "alert"));
-        (
-            MailText { subject, body: body.to_string() },
-            Envelope { webhook: channel.webhook.clone(), ..Envelope::default() },
-        )
+        let envelope = Envelope { webhook: channel.webhook.clone(), ..Envelope::default() };
+        (MailText { subject, body }, envelope)
     }
 
+    /// Returns the URL of an item's page; none if the base URL is not known.
     pub(crate) fn item_page(&self, id: &str) -> Option<String> {
         self.link(&format!("/app/items/{}", encoded(id)))
     }
 
+    /// Returns the URL of the page with this path; none if the base URL is not known.
     pub(crate) fn link(&self, path: &str) -> Option<String> {
         (!self.pages.is_empty()).then(|| format!("{}{path}", self.pages))
     }
 }
 
-/// Returns the sentence that names the rules behind a mail. The alert of a product and a watch have no name.
-fn reason(channel: &Channel) -> String {
+/// Returns the title of a message with several changes, such as "3 changes: Cellar, and more". A subject that begins with
+/// a verdict, or that counts new items, serves as the title too.
+fn message_title(draft: &Draft, changes: &ChangeSummary) -> String {
+    match draft.entries.first() {
+        Some(first) if first.verdict.is_none() && !is_all_new(changes) => {
+            format!("{}: {}, and more", many(changes.total(), "change"), first.title)
+        }
+        _ => draft.subject.clone(),
+    }
+}
+
+/// Returns the sentence that names the rules behind a mail.
+fn reason_for_alerts(channel: &Channel) -> String {
     let mut names: Vec<_> = channel.other_rules.iter().chain([&channel.rule]).collect();
     names.sort_unstable_by_key(|name| (name.is_empty(), *name));
+
     let source = |name: &&String| match name.as_str() {
+        // A watch and the alert of a tracked product are rules without a name.
         "" => "an alert on the product's page, where you can change or remove it".to_owned(),
         name => format!("the rule \"{name}\""),
     };
@@ -205,7 +248,7 @@ fn is_all_new(changes: &ChangeSummary) -> bool {
 }
 
 /// Returns the numbers of the changes, such as "2 new, 1,200 changed".
-fn counts(changes: &ChangeSummary) -> String {
+fn counts_by_kind(changes: &ChangeSummary) -> String {
     let count = |(kind, count): (&ChangeKind, &u64)| format!("{} {}", with_separators(&count.to_string()), kind.name());
     changes.counts.iter().map(count).collect::<Vec<_>>().join(", ")
 }

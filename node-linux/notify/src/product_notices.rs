@@ -67,13 +67,13 @@ impl Notices {
             ),
             HealthNotice::PossibleSale => self.possible_sales(product, others),
         };
-        draft.notice()
+        draft.into_notice()
     }
 
     /// Returns the notice about products whose checks are overdue.
     pub fn overdue_products(&self, products: &[&ProductView]) -> Notice {
         self.problems(format!("The checks of {} are overdue", many(products.len() as u64, "product")), products)
-            .notice()
+            .into_notice()
     }
 
     /// Returns the notice about tracked products that a run could not read, although their site works.
@@ -101,7 +101,7 @@ impl Notices {
             reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
                 .to_owned(),
         };
-        draft.notice()
+        draft.into_notice()
     }
 
     /// Returns a draft about the products that have failed at nearly all shops.
