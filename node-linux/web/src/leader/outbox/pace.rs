@@ -1,40 +1,53 @@
-//! Lets alerts wait after a burst, so that a long one causes few mails and messages.
+//! Lets alerts wait after a burst, so that a long burst causes few mails and messages.
 
 use std::{collections::HashMap, time::Duration};
 
 use symphony_model::alert::Channel;
 use tokio::time::Instant;
 
-/// Pause of a rule after a mail with several alerts.
-const AFTER_BURST: Duration = Duration::from_secs(15);
-
-/// Pauses of a service's destination, which grow while alerts keep coming. A crawl finds a sale page by page, and each
-/// message rings a phone.
+/// The pauses after a bundle of alerts.
+///
+/// A mail causes a pause only if it has several alerts, and always the one at [`BURST_STEP`]. Every message to a notification
+/// service causes a pause, and the next pause is longer while alerts keep coming. A crawl finds its changes page by page, and
+/// each message rings a phone.
 const STEPS: [Duration; 4] = [Duration::from_secs(2), AFTER_BURST, Duration::from_secs(60), Duration::from_secs(300)];
+
+/// The first pause after a bundle with several alerts, and its index in [`STEPS`].
+const AFTER_BURST: Duration = Duration::from_secs(15);
+const BURST_STEP: usize = 1;
 
 /// Time without an alert, after a pause, that ends a burst.
 const QUIET: Duration = Duration::from_secs(60);
 
-/// The pauses of channels, by their hashes: the end, and the place in [`STEPS`].
+/// The latest pause of each channel that is in a burst, by the hash of the channel.
 #[derive(Default)]
-pub(super) struct Pace(HashMap<String, (Instant, usize)>);
+pub(super) struct Pace(HashMap<String, Pause>);
+
+struct Pause {
+    end: Instant,
+    /// Its index in [`STEPS`].
+    step: usize,
+}
 
 impl Pace {
-    /// Removes the channels that must wait.
-    pub(super) fn hold_back(&mut self, due: &mut Vec<String>, now: Instant) {
-        self.0.retain(|_, (end, _)| now < *end + QUIET);
-        due.retain(|hash| self.0.get(hash).is_none_or(|(end, _)| now >= *end));
+    /// Removes the channels from `due_hashes` whose pause has not ended.
+    pub(super) fn remove_pausing(&mut self, due_hashes: &mut Vec<String>, now: Instant) {
+        self.0.retain(|_, pause| now < pause.end + QUIET);
+        due_hashes.retain(|hash| self.0.get(hash).is_none_or(|pause| now >= pause.end));
     }
 
-    /// Notes that some alerts were bundled for a mail or a service.
-    pub(super) fn note(&mut self, hash: String, channel: &Channel, alerts: u64, now: Instant) {
-        let is_burst = alerts > 1;
-        let step = match self.0.get(&hash).filter(|_| channel.destination.is_some()) {
-            Some((_, last)) => (last + 1).min(STEPS.len() - 1),
-            None if is_burst || channel.destination.is_some() => usize::from(is_burst),
-            None => return,
+    /// Begins the pause, if any, that follows a mail or a message with this number of `alerts`.
+    pub(super) fn note_bundle(&mut self, hash: String, channel: &Channel, alerts: u64, now: Instant) {
+        let is_service = channel.destination.is_some();
+        let step = match self.0.get(&hash) {
+            Some(previous) if is_service => (previous.step + 1).min(STEPS.len() - 1),
+            _ if alerts > 1 => BURST_STEP,
+            _ if is_service => 0,
+            _ => return,
         };
-        self.0.insert(hash, (now + STEPS.get(step).copied().unwrap_or(AFTER_BURST), step));
+
+        let length = STEPS.get(step).copied().unwrap_or(AFTER_BURST);
+        self.0.insert(hash, Pause { end: now + length, step });
     }
 }
 
@@ -55,9 +68,9 @@ mod tests {
             waiting += u64::from(second < 1000 || second == 2000 || second == 2001);
             let now = start + Duration::from_secs(second);
             let mut due = vec![String::new()];
-            pace.hold_back(&mut due, now);
+            pace.remove_pausing(&mut due, now);
             if let Some(hash) = due.pop().filter(|_| waiting > 0) {
-                pace.note(hash, &channel, std::mem::take(&mut waiting), now);
+                pace.note_bundle(hash, &channel, std::mem::take(&mut waiting), now);
                 sent.push(second);
             }
         }
