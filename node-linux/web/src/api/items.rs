@@ -1,16 +1,16 @@
 //! `POST /v1/items`: stores items.
 //!
-//! A manager names the term, and gets its batch stored whole or not at all. Any other client may leave the term out. Its
-//! good entries are then stored, and the error names the others.
+//! A manager names the term, and gets its batch stored whole or not at all. Any other client may leave the term out. The
+//! good entries of such a client are stored, and the error names the others.
+//!
+//! `entries` parses the body, within the memory that `admission` grants. `moved_products` concerns only products that a
+//! scraper has found.
 
 mod admission;
 mod entries;
+mod moved_products;
 
-use std::{
-    collections::{HashMap, HashSet},
-    io,
-    sync::atomic::Ordering,
-};
+use std::{io, sync::atomic::Ordering};
 
 use axum::{
     Json,
@@ -24,7 +24,7 @@ use symphony_model::{
         TERM_HEADER,
         receipt::{Receipt, Receipts},
     },
-    change::reading::{self, ItemBatch},
+    change::reading::ItemBatch,
     records::{Outcome, Token},
 };
 use symphony_protocols::{http::Problem, task};
@@ -32,14 +32,14 @@ use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},
 };
-use symphony_store::{DatabaseError, MessageBatch, Store};
+use symphony_store::MessageBatch;
 
 use self::entries::{Entries, EntryError, PostedBatch};
 use super::{
     authority::{self, Authorized},
     failure,
 };
-use crate::{WebState, definitions::Defined};
+use crate::WebState;
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
@@ -63,16 +63,18 @@ async fn post(State(web): State<WebState>, request: Request) -> Result<Response,
     Ok(results.map(|results| Json(Receipts { term: fence.term, results })).into_response())
 }
 
-/// Stores the good entries. If the batch `is_atomic`, one bad entry keeps all from being stored.
+/// Parses a batch, and stores its good entries. If the batch `is_atomic`, one bad entry keeps all from being stored.
 async fn read_and_store(
     web: &WebState,
     fence: &Token,
     batch: PostedBatch,
     is_atomic: bool,
 ) -> Result<Vec<Receipt>, Problem> {
-    let read = task::blocking(|| batch.read()).await;
+    let parsed = task::blocking(|| batch.read()).await;
     let failed = |error: io::Error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR).with_detail(error.to_string());
-    let Entries { good, errors, shares: _shares } = read.map_err(failed)?;
+    // The shares of the memory stay taken until this function returns.
+    let Entries { good, errors, shares: _shares } = parsed.map_err(failed)?;
+
     if is_atomic {
         return match errors.into_iter().next() {
             Some(error) => Err(error.into_problem()),
@@ -81,13 +83,7 @@ async fn read_and_store(
     }
 
     let results = store(web, fence, good).await?;
-    let conflicts = results.iter().filter(|result| result.outcome == Outcome::Conflict);
-    let conflicts =
-        conflicts.map(|it| format!("message_id: {:?} was used for other content; choose a new one", it.message_id));
-    let errors: Vec<_> = errors.into_iter().map(EntryError::into_text).chain(conflicts).collect();
-    let Some(first) = errors.first() else { return Ok(results) };
-    let detail = format!("{first}. Only the entries in `errors` are not stored");
-    Err(Problem::unprocessable(detail).with("errors", errors).with("results", results))
+    refuse_unless_all_stored(results, errors)
 }
 
 /// Stores a batch in one transaction.
@@ -95,17 +91,31 @@ async fn store(web: &WebState, fence: &Token, mut batch: MessageBatch) -> Result
     if batch.is_empty() {
         return Ok(Vec::new());
     }
-
+    // This asks a long import to take shorter steps, so that it does not hold up the items.
     web.has_scraped_items.store(true, Ordering::Relaxed);
+
     let failed = |error| failure::write_failed(web, fence, &error);
     let defined = web.definitions.current().await.map_err(failed)?;
-    let ids = stored_ids(&web.database, &defined, &batch).await.map_err(failed)?;
-    batch.replace_ids(|id| ids.get(id).cloned());
+    moved_products::restore_ids(&web.database, &defined, &mut batch).await.map_err(failed)?;
     let results = web.database.store_batch(fence, batch, &defined.rules).await.map_err(failed)?;
+
     for result in &results {
         metrics::counter!("symphony_items_received_total", "outcome" => label(result.outcome)).increment(1);
     }
     Ok(results)
+}
+
+/// Returns the receipts if every entry is stored. Otherwise returns a refusal that has the receipts, and an error for each
+/// entry that is not stored.
+fn refuse_unless_all_stored(results: Vec<Receipt>, entry_errors: Vec<EntryError>) -> Result<Vec<Receipt>, Problem> {
+    let mut errors: Vec<_> = entry_errors.into_iter().map(EntryError::into_text).collect();
+    for conflict in results.iter().filter(|result| result.outcome == Outcome::Conflict) {
+        errors.push(format!("message_id: {:?} was used for other content; choose a new one", conflict.message_id));
+    }
+
+    let Some(first) = errors.first() else { return Ok(results) };
+    let detail = format!("{first}. Only the entries in `errors` are not stored");
+    Err(Problem::unprocessable(detail).with("errors", errors).with("results", results))
 }
 
 /// Returns the metric label of an outcome.
@@ -115,29 +125,4 @@ pub(crate) fn label(outcome: Outcome) -> &'static str {
         Outcome::Duplicate => "duplicate",
         Outcome::Conflict => "conflict",
     }
-}
-
-/// Returns the ids under which moved products are stored, by the ids in a batch. A scraper that has not reached a leader
-/// takes such a product for a new one.
-async fn stored_ids(
-    database: &Store,
-    defined: &Defined,
-    batch: &MessageBatch,
-) -> Result<HashMap<String, String>, DatabaseError> {
-    let items: Vec<_> = batch.uncompared().collect();
-    let names: HashSet<_> = items.iter().map(|(site, _)| defined.present_name(site)).collect();
-
-    let mut ids = HashMap::new();
-    for name in names {
-        let Some(site) = defined.sites().find(|site| site.name == name) else { continue };
-        let mut site_ids = reading::stored_ids(&database.site_notes(&site.id).await?.unwrap_or_default());
-        ids.extend(items.iter().filter_map(|(_, id)| site_ids.remove_entry(*id)));
-    }
-    if !ids.is_empty() {
-        let sent: Vec<_> = ids.keys().cloned().collect();
-        for item in database.items_with_ids(&sent).await? {
-            ids.remove(&item.id);
-        }
-    }
-    Ok(ids)
 }
