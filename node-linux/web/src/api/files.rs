@@ -5,10 +5,9 @@ mod upload;
 
 use axum::{
     Json,
-    body::Body,
     extract::{DefaultBodyLimit, Multipart, Path, Query, State},
     handler::Handler as _,
-    http::{HeaderMap, HeaderValue, StatusCode, header},
+    http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
@@ -20,7 +19,7 @@ use symphony_model::{
     run::is_report,
 };
 use symphony_pipeline::{paging::link_to_next, problem::read_failed, wording};
-use symphony_protocols::{direction::is_mark, http::Problem};
+use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},
@@ -28,6 +27,8 @@ use symphony_service::{
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
+use self::download::ContentQuery;
+pub(crate) use self::download::content;
 use super::{
     authority::{self, Authorized},
     failure, items,
@@ -150,81 +151,12 @@ async fn one(State(web): State<WebState>, Path(sha256): Path<String>) -> Result<
     find(&web, &sha256).await.map(Json)
 }
 
-/// Under which name a content is downloaded.
-#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
-#[serde(default)]
-pub(crate) struct ContentQuery {
-    /// A path of this content in the list of files. It names the download. The default is the first path.
-    path: Option<String>,
-}
-
-/// `GET /v1/files/{sha256}/content`: the content of a file.
-pub(crate) async fn content(
-    State(web): State<WebState>,
-    Path(sha256): Path<String>,
-    Query(query): Query<ContentQuery>,
-    headers: HeaderMap,
-) -> Result<Response, Problem> {
-    let mut file = find(&web, &sha256).await?;
-    if let Some(path) = query.path
-        && web.database.file_has_path(&sha256, &path).await.map_err(|error| read_failed(&error))?
-    {
-        file.path = path;
-    }
-    let tag = format!("\"{}\"", file.sha256);
-    let mut response = HeaderMap::new();
-    // The URL contains the hash, so the content never changes.
-    response.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=31536000, immutable"));
-    if let Ok(tag) = HeaderValue::from_str(&tag) {
-        response.insert(header::ETAG, tag);
-    }
-    if is_known(&headers, &tag) {
-        return Ok((StatusCode::NOT_MODIFIED, response).into_response());
-    }
-    let media_type = HeaderValue::from_str(&file.content_type)
-        .unwrap_or_else(|_| HeaderValue::from_static("application/octet-stream"));
-    response.insert(header::CONTENT_TYPE, media_type);
-    response.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    response.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox; default-src 'none'"));
-    if let Ok(disposition) = HeaderValue::from_str(&disposition(&file.path)) {
-        response.insert(header::CONTENT_DISPOSITION, disposition);
-    }
-    response.insert(header::CONTENT_LENGTH, file.size.into());
-    Ok((response, Body::from_stream(download::parts(web.database, file))).into_response())
-}
-
 async fn find(web: &WebState, sha256: &str) -> Result<StoredFile, Problem> {
     let file = web.database.file(sha256).await.map_err(|error| read_failed(&error))?;
     file.ok_or_else(|| {
         let kept = web.config.retention.of_files().map(|kept| format!(". {kept}")).unwrap_or_default();
         Problem::not_found(format!("there is no file of this SHA-256{kept}"))
     })
-}
-
-fn is_known(headers: &HeaderMap, tag: &str) -> bool {
-    let known = headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok()).unwrap_or_default();
-    known.split(',').map(|known| known.trim().trim_start_matches("W/")).any(|known| known == tag || known == "*")
-}
-
-/// `Content-Disposition` of a download (RFC 6266): the last part of `path`, in plain ASCII and, for clients that read
-/// it, in full.
-fn disposition(path: &str) -> String {
-    let name = path
-        .rsplit('/')
-        .find(|name| !name.is_empty())
-        .unwrap_or("file")
-        .replace(|char| char == '\\' || is_mark(char), "_");
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ' ');
-    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
-    let mut full = String::new();
-    for byte in name.bytes() {
-        if byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_') {
-            full.push(char::from(byte));
-        } else {
-            full.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    format!("attachment; filename=\"{plain}\"; filename*=UTF-8''{full}")
 }
 
 #[cfg(test)]
@@ -242,25 +174,5 @@ mod tests {
         assert_eq!(mails(report, false, true), [Each, Each, Off]);
         assert_eq!(mails(report, false, false), [Off; 3]);
         assert_eq!(mails("/prices.csv", true, true), [Off; 3]);
-    }
-
-    #[test]
-    fn a_file_name_cannot_break_out_of_its_header() {
-        assert_eq!(
-            disposition("/out/a\"; b\r\nX: 1.csv"),
-            "attachment; filename=\"a__ b__X_ 1.csv\"; filename*=UTF-8''a%22%3B%20b%0D%0AX%3A%201.csv"
-        );
-        assert_eq!(disposition("/"), "attachment; filename=\"file\"; filename*=UTF-8''file");
-        assert!(disposition("/a\u{202e}vsc.exe").ends_with("filename*=UTF-8''a_vsc.exe"));
-        assert!(disposition("/été.csv").ends_with("filename*=UTF-8''%C3%A9t%C3%A9.csv"));
-    }
-
-    #[test]
-    fn a_client_that_has_the_content_is_not_sent_it_again() {
-        let known = |value: &'static str| {
-            is_known(&HeaderMap::from_iter([(header::IF_NONE_MATCH, HeaderValue::from_static(value))]), "\"aa\"")
-        };
-        assert!(known("\"bb\", W/\"aa\"") && known("*") && !known("\"bb\""));
-        assert!(!is_known(&HeaderMap::new(), "\"aa\""));
     }
 }

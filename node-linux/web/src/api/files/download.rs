@@ -1,10 +1,22 @@
-//! The content of a stored file as a stream.
+//! `GET /v1/files/{sha256}/content`: sends the content of a stored file as a stream.
 
+use axum::{
+    body::Body,
+    extract::{Path, Query, State},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse as _, Response},
+};
 use bytes::{Buf as _, Bytes};
 use futures_util::{Stream, stream};
+use serde::Deserialize;
 use symphony_model::records::StoredFile;
+use symphony_pipeline::problem::read_failed;
+use symphony_protocols::{direction::is_mark, http::Problem};
 use symphony_store::{DatabaseError, Store};
 use tokio::sync::{Semaphore, SemaphorePermit};
+
+use super::find;
+use crate::WebState;
 
 /// Bytes of a download that are held in memory.
 const PART_LEN: u32 = 64 * 1024;
@@ -13,9 +25,78 @@ const READ_AHEAD_LEN: u32 = 4 * 1024 * 1024;
 /// Downloads that read ahead. The others go on without, so that slow clients neither block them nor fill the memory.
 static READ_AHEAD: Semaphore = Semaphore::const_new(4);
 
+/// Under which name a content is downloaded.
+#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub(crate) struct ContentQuery {
+    /// A path of this content in the list of files. It names the download. The default is the first path.
+    path: Option<String>,
+}
+
+/// `GET /v1/files/{sha256}/content`: the content of a file.
+pub(crate) async fn content(
+    State(web): State<WebState>,
+    Path(sha256): Path<String>,
+    Query(query): Query<ContentQuery>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let mut file = find(&web, &sha256).await?;
+    if let Some(path) = query.path
+        && web.database.file_has_path(&sha256, &path).await.map_err(|error| read_failed(&error))?
+    {
+        file.path = path;
+    }
+    let tag = format!("\"{}\"", file.sha256);
+    let mut response = HeaderMap::new();
+    // The URL contains the hash, so the content never changes.
+    response.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=31536000, immutable"));
+    if let Ok(tag) = HeaderValue::from_str(&tag) {
+        response.insert(header::ETAG, tag);
+    }
+    if is_known(&headers, &tag) {
+        return Ok((StatusCode::NOT_MODIFIED, response).into_response());
+    }
+    let media_type = HeaderValue::from_str(&file.content_type)
+        .unwrap_or_else(|_| HeaderValue::from_static("application/octet-stream"));
+    response.insert(header::CONTENT_TYPE, media_type);
+    response.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox; default-src 'none'"));
+    if let Ok(disposition) = HeaderValue::from_str(&disposition(&file.path)) {
+        response.insert(header::CONTENT_DISPOSITION, disposition);
+    }
+    response.insert(header::CONTENT_LENGTH, file.size.into());
+    Ok((response, Body::from_stream(parts(web.database, file))).into_response())
+}
+
+fn is_known(headers: &HeaderMap, tag: &str) -> bool {
+    let known = headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok()).unwrap_or_default();
+    known.split(',').map(|known| known.trim().trim_start_matches("W/")).any(|known| known == tag || known == "*")
+}
+
+/// `Content-Disposition` of a download (RFC 6266): the last part of `path`, in plain ASCII and, for clients that read
+/// it, in full.
+fn disposition(path: &str) -> String {
+    let name = path
+        .rsplit('/')
+        .find(|name| !name.is_empty())
+        .unwrap_or("file")
+        .replace(|char| char == '\\' || is_mark(char), "_");
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ' ');
+    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+    let mut full = String::new();
+    for byte in name.bytes() {
+        if byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_') {
+            full.push(char::from(byte));
+        } else {
+            full.push_str(&format!("%{byte:02X}"));
+        }
+    }
+    format!("attachment; filename=\"{plain}\"; filename*=UTF-8''{full}")
+}
+
 /// Streams the content as fast as the client reads it. After an error, the response is shorter than its
 /// `Content-Length`.
-pub(super) fn parts(database: Store, file: StoredFile) -> impl Stream<Item = Result<Vec<u8>, DatabaseError>> {
+fn parts(database: Store, file: StoredFile) -> impl Stream<Item = Result<Vec<u8>, DatabaseError>> {
     let download = Download { database, file, offset: 0, unsent: Bytes::new(), permit: None };
     stream::try_unfold(download, |mut download| async move { Ok(download.next().await?.map(|part| (part, download))) })
 }
@@ -52,5 +133,30 @@ impl Download {
         }
         self.offset += self.unsent.len() as u64;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_name_cannot_break_out_of_its_header() {
+        assert_eq!(
+            disposition("/out/a\"; b\r\nX: 1.csv"),
+            "attachment; filename=\"a__ b__X_ 1.csv\"; filename*=UTF-8''a%22%3B%20b%0D%0AX%3A%201.csv"
+        );
+        assert_eq!(disposition("/"), "attachment; filename=\"file\"; filename*=UTF-8''file");
+        assert!(disposition("/a\u{202e}vsc.exe").ends_with("filename*=UTF-8''a_vsc.exe"));
+        assert!(disposition("/été.csv").ends_with("filename*=UTF-8''%C3%A9t%C3%A9.csv"));
+    }
+
+    #[test]
+    fn a_client_that_has_the_content_is_not_sent_it_again() {
+        let known = |value: &'static str| {
+            is_known(&HeaderMap::from_iter([(header::IF_NONE_MATCH, HeaderValue::from_static(value))]), "\"aa\"")
+        };
+        assert!(known("\"bb\", W/\"aa\"") && known("*") && !known("\"bb\""));
+        assert!(!is_known(&HeaderMap::new(), "\"aa\""));
     }
 }
