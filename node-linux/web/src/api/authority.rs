@@ -1,4 +1,7 @@
 //! Accepts a write only if this node leads, and only in the term that the request names.
+//!
+//! This check only saves work, and tells the client who leads. A node may have lost an election without knowing it, so the
+//! fence in the database has the last word.
 
 use axum::{
     RequestExt,
@@ -13,14 +16,16 @@ use symphony_service::{format, openapi::Operation};
 
 use crate::{WebState, leadership::Leadership};
 
-/// The fence token for the writes, and the body. The body is read only if the request is authorized, and has a known format.
+/// An extractor for a request that writes: the fence token for its writes, and its body. The body is parsed only if the request
+/// is authorized, and has a known format.
 pub(crate) struct Authorized<T>(pub(crate) Token, pub(crate) T);
 
 impl<T: FromRequest<WebState>> FromRequest<WebState> for Authorized<T> {
     type Rejection = Response;
 
     async fn from_request(request: Request, web: &WebState) -> Result<Self, Response> {
-        Self::read(authorize(&web.leadership.current(), request.headers()), request, web).await
+        let fence = authorize(&web.leadership.current(), request.headers());
+        Self::read(fence, request, web).await
     }
 }
 
@@ -31,7 +36,8 @@ impl<T: FromRequest<WebState>> Authorized<T> {
         request: Request,
         web: &WebState,
     ) -> Result<Self, Response> {
-        match fence.and_then(|fence| format::request::check(request.headers()).map(|()| fence)) {
+        let checked = fence.and_then(|fence| format::request::check(request.headers()).map(|()| fence));
+        match checked {
             Ok(fence) => {
                 let body = T::from_request(request, web).await.map_err(IntoResponse::into_response)?;
                 Ok(Self(fence, body))
@@ -47,24 +53,27 @@ impl<T: FromRequest<WebState>> Authorized<T> {
 /// Returns the fence token for the writes if this node leads in the term of the request.
 pub(crate) fn authorize(leadership: &Leadership, headers: &HeaderMap) -> Result<Token, Problem> {
     let fence = leading(leadership)?;
+
     let Some(term) = headers.get(TERM_HEADER) else {
         return Err(Problem::bad_request(format!("header {TERM_HEADER} is missing")));
     };
     let Some(term) = term.to_str().ok().and_then(|term| term.parse::<u64>().ok()) else {
         return Err(Problem::bad_request(format!("header {TERM_HEADER} is not a term")));
     };
+
     if term != fence.term {
         return Err(misdirected(leadership, &format!("the request is for term {term}")));
     }
     Ok(fence)
 }
 
-/// Returns the fence token for the writes if this node leads, in whichever term.
+/// Returns the fence token for the writes if this node leads, in whichever term. A node that has won an election
+/// counts as the leader only after it has raised the fence.
 pub(crate) fn leading(leadership: &Leadership) -> Result<Token, Problem> {
     leadership.promoted.clone().ok_or_else(|| misdirected(leadership, "this node does not lead"))
 }
 
-/// Describes an operation that needs [`Authorized`].
+/// Adds the header and the error of [`Authorized`] to the OpenAPI description of an operation.
 pub(crate) fn needs_term(write: Operation) -> Operation {
     write
         .parameter::<u64>("header", TERM_HEADER, "Term of the leader, from `GET /leader`.")
@@ -76,6 +85,7 @@ pub(crate) fn count_misdirected(node: u16) {
     metrics::counter!("symphony_misdirected_requests_total", "node" => node.to_string()).increment(1);
 }
 
+/// Returns the refusal with status 421, which names the leader that this node knows.
 fn misdirected(leadership: &Leadership, detail: &str) -> Problem {
     count_misdirected(leadership.me);
     Problem::not_leader(leadership.term, leadership.info().as_ref()).with_detail(detail)

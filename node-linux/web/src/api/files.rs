@@ -1,4 +1,6 @@
-//! `/v1/files`: stored files, for programs.
+//! `/v1/files`: stores the files that managers upload, and lists them for programs.
+//!
+//! `upload` reads the form of a new file, and `download` sends the content of a stored one.
 
 mod download;
 mod upload;
@@ -14,7 +16,6 @@ use serde::Deserialize;
 use symphony_config::{FileMails, Mail};
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
-    feed::link::feed_of_path,
     records::{Outcome, Page, StoredFile},
     run::is_report,
 };
@@ -61,7 +62,10 @@ pub(crate) fn routes() -> Routes<WebState> {
             Operation::get::<Page<StoredFile>>("/v1/files", "List files, the latest first").query::<FileQuery>(),
             list,
         )
-        .route(with_hash(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")), one)
+        .route(
+            with_hash(Operation::get::<StoredFile>("/v1/files/{sha256}", "Get a file without its content")),
+            describe,
+        )
         .route(
             with_hash(Operation::new(HttpMethod::Get, "/v1/files/{sha256}/content", "Download a file"))
                 .query::<ContentQuery>()
@@ -86,18 +90,23 @@ async fn store(
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
     let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
+
     let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
-    let is_list = defined.feeds.for_path(&file.path).is_some() || feed_of_path(&file.path).is_some();
-    let outcome = match mails_about(&file.path, is_list, &web.config.mail) {
+    let is_list = defined.feeds.is_path_of_list(&file.path);
+    let stored = match mails_about(&file.path, is_list, &web.config.mail) {
         FileMails::Daily => web.database.store_file_for_digest(&fence, &file, wording::new_file(&file)).await,
         FileMails::Each => web.database.store_file(&fence, &file, Some(wording::new_file(&file))).await,
         FileMails::Off => web.database.store_file(&fence, &file, None).await,
     };
-    if let Err(error @ DatabaseError::Invalid(_)) = &outcome {
-        return Err(upload::wrong_hash(file).await.unwrap_or_else(|| failure::write_failed(&web, &fence, error)));
+
+    // The store verifies the hash. Only after a refusal is it computed again, to tell the client the right one.
+    if let Err(error @ DatabaseError::Invalid(_)) = &stored {
+        let wrong_hash = upload::wrong_hash(file).await;
+        return Err(wrong_hash.unwrap_or_else(|| failure::write_failed(&web, &fence, error)));
     }
-    let outcome = outcome.map_err(|error| failure::write_failed(&web, &fence, &error))?;
+    let outcome = stored.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     metrics::counter!("symphony_files_received_total", "outcome" => items::label(outcome)).increment(1);
+
     let location = format!("/v1/files/{}", file.sha256);
     let response = Json(FileResponse { term: fence.term, sha256: file.sha256, outcome });
     match outcome {
@@ -111,11 +120,13 @@ async fn store(
 
 /// Returns how a new file is mailed.
 fn mails_about(path: &str, is_list: bool, settings: &Mail) -> FileMails {
+    // The scraper may write a report after each run, so reports are mailed only if `mail.reports` asks for that.
     if is_report(path) {
         let is_mailed = settings.reports && settings.files != FileMails::Off;
         return if is_mailed { FileMails::Each } else { FileMails::Off };
     }
-    // The mails about a price list tell what it has changed.
+
+    // A price list needs no mail as a file, because other mails tell what it has changed.
     if is_list { FileMails::Off } else { settings.files }
 }
 
@@ -138,6 +149,7 @@ async fn list(
     let page = web.database.files(None, query.cursor.as_deref(), query.limit).await;
     let Page { rows, next } = page.map_err(|error| read_failed(&error))?;
     let page = Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next };
+
     let headers = link_to_next("/v1/files", page.next.as_deref(), |link| {
         if let Some(limit) = query.limit {
             link.append_pair("limit", &limit.to_string());
@@ -147,10 +159,11 @@ async fn list(
 }
 
 /// `GET /v1/files/{sha256}`: a file without its content.
-async fn one(State(web): State<WebState>, Path(sha256): Path<String>) -> Result<Json<StoredFile>, Problem> {
+async fn describe(State(web): State<WebState>, Path(sha256): Path<String>) -> Result<Json<StoredFile>, Problem> {
     find(&web, &sha256).await.map(Json)
 }
 
+/// Returns a stored file. The error for an unknown one says for how long files are kept.
 async fn find(web: &WebState, sha256: &str) -> Result<StoredFile, Problem> {
     let file = web.database.file(sha256).await.map_err(|error| read_failed(&error))?;
     file.ok_or_else(|| {

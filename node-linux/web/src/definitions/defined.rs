@@ -10,7 +10,10 @@ use symphony_config::{AlertSettings, Site, feed_of, list_link};
 use symphony_model::{
     alert::{Rule, Rules, Scope},
     definition::{Definition, Kind, RuleTable, SiteTable, State},
-    feed::{FeedSettings, link::ListLink},
+    feed::{
+        FeedSettings,
+        link::{ListLink, feed_of_path},
+    },
     reach::Reach,
     secret::PLACEHOLDER,
     watchlist::{TrackedProduct, TrackedSite},
@@ -78,6 +81,11 @@ impl Feeds {
     /// Returns the feed of a file. The files of a paused feed wait for it.
     pub(crate) fn for_path(&self, path: &str) -> Option<&FeedSettings> {
         feed_of(&self.all, path)
+    }
+
+    /// Returns whether a file is a price list: it belongs to a feed, or was fetched or uploaded as a list.
+    pub(crate) fn is_path_of_list(&self, path: &str) -> bool {
+        self.for_path(path).is_some() || feed_of_path(path).is_some()
     }
 
     pub(crate) fn has(&self, name: &str) -> bool {

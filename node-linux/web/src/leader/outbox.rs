@@ -66,7 +66,7 @@ async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result
     // The store limits the size of a transaction, so one call may take only the first channels.
     let mut has_more = false;
     while !due_hashes.is_empty() {
-        let word = |channel: &Channel, mut bundle| {
+        let word = |channel: &Channel, mut bundle: Bundle| {
             let mut channel = channel.clone();
             let notices = tracked.prepare(alerting.notices(), &mut channel, &mut bundle);
             notices.alerts(&channel, bundle)

@@ -41,11 +41,13 @@ pub(crate) async fn content(
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let mut file = find(&web, &sha256).await?;
+    // One content may be stored under several paths.
     if let Some(path) = query.path
         && web.database.file_has_path(&sha256, &path).await.map_err(|error| read_failed(&error))?
     {
         file.path = path;
     }
+
     let tag = format!("\"{}\"", file.sha256);
     let mut response = HeaderMap::new();
     // The URL contains the hash, so the content never changes.
@@ -56,9 +58,11 @@ pub(crate) async fn content(
     if is_known(&headers, &tag) {
         return Ok((StatusCode::NOT_MODIFIED, response).into_response());
     }
+
     let media_type = HeaderValue::from_str(&file.content_type)
         .unwrap_or_else(|_| HeaderValue::from_static("application/octet-stream"));
     response.insert(header::CONTENT_TYPE, media_type);
+    // Strangers may have written the file, so a browser must not run it as a page of this site.
     response.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox; default-src 'none'"));
     if let Ok(disposition) = HeaderValue::from_str(&disposition(&file.path)) {
@@ -68,21 +72,22 @@ pub(crate) async fn content(
     Ok((response, Body::from_stream(parts(web.database, file))).into_response())
 }
 
+/// Returns whether `If-None-Match` says that the client has the content with this tag.
 fn is_known(headers: &HeaderMap, tag: &str) -> bool {
     let known = headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok()).unwrap_or_default();
     known.split(',').map(|known| known.trim().trim_start_matches("W/")).any(|known| known == tag || known == "*")
 }
 
-/// `Content-Disposition` of a download (RFC 6266): the last part of `path`, in plain ASCII and, for clients that read
-/// it, in full.
+/// Returns the `Content-Disposition` of a download (RFC 6266). It has the last part of `path` twice: in plain ASCII for all
+/// clients, and percent-encoded for those that understand `filename*`.
 fn disposition(path: &str) -> String {
-    let name = path
-        .rsplit('/')
-        .find(|name| !name.is_empty())
-        .unwrap_or("file")
-        .replace(|char| char == '\\' || is_mark(char), "_");
+    let name = path.rsplit('/').find(|name| !name.is_empty()).unwrap_or("file");
+    // A mark that changes the direction of text could make an `.exe` look like a `.csv`.
+    let name = name.replace(|char| char == '\\' || is_mark(char), "_");
+
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ' ');
     let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
+
     let mut full = String::new();
     for byte in name.bytes() {
         if byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_') {
