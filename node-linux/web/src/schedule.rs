@@ -1,7 +1,7 @@
 //! Keeps the leader's [`Schedule`] in step with the definitions, and saves it in the database.
 
 mod cadences;
-mod held;
+mod unstored;
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -19,7 +19,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use self::{cadences::Cadences, held::HeldResults};
+use self::{cadences::Cadences, unstored::UnstoredResults};
 use crate::{
     alerting::Alerting,
     definitions::{Defined, DefinedSite, Definitions},
@@ -46,7 +46,7 @@ pub(crate) struct Scheduler {
 
 struct Loaded {
     schedule: Schedule,
-    held: HeldResults,
+    unstored: UnstoredResults,
     cadences: Cadences,
     token: Token,
     /// The definitions that its sites come from.
@@ -106,20 +106,20 @@ impl Scheduler {
     ) -> Result<Option<Orders>, DatabaseError> {
         let mut loaded = self.load(token, true).await?;
         let now_ms = loaded.now_ms();
-        let Loaded { schedule, held, cadences, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
+        let Loaded { schedule, unstored, cadences, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
         let Some(mut orders) = schedule.poll(poll, now_ms) else { return Ok(None) };
 
         let repeated = repeated_runs(schedule, defined, &poll.scraper, &orders.start);
         for ended in &poll.ended {
             if let Some(site) = defined.site(&ended.run.site) {
-                held.add(&site.name, ended, now_ms);
+                unstored.add(&site.name, ended, now_ms);
             }
         }
         let unsaved = schedule.unsaved();
-        let round_goes_on = held.round_goes_on(schedule, now_ms);
-        if poll.is_leaving || !held.may_wait(&unsaved, &orders.start, round_goes_on, now_ms) {
+        let round_goes_on = unstored.round_goes_on(schedule, now_ms);
+        if poll.is_leaving || !unstored.may_wait(&unsaved, &orders.start, round_goes_on, now_ms) {
             let writer = RunWriter { database: &self.database, alerting, defined, fence: token };
-            match held.take().as_slice() {
+            match unstored.take().as_slice() {
                 [] => self.database.save_schedules(token, &unsaved).await?,
                 results => Box::pin(writer.store_unchanged(results, &unsaved)).await?,
             }
@@ -204,7 +204,7 @@ impl Scheduler {
 
                 Loaded {
                     schedule,
-                    held: HeldResults::default(),
+                    unstored: UnstoredResults::default(),
                     cadences: Cadences::default(),
                     token: token.clone(),
                     defined: None,

@@ -1,6 +1,8 @@
-//! Holds the results of checks that have found nothing new, so that they share a commit.
+//! Keeps the results of checks that have found nothing new in memory for a while, so that they share a commit.
 //!
-//! The schedules of their sites wait with them. If the process dies, both are lost, and the checks are repeated.
+//! Such a result comes with a scraper's poll instead of the queue. That happens only for tracked products, and only if this
+//! node is the sole writer of its database, as in `serve`. The schedules of these sites are not saved before their results.
+//! If the process dies, both are lost, and the checks are repeated.
 
 use std::collections::BTreeMap;
 
@@ -10,21 +12,23 @@ use symphony_model::{
     work::{Ended, Grant},
 };
 
-/// Wait of a result. Pages show the check this much later.
+/// Longest wait of a result, unless the round of its shop goes on. Pages show the check this much later.
 const WAIT_MS: i64 = 5_000;
 
 /// Number of results that are stored without further waiting. Their transaction delays a poll.
 const RESULTS_MAX: usize = 50;
 
+/// The results that wait for their commit.
 #[derive(Default)]
-pub(super) struct HeldResults {
-    /// By the ids of their sites.
+pub(super) struct UnstoredResults {
+    /// The results, by the ids of their sites.
     results: BTreeMap<String, RunMessage>,
+    /// When the first of the results arrived; none if no result waits.
     since_ms: Option<i64>,
 }
 
-impl HeldResults {
-    /// Takes the result of a run, if it has come with the poll.
+impl UnstoredResults {
+    /// Adds the result of a run that has ended, if the result has come with the poll.
     pub(super) fn add(&mut self, site_name: &str, ended: &Ended, now_ms: i64) {
         if let Ended { run, started_at_ms: Some(started_at_ms), unchanged: Some(result), .. } = ended {
             let message = RunMessage {
@@ -43,8 +47,8 @@ impl HeldResults {
         self.since_ms.is_some_and(|since_ms| schedule.round_goes_on(&self.results.keys().collect(), since_ms, now_ms))
     }
 
-    /// Returns whether the results and the `unsaved` schedules may wait for a later poll. A result is stored before the next
-    /// run of its site begins.
+    /// Returns whether the results and the `unsaved` schedules may wait for a later poll. `grants` are the runs that the present
+    /// poll starts.
     pub(super) fn may_wait(
         &self,
         unsaved: &[&SiteSchedule],
@@ -52,13 +56,20 @@ impl HeldResults {
         round_goes_on: bool,
         now_ms: i64,
     ) -> bool {
+        let Some(since_ms) = self.since_ms else { return false };
         let wait_ms = if round_goes_on { UNSTORED_MAX_MS } else { WAIT_MS };
-        self.since_ms.is_some_and(|since_ms| now_ms - since_ms < wait_ms)
-            && self.results.len() < RESULTS_MAX
-            && unsaved.iter().all(|schedule| self.results.contains_key(&schedule.site))
-            && !grants.iter().any(|grant| self.results.contains_key(&grant.site.id))
+        if now_ms - since_ms >= wait_ms || self.results.len() >= RESULTS_MAX {
+            return false;
+        }
+
+        // The schedule of another site needs a commit now, which the results can share.
+        let must_save_other_site = unsaved.iter().any(|schedule| !self.results.contains_key(&schedule.site));
+        // A result is stored before the next run of its site begins.
+        let starts_next_run = grants.iter().any(|grant| self.results.contains_key(&grant.site.id));
+        !must_save_other_site && !starts_next_run
     }
 
+    /// Removes all results, and returns them to be stored.
     pub(super) fn take(&mut self) -> Vec<RunMessage> {
         std::mem::take(self).results.into_values().collect()
     }
@@ -73,9 +84,9 @@ mod tests {
 
     #[test]
     fn a_result_waits_briefly_and_never_past_another_write_or_the_next_run_of_its_site() {
-        let mut held = HeldResults::default();
+        let mut unstored = UnstoredResults::default();
         let run = Running { site: "lamp".into(), ..Running::default() };
-        held.add(
+        unstored.add(
             "Lamp",
             &Ended { run, started_at_ms: Some(1), unchanged: Some(RunResult::default()), ..Ended::default() },
             0,
@@ -84,13 +95,13 @@ mod tests {
             let schedule = SiteSchedule { site: unsaved.into(), ..SiteSchedule::default() };
             let grant =
                 json!({"site": {"id": granted, "name": ""}, "version": 1, "wanted_at_ms": 0, "is_large": false});
-            held.may_wait(&[&schedule], &[serde_json::from_value(grant).unwrap()], false, now_ms)
+            unstored.may_wait(&[&schedule], &[serde_json::from_value(grant).unwrap()], false, now_ms)
         };
 
         assert!(may_wait("lamp", "desk", 4_999));
         assert!(!may_wait("lamp", "desk", 5_000));
         assert!(!may_wait("desk", "desk", 0));
         assert!(!may_wait("lamp", "lamp", 0));
-        assert_eq!([119_999, 120_000].map(|now_ms| held.may_wait(&[], &[], true, now_ms)), [true, false]);
+        assert_eq!([119_999, 120_000].map(|now_ms| unstored.may_wait(&[], &[], true, now_ms)), [true, false]);
     }
 }
