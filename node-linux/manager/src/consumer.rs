@@ -9,18 +9,18 @@
 //! such leader, and then reads no more until there is one.
 //!
 //! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`standby`]), it begins
-//! at the oldest message that is not stored, and it uploads none before those that it must wait for ([`held`]). So a
+//! at the oldest message that is not stored, and it uploads none before those that it must wait for ([`unacknowledged`]). So a
 //! manager that was frozen may still upload what it holds: each message is either known, or the next of its item.
 
 mod acknowledge;
+mod attempt;
 mod batch;
 mod entry;
-mod held;
 mod overlap;
-mod round;
 mod standby;
 #[cfg(test)]
 mod tests;
+mod unacknowledged;
 mod upload;
 
 use std::{sync::Arc, time::Duration};
@@ -36,7 +36,7 @@ use tokio_util::sync::CancellationToken;
 pub(super) use self::upload::{Timeouts, Uploader};
 use self::{
     batch::{Batch, BatchEnd, Reader},
-    held::Held,
+    unacknowledged::Unacknowledged,
     upload::Uploaded,
 };
 use super::{backlog::Backlog, dead_letters::DeadLetters};
@@ -105,21 +105,21 @@ impl QueueConsumer {
         tracing::info!("this manager consumes the queue");
         self.set_consuming(true);
         let mut reader = Reader::new(consumer, self.prefetch);
-        let mut held = Held::default();
+        let mut unacknowledged = Unacknowledged::default();
         let check = self.uploader.check.clone();
         let backlog = self.backlog.clone();
         let is_shared = self.broker.server().is_some();
         tokio::select! {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
-            () = self.upload_from(&mut reader, &mut held, shutdown) => {}
+            () = self.upload_from(&mut reader, &mut unacknowledged, shutdown) => {}
             never = standby::claim(&check), if is_shared => match never {},
             () = standby::cut_off(&check, &backlog), if is_shared => {
                 tracing::warn!("no leader is ready for this manager: leaving the queue to others");
             }
         }
         // The reader is closed first, because it would get the messages again.
-        let mut deliveries = held.into_deliveries();
+        let mut deliveries = unacknowledged.into_deliveries();
         deliveries.extend(reader.close());
         acknowledge::requeue_all(deliveries).await;
         self.backlog.set(0);
@@ -132,16 +132,21 @@ impl QueueConsumer {
     }
 
     /// Uploads messages until `shutdown`, or until no leader is ready. Leaves those that are not stored in `held`.
-    async fn upload_from(&mut self, reader: &mut Reader, held: &mut Held, shutdown: &CancellationToken) {
+    async fn upload_from(
+        &mut self,
+        reader: &mut Reader,
+        unacknowledged: &mut Unacknowledged,
+        shutdown: &CancellationToken,
+    ) {
         let mut retry = Backoff::new(HOLD_BACKOFF_MIN, HOLD_BACKOFF_MAX);
         loop {
             let Batch { items, end, .. } = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return,
                 batch = reader.next_batch() => batch,
-                () = async { sleep(retry.next_wait()).await }, if !held.is_empty() => Batch::default(),
+                () = async { sleep(retry.next_wait()).await }, if !unacknowledged.is_empty() => Batch::default(),
             };
-            if held.is_empty() {
+            if unacknowledged.is_empty() {
                 retry.reset();
             }
             let run = match end {
@@ -152,27 +157,27 @@ impl QueueConsumer {
                 }
                 None => None,
             };
-            let uploaded = match (held.is_empty() && run.is_none(), items.is_empty()) {
+            let uploaded = match (unacknowledged.is_empty() && run.is_none(), items.is_empty()) {
                 (true, true) => continue,
-                (true, false) => self.upload_overlapping(items, reader, held, shutdown).await,
+                (true, false) => self.upload_overlapping(items, reader, unacknowledged, shutdown).await,
                 (false, _) => {
-                    held.push_items(items);
-                    run.into_iter().for_each(|run| held.push_run(run));
+                    unacknowledged.push_items(items);
+                    run.into_iter().for_each(|run| unacknowledged.push_run(run));
                     while let Some(run) = reader.next_run() {
-                        held.push_run(run);
+                        unacknowledged.push_run(run);
                     }
-                    self.backlog.set(held.len());
-                    self.uploader.upload(held, shutdown).await
+                    self.backlog.set(unacknowledged.len());
+                    self.uploader.upload(unacknowledged, shutdown).await
                 }
             };
-            self.backlog.set(held.len());
+            self.backlog.set(unacknowledged.len());
             match uploaded {
                 Uploaded::Done => self.backoff.reset(),
-                Uploaded::Nothing if held.is_empty() => {}
+                Uploaded::Nothing if unacknowledged.is_empty() => {}
                 Uploaded::Nothing if shutdown.run_until_cancelled(self.uploader.has_leader()).await == Some(true) => {}
                 Uploaded::Nothing | Uploaded::Stopped => return,
             }
-            if held.since().is_some_and(|since| since.elapsed() > HOLD_TIME_MAX) {
+            if unacknowledged.since().is_some_and(|since| since.elapsed() > HOLD_TIME_MAX) {
                 return;
             }
         }

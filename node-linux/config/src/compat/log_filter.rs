@@ -103,6 +103,7 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_scraper::fetch::client", "symphony_protocols::tls::system"),
     ("symphony_program::serve::leader", "symphony_program::serve::single_node"),
     ("symphony_web::background::declaration", "symphony_web::background::config_sync"),
+    ("symphony_manager::consumer::round", "symphony_manager::consumer::attempt"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the

@@ -12,7 +12,7 @@ use super::{
     QueueConsumer,
     batch::{Batch, Reader},
     entry::Entry,
-    held::Held,
+    unacknowledged::Unacknowledged,
     upload::Uploaded,
 };
 
@@ -24,15 +24,15 @@ impl QueueConsumer {
         &mut self,
         batch: Vec<Entry>,
         reader: &mut Reader,
-        left: &mut Held,
+        left: &mut Unacknowledged,
         shutdown: &CancellationToken,
     ) -> Uploaded {
         let uploader = &self.uploader;
         let upload = |batch: Vec<Entry>| async move {
             let len = batch.len();
-            let mut held = Held::default();
-            held.push_items(batch);
-            (uploader.upload(&mut held, shutdown).await, len, held)
+            let mut unacknowledged = Unacknowledged::default();
+            unacknowledged.push_items(batch);
+            (uploader.upload(&mut unacknowledged, shutdown).await, len, unacknowledged)
         };
         let mut latest = Ids::from_batch(&batch);
         let mut backlog = batch.len();
@@ -44,14 +44,14 @@ impl QueueConsumer {
             tokio::select! {
                 biased;
                 ended = uploads.next() => {
-                    let Some((uploaded, len, held)) = ended else { return outcome };
+                    let Some((uploaded, len, unacknowledged)) = ended else { return outcome };
                     match uploaded {
                         Uploaded::Done => self.backoff.reset(),
                         Uploaded::Nothing | Uploaded::Stopped => outcome = uploaded,
                     }
-                    may_overlap &= held.is_empty();
-                    backlog -= len - held.len();
-                    left.parts.extend(held.parts);
+                    may_overlap &= unacknowledged.is_empty();
+                    backlog -= len - unacknowledged.len();
+                    left.parts.extend(unacknowledged.parts);
                 }
                 () = reader.fill(), if may_overlap && uploads.len() == 1 => {
                     let ids = Ids::from_batch(&reader.batch.items);

@@ -13,7 +13,7 @@ const SHARED_RUN_SIZE_MAX: usize = 2048;
 
 /// Messages in the order of the queue.
 #[derive(Default)]
-pub(super) struct Held {
+pub(super) struct Unacknowledged {
     pub(super) parts: VecDeque<Part>,
     /// When a message was last given up only because others had waited too long.
     pub(super) unblocked: Option<Instant>,
@@ -42,7 +42,7 @@ pub(super) struct Blockers {
     sites_of_runs: HashSet<String>,
 }
 
-impl Held {
+impl Unacknowledged {
     /// Appends a batch, unless it is empty.
     pub(super) fn push_items(&mut self, items: Vec<Entry>) {
         self.parts.extend((!items.is_empty()).then(|| Part::new(Messages::Items(items))));

@@ -20,14 +20,14 @@ use tokio_util::sync::CancellationToken;
 use super::{
     acknowledge,
     entry::Entry,
-    held::{Blockers, Held, Messages, Part},
+    unacknowledged::{Blockers, Messages, Part, Unacknowledged},
     upload::{Request, Response, Uploaded, Uploader},
 };
 
-struct Round<'a> {
+struct UploadAttempt<'a> {
     uploader: &'a Uploader,
     /// The messages that the present pass has not reached.
-    held: &'a mut Held,
+    unacknowledged: &'a mut Unacknowledged,
     shutdown: &'a CancellationToken,
     give_up: Instant,
     is_retry: bool,
@@ -41,11 +41,11 @@ impl Uploader {
     /// Uploads messages and acknowledges them. What is not stored is left in `held`.
     ///
     /// Those that have failed before come last, so that the others show whether the leader works.
-    pub(super) async fn upload(&self, held: &mut Held, shutdown: &CancellationToken) -> Uploaded {
-        let had_failed = held.parts.iter().any(|part| part.has_failed);
-        let mut round = Round {
+    pub(super) async fn upload(&self, unacknowledged: &mut Unacknowledged, shutdown: &CancellationToken) -> Uploaded {
+        let had_failed = unacknowledged.parts.iter().any(|part| part.has_failed);
+        let mut attempt = UploadAttempt {
             uploader: self,
-            held,
+            unacknowledged,
             shutdown,
             give_up: Instant::now() + self.timeouts.upload,
             is_retry: false,
@@ -53,27 +53,27 @@ impl Uploader {
             outcome: Uploaded::Nothing,
             is_over: false,
         };
-        round.pass().await;
-        if had_failed || round.has_stored_items {
-            round.is_retry = true;
-            round.pass().await;
+        attempt.pass().await;
+        if had_failed || attempt.has_stored_items {
+            attempt.is_retry = true;
+            attempt.pass().await;
         }
-        round.outcome
+        attempt.outcome
     }
 }
 
-impl Round<'_> {
+impl UploadAttempt<'_> {
     /// Goes through the messages in their order.
     async fn pass(&mut self) {
         let mut left = VecDeque::new();
         let mut blockers = Blockers::default();
         let mut may_batch_runs = true;
         while !self.is_over {
-            if may_batch_runs && let Some(batch) = self.held.leading_runs(&blockers) {
+            if may_batch_runs && let Some(batch) = self.unacknowledged.leading_runs(&blockers) {
                 may_batch_runs = Box::pin(self.upload_runs(batch)).await;
                 continue;
             }
-            let Some((part, must_wait)) = self.held.pop(&blockers) else { break };
+            let Some((part, must_wait)) = self.unacknowledged.pop(&blockers) else { break };
             let unstored = if must_wait || (part.has_failed && !self.is_retry) {
                 Some(part)
             } else {
@@ -87,8 +87,8 @@ impl Round<'_> {
                 left.push_back(part);
             }
         }
-        left.append(&mut self.held.parts);
-        self.held.parts = left;
+        left.append(&mut self.unacknowledged.parts);
+        self.unacknowledged.parts = left;
     }
 
     /// Returns the items if they have failed.
@@ -105,7 +105,7 @@ impl Round<'_> {
                 tracing::info!(items = items.len(), reason, "a batch is not stored: trying its halves");
                 let second = items.split_off(items.len() / 2);
                 for half in [second, items] {
-                    self.held.parts.push_front(Part::new(Messages::Items(half)));
+                    self.unacknowledged.parts.push_front(Part::new(Messages::Items(half)));
                 }
                 return None;
             }
@@ -135,7 +135,7 @@ impl Round<'_> {
         }
 
         counter!("symphony_manager_run_messages_total", "outcome" => "stored").increment(count as u64);
-        let stored: Vec<_> = self.held.parts.drain(..count).flat_map(Part::into_deliveries).collect();
+        let stored: Vec<_> = self.unacknowledged.parts.drain(..count).flat_map(Part::into_deliveries).collect();
         join_all(stored.into_iter().map(acknowledge::ack_run)).await;
         self.outcome = Uploaded::Done;
         true
@@ -170,13 +170,13 @@ impl Round<'_> {
             return Some(part);
         }
         let uploader = self.uploader;
-        let blocks = self.held.waits_for(&part);
+        let blocks = self.unacknowledged.waits_for(&part);
         if (counts || (blocks && uploader.is_suspect(id))) && uploader.count_failure(id) {
             return self.reject(part, &uploader.given_up(error)).await;
         }
         let time = uploader.timeouts.blocking;
-        if blocks && part.arrived().max(self.held.unblocked).is_some_and(|since| since.elapsed() > time) {
-            self.held.unblocked = Some(Instant::now());
+        if blocks && part.arrived().max(self.unacknowledged.unblocked).is_some_and(|since| since.elapsed() > time) {
+            self.unacknowledged.unblocked = Some(Instant::now());
             let reason = format!("not stored within {time:?}, while later messages waited; the last error: {error}");
             return self.reject(part, &reason).await;
         }
