@@ -1,16 +1,21 @@
 //! Reads items from the queue and uploads them to the leader. A message is acknowledged only once its item is stored.
 //!
-//! A batch consists of everything that arrived while the previous one was uploaded. A single item is uploaded at once,
-//! and batches grow with the load. A full batch need not wait: see [`overlap`]. A message about a run ends a batch, and is
-//! uploaded after it.
+//! A message takes this way:
+//!
+//! 1. [`standby`] waits until no other manager consumes the queue.
+//! 2. [`batch`] reads all messages that arrived during the previous upload, and [`entry`] parses each. So a single item is
+//!    uploaded at once, and batches grow with the load. A message about a run ends a batch, and is uploaded after it.
+//! 3. [`attempt`] uploads the batch, and finds the bad message if that fails. [`upload`] sends each of its requests, and
+//!    [`overlap`] lets a full batch begin before the previous one is stored.
+//! 4. [`acknowledge`] removes the message from the queue, or makes it a dead letter.
 //!
 //! A message that returns to the queue counts as delivered, and RabbitMQ allows few deliveries under a policy. So the
-//! consumer holds the messages that a ready leader fails to store, and tries them again. It returns them if there is no
-//! such leader, and then reads no more until there is one.
+//! consumer keeps the messages that a ready leader fails to store, and tries them again. If no leader is ready, it returns
+//! them to the queue, and reads no more until one is.
 //!
-//! The messages about one item are stored in the order of the queue. One manager at a time consumes ([`standby`]), it begins
-//! at the oldest message that is not stored, and it uploads none before those that it must wait for ([`unacknowledged`]). So a
-//! manager that was frozen may still upload what it holds: each message is either known, or the next of its item.
+//! The messages about one item are stored in the order of the queue. One manager at a time consumes, it begins at the oldest
+//! message that is not stored, and it uploads no message before those that it must wait for ([`unacknowledged`]). So a
+//! manager that was frozen may still upload the messages that it has: each is either stored already, or the next of its item.
 
 mod acknowledge;
 mod attempt;
@@ -44,22 +49,23 @@ use super::{backlog::Backlog, dead_letters::DeadLetters};
 /// Backoff before reading the queue again after messages were returned to it.
 const READ_BACKOFF_MIN: Duration = Duration::from_millis(250);
 const READ_BACKOFF_MAX: Duration = Duration::from_secs(60);
-/// Backoff before held messages are tried again, unless others arrive.
-const HOLD_BACKOFF_MIN: Duration = Duration::from_millis(250);
-const HOLD_BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// Longest time for which messages are held. After 30 minutes, RabbitMQ by default closes their channel.
-const HOLD_TIME_MAX: Duration = Duration::from_secs(20 * 60);
+/// Backoff before messages that were not stored are tried again. A new message ends the wait.
+const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(250);
+const RETRY_BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// Longest time for which a message stays unacknowledged. After 30 minutes, RabbitMQ by default closes its channel.
+const UNACKNOWLEDGED_TIME_MAX: Duration = Duration::from_secs(20 * 60);
 
 /// Moves items from the queue to the leader.
 pub(crate) struct QueueConsumer {
     broker: Arc<dyn Broker>,
+    /// Most messages that the broker delivers before one of them is acknowledged.
     prefetch: u16,
     uploader: Uploader,
     dead_letters: DeadLetters,
-    /// Messages that are being uploaded, or are held.
+    /// Number of the messages that are being uploaded, or wait for another attempt.
     pub(crate) backlog: Backlog,
     pub(crate) is_consuming: watch::Sender<bool>,
-    /// See [`READ_BACKOFF_MIN`].
+    /// The wait between two subscriptions.
     backoff: Backoff,
 }
 
@@ -80,7 +86,7 @@ impl QueueConsumer {
     /// Runs until `shutdown`. Then finishes the requests in flight and returns all other messages to the queue.
     pub(crate) async fn run(mut self, shutdown: CancellationToken) {
         self.set_consuming(false);
-        while let Some(consumer) = shutdown.run_until_cancelled(Box::pin(self.consume())).await {
+        while let Some(consumer) = shutdown.run_until_cancelled(Box::pin(self.subscribe())).await {
             match consumer {
                 Ok(consumer) => Box::pin(self.run_subscription(consumer, &shutdown)).await,
                 Err(error) => tracing::error!(%error, "cannot read the queue"),
@@ -91,24 +97,29 @@ impl QueueConsumer {
 
     /// Starts reading the queue as soon as there is a leader that can store items. Without one, messages would only be
     /// returned to the queue, and each return counts as a delivery.
-    async fn consume(&self) -> Result<SoleConsumer, BrokerError> {
+    async fn subscribe(&self) -> Result<SoleConsumer, BrokerError> {
         if let Some(server) = self.broker.server() {
             return Ok(standby::wait(server, &self.uploader, self.prefetch).await);
         }
-        // Only one process can open this queue.
+
+        // The embedded queue needs no standby, because only one process can open it.
         self.uploader.leader_ready().await;
-        Ok(SoleConsumer { consumer: self.broker.consume(self.prefetch).await?, ended: CancellationToken::new() })
+        let consumer = self.broker.consume(self.prefetch).await?;
+        Ok(SoleConsumer { consumer, ended: CancellationToken::new() })
     }
 
     /// Uploads the messages of one subscription, and returns the rest to the queue.
     async fn run_subscription(&mut self, SoleConsumer { consumer, ended }: SoleConsumer, shutdown: &CancellationToken) {
         tracing::info!("this manager consumes the queue");
         self.set_consuming(true);
+
         let mut reader = Reader::new(consumer, self.prefetch);
         let mut unacknowledged = Unacknowledged::default();
         let check = self.uploader.check.clone();
         let backlog = self.backlog.clone();
         let is_shared = self.broker.server().is_some();
+
+        // The subscription lasts until one of these ends. The last two matter only if other managers share the queue.
         tokio::select! {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
@@ -118,10 +129,12 @@ impl QueueConsumer {
                 tracing::warn!("no leader is ready for this manager: leaving the queue to others");
             }
         }
-        // The reader is closed first, because it would get the messages again.
+
+        // The reader is closed before the messages return to the queue, because it would get them again.
         let mut deliveries = unacknowledged.into_deliveries();
         deliveries.extend(reader.close());
         acknowledge::requeue_all(deliveries).await;
+
         self.backlog.set(0);
         self.set_consuming(false);
     }
@@ -131,53 +144,71 @@ impl QueueConsumer {
         gauge!("symphony_manager_consuming").set(u8::from(is_consuming));
     }
 
-    /// Uploads messages until `shutdown`, or until no leader is ready. Leaves those that are not stored in `held`.
+    /// Uploads messages until `shutdown`, until no leader is ready, or until a message has been unacknowledged for too long.
+    /// Leaves the messages that are not stored in `unacknowledged`.
     async fn upload_from(
         &mut self,
         reader: &mut Reader,
         unacknowledged: &mut Unacknowledged,
         shutdown: &CancellationToken,
     ) {
-        let mut retry = Backoff::new(HOLD_BACKOFF_MIN, HOLD_BACKOFF_MAX);
+        let mut retry = Backoff::new(RETRY_BACKOFF_MIN, RETRY_BACKOFF_MAX);
         loop {
             let Batch { items, end, .. } = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return,
                 batch = reader.next_batch() => batch,
+                // Without new messages, an empty batch starts the next attempt at the earlier ones.
                 () = async { sleep(retry.next_wait()).await }, if !unacknowledged.is_empty() => Batch::default(),
             };
             if unacknowledged.is_empty() {
                 retry.reset();
             }
+
             let run = match end {
                 Some(BatchEnd::Run(run)) => Some(run),
-                Some(BatchEnd::Unreadable(delivery, reason)) => {
+                Some(BatchEnd::Unreadable { delivery, reason }) => {
                     acknowledge::reject(delivery, &reason, &self.dead_letters).await;
                     None
                 }
                 None => None,
             };
-            let uploaded = match (unacknowledged.is_empty() && run.is_none(), items.is_empty()) {
-                (true, true) => continue,
-                (true, false) => self.upload_overlapping(items, reader, unacknowledged, shutdown).await,
-                (false, _) => {
-                    unacknowledged.push_items(items);
-                    run.into_iter().for_each(|run| unacknowledged.push_run(run));
-                    while let Some(run) = reader.next_run() {
-                        unacknowledged.push_run(run);
-                    }
-                    self.backlog.set(unacknowledged.len());
-                    self.uploader.upload(unacknowledged, shutdown).await
+
+            let uploaded = if unacknowledged.is_empty() && run.is_none() {
+                // The usual case: there are only new items, which need not wait for any other message.
+                if items.is_empty() {
+                    continue;
                 }
+                self.upload_overlapping(items, reader, unacknowledged, shutdown).await
+            } else {
+                unacknowledged.push_items(items);
+                if let Some(run) = run {
+                    unacknowledged.push_run(run);
+                }
+                // Messages about runs that follow each other can share a request.
+                while let Some(run) = reader.next_run() {
+                    unacknowledged.push_run(run);
+                }
+
+                self.backlog.set(unacknowledged.len());
+                self.uploader.upload(unacknowledged, shutdown).await
             };
             self.backlog.set(unacknowledged.len());
+
             match uploaded {
                 Uploaded::Done => self.backoff.reset(),
+                // The messages have become dead letters.
                 Uploaded::Nothing if unacknowledged.is_empty() => {}
-                Uploaded::Nothing if shutdown.run_until_cancelled(self.uploader.has_leader()).await == Some(true) => {}
-                Uploaded::Nothing | Uploaded::Stopped => return,
+                Uploaded::Nothing => {
+                    let has_leader = shutdown.run_until_cancelled(self.uploader.has_ready_leader()).await;
+                    if has_leader != Some(true) {
+                        return;
+                    }
+                }
+                Uploaded::Stopped => return,
             }
-            if unacknowledged.since().is_some_and(|since| since.elapsed() > HOLD_TIME_MAX) {
+
+            if unacknowledged.oldest_arrival().is_some_and(|arrival| arrival.elapsed() > UNACKNOWLEDGED_TIME_MAX) {
                 return;
             }
         }

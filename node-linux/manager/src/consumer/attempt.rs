@@ -1,13 +1,15 @@
-//! One attempt at all held messages. If a request fails because of one message, those that need not wait for it are
-//! stored all the same.
+//! One attempt to upload all unacknowledged messages. If a request fails because of one message, the messages that need not
+//! wait for that one are stored all the same.
 //!
-//! A request that is refused or fails is split in halves until the bad message is alone. If the leader refuses it, it is
-//! a dead letter. If the leader fails to store it, that may be the leader's fault. So a failure counts only after items
-//! were stored, and the message is a dead letter after `deliveries_max` such failures.
+//! A batch that is refused or fails is split in halves until the bad message is alone. That message becomes a dead letter in
+//! one of three ways:
 //!
-//! The messages that wait for a bad one can use up the prefetch, and then nothing shows that the leader works. So the
-//! failures of a message that holds others back go on counting once they have begun. If they never begin, it is given
-//! up after [`Timeouts::blocking`](super::Timeouts::blocking), but no other within that time.
+//! 1. The leader refuses its content.
+//! 2. It has failed `deliveries_max` times. A failure may be the leader's fault, so it counts only if the leader has stored
+//!    other items in the same attempt. But the messages that wait for the bad one can use up the prefetch, and then no other
+//!    item arrives. So while messages wait for it, every failure counts once the first one has counted.
+//! 3. It has failed for [`Timeouts::blocking`](super::Timeouts::blocking) while messages waited for it, whether its failures
+//!    counted or not. The leader may be at fault here, so at most one message is given up in each such time.
 
 use std::collections::VecDeque;
 
@@ -20,116 +22,149 @@ use tokio_util::sync::CancellationToken;
 use super::{
     acknowledge,
     entry::Entry,
-    unacknowledged::{Blockers, Messages, Part, Unacknowledged},
+    unacknowledged::{Blockers, Messages, NextPart, Part, Unacknowledged},
     upload::{Request, Response, Uploaded, Uploader},
 };
 
+/// The state of one attempt, which goes through the messages once or twice.
 struct UploadAttempt<'a> {
     uploader: &'a Uploader,
-    /// The messages that the present pass has not reached.
+    /// During a pass, only the messages that the pass has not reached.
     unacknowledged: &'a mut Unacknowledged,
     shutdown: &'a CancellationToken,
-    give_up: Instant,
-    is_retry: bool,
+    /// When the search for a leader that answers ends.
+    deadline: Instant,
+    pass: Pass,
+    /// Whether the leader has stored items in this attempt, which shows that it works.
     has_stored_items: bool,
     outcome: Uploaded,
-    /// Whether a request got no response.
-    is_over: bool,
+    /// Whether a request has got no response. No further request is sent then.
+    is_aborted: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    /// Uploads the messages that have never failed. They show whether the leader works, so no failure counts yet.
+    First,
+    /// Uploads all messages that are left, and gives up those that have failed too often.
+    Second,
+}
+
+/// The failure of a request with a single message.
+struct Failure {
+    message_id: String,
+    error: String,
+    /// Whether there is reason to blame the message, and not the leader.
+    blames_message: bool,
 }
 
 impl Uploader {
-    /// Uploads messages and acknowledges them. What is not stored is left in `held`.
-    ///
-    /// Those that have failed before come last, so that the others show whether the leader works.
+    /// Uploads messages and acknowledges them. The messages that are not stored are left in `unacknowledged`.
     pub(super) async fn upload(&self, unacknowledged: &mut Unacknowledged, shutdown: &CancellationToken) -> Uploaded {
-        let had_failed = unacknowledged.parts.iter().any(|part| part.has_failed);
+        let has_earlier_failures = unacknowledged.parts.iter().any(|part| part.has_failed);
         let mut attempt = UploadAttempt {
             uploader: self,
             unacknowledged,
             shutdown,
-            give_up: Instant::now() + self.timeouts.upload,
-            is_retry: false,
+            deadline: Instant::now() + self.timeouts.upload,
+            pass: Pass::First,
             has_stored_items: false,
             outcome: Uploaded::Nothing,
-            is_over: false,
+            is_aborted: false,
         };
-        attempt.pass().await;
-        if had_failed || attempt.has_stored_items {
-            attempt.is_retry = true;
-            attempt.pass().await;
+        attempt.run_pass().await;
+
+        // A message that has only just failed is tried again at once if the leader is known to work. Otherwise it waits for
+        // the next attempt.
+        if has_earlier_failures || attempt.has_stored_items {
+            attempt.pass = Pass::Second;
+            attempt.run_pass().await;
         }
         attempt.outcome
     }
 }
 
 impl UploadAttempt<'_> {
-    /// Goes through the messages in their order.
-    async fn pass(&mut self) {
-        let mut left = VecDeque::new();
+    /// Goes through the messages in the order of the queue, and uploads those that need not wait.
+    async fn run_pass(&mut self) {
+        let mut unstored = VecDeque::new();
         let mut blockers = Blockers::default();
         let mut may_batch_runs = true;
-        while !self.is_over {
-            if may_batch_runs && let Some(batch) = self.unacknowledged.leading_runs(&blockers) {
+        while !self.is_aborted {
+            if may_batch_runs && let Some(batch) = self.unacknowledged.first_runs(&blockers) {
+                // After a failure, the messages about runs go one by one, so that the bad one is found.
                 may_batch_runs = Box::pin(self.upload_runs(batch)).await;
                 continue;
             }
-            let Some((part, must_wait)) = self.unacknowledged.pop(&blockers) else { break };
-            let unstored = if must_wait || (part.has_failed && !self.is_retry) {
-                Some(part)
-            } else {
-                match part.messages {
+
+            let left = match self.unacknowledged.pop(&blockers) {
+                None => break,
+                Some(NextPart::Blocked(part)) => Some(part),
+                Some(NextPart::Free(part)) if part.has_failed && self.pass == Pass::First => Some(part),
+                Some(NextPart::Free(part)) => match part.messages {
                     Messages::Items(items) => Box::pin(self.upload_items(items)).await,
                     Messages::Run(run) => Box::pin(self.upload_run(run)).await,
-                }
+                },
             };
-            if let Some(part) = unstored {
+            if let Some(part) = left {
                 blockers.add(&part);
-                left.push_back(part);
+                unstored.push_back(part);
             }
         }
-        left.append(&mut self.unacknowledged.parts);
-        self.unacknowledged.parts = left;
+
+        // An aborted pass has not reached all messages. They stay behind those that it has left.
+        unstored.append(&mut self.unacknowledged.parts);
+        self.unacknowledged.parts = unstored;
     }
 
-    /// Returns the items if they have failed.
+    /// Uploads a batch of items. Returns them if they must wait for another pass or attempt.
     async fn upload_items(&mut self, mut items: Vec<Entry>) -> Option<Part> {
         let uploader = self.uploader;
-        let reason = match uploader.post(&Request::from_entries(&items), self.give_up, self.shutdown).await {
-            Response::Results(results) => {
+        let response = uploader.post(&Request::from_entries(&items), self.deadline, self.shutdown).await;
+
+        match response {
+            Response::Stored(receipts) => {
                 self.has_stored_items = true;
                 self.outcome = Uploaded::Done;
-                uploader.acknowledge(items, results).await;
-                return None;
+                uploader.acknowledge(items, receipts).await;
+                None
             }
             Response::Refused(reason) | Response::Failed(reason) if items.len() > 1 => {
                 tracing::info!(items = items.len(), reason, "a batch is not stored: trying its halves");
-                let second = items.split_off(items.len() / 2);
-                for half in [second, items] {
-                    self.unacknowledged.parts.push_front(Part::new(Messages::Items(half)));
-                }
-                return None;
+                // The halves are the next two parts of this pass.
+                let second_half = items.split_off(items.len() / 2);
+                self.unacknowledged.parts.push_front(Part::new(Messages::Items(second_half)));
+                self.unacknowledged.parts.push_front(Part::new(Messages::Items(items)));
+                None
             }
             Response::Refused(reason) => {
                 self.outcome = Uploaded::Done;
-                return self.reject(failed(Messages::Items(items)), &reason).await;
+                self.reject(Part::failed(Messages::Items(items)), &reason).await;
+                None
             }
-            Response::Failed(reason) => reason,
-            Response::Unsupported { .. } => return Some(failed(Messages::Items(items))),
-            Response::None(why) => return self.end(why, Messages::Items(items)),
-        };
-        let id = items.first()?.message_id().to_owned();
-        self.judge(failed(Messages::Items(items)), &id, self.has_stored_items, &reason).await
+            Response::Failed(error) => {
+                let message_id = items.first()?.message_id().to_owned();
+                let failure = Failure { message_id, error, blames_message: self.has_stored_items };
+                self.keep_or_give_up(Part::failed(Messages::Items(items)), failure).await
+            }
+            // Only requests about runs get this response.
+            Response::Unsupported { .. } => Some(Part::failed(Messages::Items(items))),
+            Response::Unanswered(outcome) => {
+                self.abort(outcome);
+                Some(Part::failed(Messages::Items(items)))
+            }
+        }
     }
 
-    /// Uploads the first held messages, and returns whether they are stored. Otherwise they stay, to be tried one by one.
+    /// Uploads `batch`, which has copies of the first unacknowledged messages. Returns whether they are stored.
     async fn upload_runs(&mut self, batch: RunBatch) -> bool {
         let count = batch.messages.len();
-        match self.uploader.post(&Request::Runs(batch), self.give_up, self.shutdown).await {
-            Response::Results(_) => {}
+        let response = self.uploader.post(&Request::Runs(batch), self.deadline, self.shutdown).await;
+        match response {
+            Response::Stored(_) => {}
             Response::Unsupported { .. } | Response::Refused(_) | Response::Failed(_) => return false,
-            Response::None(why) => {
-                self.outcome = why;
-                self.is_over = true;
+            Response::Unanswered(outcome) => {
+                self.abort(outcome);
                 return false;
             }
         }
@@ -141,63 +176,79 @@ impl UploadAttempt<'_> {
         true
     }
 
-    /// Returns the message if it has failed. A stored run does not show that the leader can store items.
+    /// Uploads one message about a run. Returns it if it must wait for another pass or attempt.
     async fn upload_run(&mut self, run: Box<Entry<RunMessage>>) -> Option<Part> {
         let uploader = self.uploader;
-        let outcome = match uploader.post(&Request::Run(&run.content), self.give_up, self.shutdown).await {
-            Response::Results(_) => "stored",
+        let response = uploader.post(&Request::Run(&run.content), self.deadline, self.shutdown).await;
+
+        let label = match response {
+            // This does not set `has_stored_items`: a leader that stores a run may still fail to store items.
+            Response::Stored(_) => "stored",
             Response::Unsupported { term } => {
                 uploader.warn_of_dropped_runs(term);
                 "dropped"
             }
-            Response::Refused(reason) => return self.reject(failed(Messages::Run(run)), &reason).await,
-            Response::Failed(reason) => {
-                let counts = self.has_stored_items || run.arrived.elapsed() > uploader.timeouts.upload;
-                let id = run.message_id().to_owned();
-                return self.judge(failed(Messages::Run(run)), &id, counts, &reason).await;
+            Response::Refused(reason) => {
+                self.reject(Part::failed(Messages::Run(run)), &reason).await;
+                return None;
             }
-            Response::None(why) => return self.end(why, Messages::Run(run)),
+            Response::Failed(error) => {
+                // The later items of its site wait for this message, so its failures also count once it is old.
+                let blames_message = self.has_stored_items || run.arrived.elapsed() > uploader.timeouts.upload;
+                let failure = Failure { message_id: run.message_id().to_owned(), error, blames_message };
+                return self.keep_or_give_up(Part::failed(Messages::Run(run)), failure).await;
+            }
+            Response::Unanswered(outcome) => {
+                self.abort(outcome);
+                return Some(Part::failed(Messages::Run(run)));
+            }
         };
-        counter!("symphony_manager_run_messages_total", "outcome" => outcome).increment(1);
+
+        counter!("symphony_manager_run_messages_total", "outcome" => label).increment(1);
         acknowledge::ack_run(run.delivery).await;
         self.outcome = Uploaded::Done;
         None
     }
 
-    /// Gives up a message that has failed by itself, or returns it for another attempt.
-    async fn judge(&mut self, part: Part, id: &str, counts: bool, error: &str) -> Option<Part> {
-        if !self.is_retry {
+    /// Decides about a single message that has failed. Returns it for another try, unless it has become a dead letter.
+    async fn keep_or_give_up(&mut self, part: Part, failure: Failure) -> Option<Part> {
+        if self.pass == Pass::First {
             return Some(part);
         }
+        let Failure { message_id, error, blames_message } = failure;
         let uploader = self.uploader;
-        let blocks = self.unacknowledged.waits_for(&part);
-        if (counts || (blocks && uploader.is_suspect(id))) && uploader.count_failure(id) {
-            return self.reject(part, &uploader.given_up(error)).await;
+        let blocks_others = self.unacknowledged.any_waits_for(&part);
+
+        // Way 2 at the top of this file: too many failures have counted.
+        let counts = blames_message || (blocks_others && uploader.has_counted_failure(&message_id));
+        let was_last_failure = counts && uploader.count_failure(&message_id);
+        if was_last_failure {
+            self.reject(part, &uploader.reason_after_last_failure(&error)).await;
+            return None;
         }
+
+        // Way 3: others have waited too long. The time begins again whenever a message is given up for that.
         let time = uploader.timeouts.blocking;
-        if blocks && part.arrived().max(self.unacknowledged.unblocked).is_some_and(|since| since.elapsed() > time) {
-            self.unacknowledged.unblocked = Some(Instant::now());
+        let blocking_since = part.arrived().max(self.unacknowledged.last_unblocked_at);
+        if blocks_others && blocking_since.is_some_and(|since| since.elapsed() > time) {
+            self.unacknowledged.last_unblocked_at = Some(Instant::now());
             let reason = format!("not stored within {time:?}, while later messages waited; the last error: {error}");
-            return self.reject(part, &reason).await;
+            self.reject(part, &reason).await;
+            return None;
         }
         Some(part)
     }
 
-    /// Makes a dead letter, and leaves nothing.
-    async fn reject(&self, part: Part, reason: &str) -> Option<Part> {
+    /// Makes the messages of a part dead letters.
+    async fn reject(&self, part: Part, reason: &str) {
         for delivery in part.into_deliveries() {
             acknowledge::reject(delivery, reason, &self.uploader.dead_letters).await;
         }
-        None
     }
 
-    fn end(&mut self, why: Uploaded, messages: Messages) -> Option<Part> {
-        self.outcome = why;
-        self.is_over = true;
-        Some(failed(messages))
+    /// Ends the attempt, because a request has got no response.
+    fn abort(&mut self, outcome: Uploaded) {
+        self.outcome = outcome;
+        self.is_aborted = true;
     }
-}
-
-fn failed(messages: Messages) -> Part {
-    Part { messages, has_failed: true }
 }

@@ -15,7 +15,7 @@ pub(super) struct Batch {
     pub(super) items: Vec<Entry>,
     /// The last message, unless it is an item.
     pub(super) end: Option<BatchEnd>,
-    /// Of all bodies.
+    /// The weight of the bodies of all its messages.
     weight: Weight,
 }
 
@@ -23,21 +23,24 @@ pub(super) struct Batch {
 #[allow(clippy::large_enum_variant, reason = "a batch has only one")]
 pub(super) enum BatchEnd {
     Run(Entry<RunMessage>),
-    /// With the reason for its dead letter.
-    Unreadable(Delivery, String),
+    /// A message that is neither an item nor about a run. It becomes a dead letter with this reason.
+    Unreadable {
+        delivery: Delivery,
+        reason: String,
+    },
 }
 
 /// A consumer and the batch that it has read so far. A cancelled call loses no message.
 pub(super) struct Reader {
     consumer: Box<dyn Consumer>,
     pub(super) batch: Batch,
-    /// Items in a full batch.
+    /// Number of items in a full batch.
     len_max: usize,
 }
 
 impl Reader {
     pub(super) fn new(consumer: Box<dyn Consumer>, prefetch: u16) -> Self {
-        // The prefetch holds two batches.
+        // The prefetch must have room for two batches, so that their uploads can overlap.
         let len_max = usize::from(prefetch).div_ceil(2).min(ItemsRequest::ENTRIES_MAX);
         Self { consumer, batch: Batch::default(), len_max }
     }
@@ -47,6 +50,8 @@ impl Reader {
         if self.batch.items.is_empty() && self.batch.end.is_none() {
             self.read_one().await;
         }
+
+        // This reads the messages that have arrived, and waits for no others.
         self.fill().now_or_never();
         std::mem::take(&mut self.batch)
     }
@@ -63,12 +68,9 @@ impl Reader {
         }
     }
 
-    /// Reads until the batch takes no more.
+    /// Reads messages until the batch is complete.
     pub(super) async fn fill(&mut self) {
-        while self.batch.end.is_none()
-            && self.batch.items.len() < self.len_max
-            && !self.batch.weight.exceeds(BATCH_WEIGHT_MAX)
-        {
+        while !self.is_batch_complete() {
             self.read_one().await;
         }
     }
@@ -77,18 +79,26 @@ impl Reader {
     pub(super) fn close(self) -> impl Iterator<Item = Delivery> {
         let Batch { items, end, .. } = self.batch;
         let end = end.map(|end| match end {
-            BatchEnd::Run(Entry { delivery, .. }) | BatchEnd::Unreadable(delivery, _) => delivery,
+            BatchEnd::Run(Entry { delivery, .. }) | BatchEnd::Unreadable { delivery, .. } => delivery,
         });
         items.into_iter().map(|entry| entry.delivery).chain(end)
     }
 
+    /// Returns whether the batch is full, or a message has ended it.
+    fn is_batch_complete(&self) -> bool {
+        let Batch { items, end, weight } = &self.batch;
+        end.is_some() || items.len() >= self.len_max || weight.exceeds(BATCH_WEIGHT_MAX)
+    }
+
+    /// Waits for the next message, and adds it to the batch.
     async fn read_one(&mut self) {
         let delivery = self.consumer.next().await;
         self.batch.weight += Weight::from_json(&delivery.message.body);
+
         match Content::parse(&delivery.message) {
             Ok(Content::Item(item, reading)) => self.batch.items.push(Entry { reading, ..Entry::new(delivery, item) }),
             Ok(Content::Run(run)) => self.batch.end = Some(BatchEnd::Run(Entry::new(delivery, run))),
-            Err(reason) => self.batch.end = Some(BatchEnd::Unreadable(delivery, reason)),
+            Err(reason) => self.batch.end = Some(BatchEnd::Unreadable { delivery, reason }),
         }
     }
 }

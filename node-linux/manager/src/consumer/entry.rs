@@ -20,13 +20,15 @@ use crate::message::is_about_run;
 pub(super) struct Entry<T = ItemText> {
     pub(super) delivery: Delivery,
     pub(super) content: T,
+    /// What a scraper says about how it has read the item. Other publishers leave it empty.
     pub(super) reading: ItemReading,
+    /// When this manager got the message, by the monotonic clock.
     pub(super) arrived: Instant,
-    /// Milliseconds since the Unix epoch.
+    /// The same time for the leader, in milliseconds since the Unix epoch.
     pub(super) delivered_at_ms: i64,
 }
 
-/// A valid item as JSON. Parsed, the items that a manager holds could take a hundred times the memory.
+/// A valid item as JSON. If they were parsed, the unacknowledged items could take a hundred times the memory.
 pub(super) struct ItemText {
     pub(super) id: String,
     pub(super) site: String,
@@ -67,19 +69,23 @@ impl Content {
         if message.body.len() > Message::BODY_LEN_MAX {
             return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
         }
+
         if is_about_run(message) {
             let run = serde_json::from_slice::<Parsed<RunMessage>>(&message.body);
             let run = run.map_err(|error| format!("not a message about a run: {error}"))?;
             return Ok(Self::Run(run.accept("message about a run")));
         }
+
         let json = Item::json_of(&message.content_type, &message.body)?;
         if let Ok(mut item) = serde_json::from_slice::<Parsed<Item>>(json) {
             check_integers(&item.value, json, None)?;
-            let reading = if item.unknown.remove("reading") { reading(json) } else { ItemReading::default() };
+            let reading = if item.unknown.remove("reading") { parse_reading(json) } else { ItemReading::default() };
             return Self::from_item(item.accept("message in the queue"), reading);
         }
-        // This explains why it is no item of this version.
-        Self::from_item(Item::from_message(&message.content_type, &message.body)?, ItemReading::default())
+
+        // The body is no item of this version. `Item::from_message` has the error that explains why.
+        let item = Item::from_message(&message.content_type, &message.body)?;
+        Self::from_item(item, ItemReading::default())
     }
 
     fn from_item(item: Item, reading: ItemReading) -> Result<Self, String> {
@@ -89,8 +95,9 @@ impl Content {
     }
 }
 
-/// Returns the member `reading` of an item's message. Another program may mean something else by it.
-fn reading(json: &[u8]) -> ItemReading {
+/// Returns the member `reading` of an item's message. Another program may mean something else by that name, so
+/// a value that cannot be parsed is ignored.
+fn parse_reading(json: &[u8]) -> ItemReading {
     #[derive(Deserialize)]
     struct Body {
         reading: ItemReading,

@@ -16,50 +16,65 @@ use super::{
     upload::Uploaded,
 };
 
+/// The end of the upload of one batch.
+struct FinishedUpload {
+    uploaded: Uploaded,
+    /// Number of the messages that are stored, or are dead letters.
+    acknowledged: usize,
+    /// The other messages of the batch.
+    left: Unacknowledged,
+}
+
 impl QueueConsumer {
     /// Uploads `batch`, and each full batch that arrives before the previous one is stored. At most two are in flight.
     ///
-    /// Items that the leader does not store are added to `left`, and then no further batch starts.
+    /// Items that the leader does not store are added to `unacknowledged`, and then no further batch starts.
     pub(super) async fn upload_overlapping(
         &mut self,
         batch: Vec<Entry>,
         reader: &mut Reader,
-        left: &mut Unacknowledged,
+        unacknowledged: &mut Unacknowledged,
         shutdown: &CancellationToken,
     ) -> Uploaded {
         let uploader = &self.uploader;
         let upload = |batch: Vec<Entry>| async move {
             let len = batch.len();
-            let mut unacknowledged = Unacknowledged::default();
-            unacknowledged.push_items(batch);
-            (uploader.upload(&mut unacknowledged, shutdown).await, len, unacknowledged)
+            let mut left = Unacknowledged::default();
+            left.push_items(batch);
+            let uploaded = uploader.upload(&mut left, shutdown).await;
+            FinishedUpload { uploaded, acknowledged: len - left.len(), left }
         };
-        let mut latest = Ids::from_batch(&batch);
+
+        let mut latest_ids = Ids::from_batch(&batch);
         let mut backlog = batch.len();
-        let mut uploads = FuturesOrdered::from_iter([upload(batch)]);
+        let mut in_flight = FuturesOrdered::from_iter([upload(batch)]);
         let mut outcome = Uploaded::Done;
         let mut may_overlap = true;
         loop {
             self.backlog.set(backlog);
             tokio::select! {
                 biased;
-                ended = uploads.next() => {
-                    let Some((uploaded, len, unacknowledged)) = ended else { return outcome };
+                finished = in_flight.next() => {
+                    let Some(FinishedUpload { uploaded, acknowledged, left }) = finished else { return outcome };
                     match uploaded {
                         Uploaded::Done => self.backoff.reset(),
                         Uploaded::Nothing | Uploaded::Stopped => outcome = uploaded,
                     }
-                    may_overlap &= unacknowledged.is_empty();
-                    backlog -= len - unacknowledged.len();
-                    left.parts.extend(unacknowledged.parts);
+                    backlog -= acknowledged;
+
+                    // A further batch could overtake the items that are left.
+                    may_overlap &= left.is_empty();
+                    unacknowledged.parts.extend(left.parts);
                 }
-                () = reader.fill(), if may_overlap && uploads.len() == 1 => {
+                () = reader.fill(), if may_overlap && in_flight.len() == 1 => {
+                    // A batch that may not overlap stays in the reader, and the caller takes it next.
                     let ids = Ids::from_batch(&reader.batch.items);
-                    may_overlap = reader.batch.end.is_none() && ids.is_disjoint(&latest);
+                    may_overlap = reader.batch.end.is_none() && ids.is_disjoint(&latest_ids);
                     if may_overlap {
                         let Batch { items, .. } = std::mem::take(&mut reader.batch);
-                        (latest, backlog) = (ids, backlog + items.len());
-                        uploads.push_back(upload(items));
+                        latest_ids = ids;
+                        backlog += items.len();
+                        in_flight.push_back(upload(items));
                     }
                 }
             }

@@ -5,7 +5,7 @@
 //!
 //! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
 //! message for a minute, and no manager claims to be one of them. RabbitMQ 4.3 keeps their messages for another minute,
-//! which is added to the wait. Otherwise newer messages would overtake those.
+//! which is added to the wait. Otherwise newer messages would overtake the kept ones.
 
 use std::{convert::Infallible, mem::discriminant, time::Duration};
 
@@ -21,18 +21,20 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Uploader;
 use crate::{backlog::Backlog, write_check::WriteCheck};
 
-/// Name of the lock that is held from the last poll of the queue until the subscription.
+/// Name of the lock that a manager holds from its last poll of the queue until its subscription.
 const LOCK: &str = "queue consumer";
-/// Longest wait for the lock. Its holder may be frozen, or the database may be away for this manager only. It outlasts a
-/// database that is merely slow, because two managers that go on without the lock can disturb the order.
+/// Longest wait for [`LOCK`], after which a manager goes on without it: its holder may be frozen, or the database may be away
+/// for this manager only. The wait outlasts a database that is merely slow, because two managers that go on without the lock
+/// can disturb the order.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Name of the lock that the consuming manager holds.
 const CLAIM: &str = "queue claim";
-/// Time between its attempts at that lock, which ends with its connection.
+/// Time between attempts to take [`CLAIM`]. They go on after a success, because a lock ends with its connection.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
-/// Time between checks of the claim while no message is taken, and checks after which the consumers count as dead.
-/// Until then, RabbitMQ has noticed a lost connection or a silent node.
+/// Time between checks of the claim while the consumers take no waiting message.
 const STALL_INTERVAL: Duration = Duration::from_secs(30);
+/// Number of such checks without a claim after which the consumers count as dead. By then, RabbitMQ has noticed a lost
+/// connection or a silent node.
 const STALLS_MAX: u8 = 2;
 /// Time between polls of a queue that has a consumer.
 const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
@@ -64,7 +66,8 @@ pub(super) async fn wait(server: &dyn QueueServer, uploader: &Uploader, prefetch
     }
 }
 
-/// Returns when this manager has held messages for [`CUT_OFF_TIME`] without a ready leader. Another one may reach it.
+/// Returns when this manager has had unacknowledged messages for [`CUT_OFF_TIME`] without a ready leader. Another manager may
+/// be able to reach the leader.
 pub(super) async fn cut_off(check: &WriteCheck, backlog: &Backlog) {
     loop {
         sleep(CUT_OFF_TIME / 10).await;
@@ -82,12 +85,13 @@ pub(super) async fn cut_off(check: &WriteCheck, backlog: &Backlog) {
 /// Claims the queue until dropped. A frozen predecessor may keep the lock for a while, which only delays the takeover
 /// from dead consumers.
 pub(super) async fn claim(check: &WriteCheck) -> Infallible {
-    let mut _held = None;
+    // This variable only keeps the lock.
+    let mut _claim = None;
     loop {
         if let Some(database) = &check.database
             && let Ok(Ok(Some(lock))) = timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await
         {
-            _held = Some(lock);
+            _claim = Some(lock);
         }
         sleep(CLAIM_INTERVAL).await;
     }
@@ -97,23 +101,31 @@ pub(super) async fn claim(check: &WriteCheck) -> Infallible {
 struct QueuePoller<'a> {
     server: &'a dyn QueueServer,
     check: &'a WriteCheck,
-    /// What the latest poll found, and since when that holds.
-    latest: Option<(Occupancy, Instant)>,
+    latest: Option<QueueState>,
     /// Times in a row for which unclaimed consumers have taken no waiting message for [`STALL_INTERVAL`].
     stalls: u8,
+}
+
+/// What a poll of the queue has found.
+#[derive(Clone, Copy)]
+struct QueueState {
+    occupancy: Occupancy,
+    /// Since when it is [unchanged](is_unchanged). A check of the claim starts this time again.
+    since: Instant,
 }
 
 impl QueuePoller<'_> {
     /// Waits until the queue is free, and subscribes. Returns none if another manager was faster, or the leader is gone.
     async fn take(&mut self, prefetch: u16) -> Result<Option<SoleConsumer>, BrokerError> {
         while !self.is_free().await? {
-            let is_taken = matches!(self.latest, Some((Occupancy::Taken { .. }, _)));
+            let is_taken = matches!(self.latest, Some(QueueState { occupancy: Occupancy::Taken { .. }, .. }));
             sleep(if is_taken { STANDBY_INTERVAL } else { SHORT_INTERVAL }).await;
         }
         if !self.check.has_ready_leader().await {
             self.latest = None;
             return Ok(None);
         }
+
         let lock = async {
             let database = self.check.database.as_ref()?;
             loop {
@@ -124,39 +136,40 @@ impl QueuePoller<'_> {
             }
         };
         let _lock = timeout(LOCK_TIMEOUT, Box::pin(lock)).await;
-        let asked = Instant::now();
-        // After a pause of this process, others have stopped waiting for the lock.
-        if !self.is_free().await? || asked.elapsed() > LOCK_TIMEOUT / 10 {
+
+        // Another manager may have subscribed before this one got the lock, so the queue is polled again. If that takes long,
+        // this process may have been paused, and others may have stopped waiting for the lock.
+        let polled_at = Instant::now();
+        if !self.is_free().await? || polled_at.elapsed() > LOCK_TIMEOUT / 10 {
             return Ok(None);
         }
-        let mut dead = 0;
-        if let Some((Occupancy::Taken { consumers, .. }, _)) = self.latest {
+
+        // A queue with consumers is free only if they count as dead.
+        let mut dead_consumers = 0;
+        if let Some(QueueState { occupancy: Occupancy::Taken { consumers, .. }, .. }) = self.latest {
             tracing::warn!(
                 consumers,
                 "the consumers of the queue take no message: a node of RabbitMQ may have crashed"
             );
-            dead = consumers;
+            dead_consumers = consumers;
         }
-        self.server.consume_alone(prefetch, dead).await.map(Some)
+        self.server.consume_alone(prefetch, dead_consumers).await.map(Some)
     }
 
+    /// Polls the queue once, and returns whether this manager may subscribe.
     async fn is_free(&mut self) -> Result<bool, BrokerError> {
         let before = self.latest.take();
         let now = self.server.occupancy().await?;
-        match (before.map(|(before, _)| before), now) {
-            (Some(before), _) if discriminant(&before) == discriminant(&now) => {}
-            (_, Occupancy::Taken { .. }) => tracing::info!("the queue has a consumer: this manager stands by"),
-            (_, Occupancy::Hidden) => tracing::warn!(
-                "cannot see whether another manager consumes: give the account the permission configure for the queue, \
-                 or run only one manager"
-            ),
-            (_, Occupancy::Idle | Occupancy::Vacant) => {}
-        }
-        let mut since =
-            before.filter(|(before, _)| is_unchanged(*before, now)).map(|(_, since)| since).unwrap_or_else(|| {
+        log_if_new(before.map(|before| before.occupancy), now);
+
+        let mut since = match before {
+            Some(before) if is_unchanged(before.occupancy, now) => before.since,
+            _ => {
                 self.stalls = 0;
                 Instant::now()
-            });
+            }
+        };
+
         let is_free = match now {
             Occupancy::Taken { .. } => {
                 if since.elapsed() > STALL_INTERVAL {
@@ -168,7 +181,8 @@ impl QueuePoller<'_> {
             Occupancy::Idle => since.elapsed() > IDLE_TIME,
             Occupancy::Vacant | Occupancy::Hidden => true,
         };
-        self.latest = Some((now, since));
+
+        self.latest = Some(QueueState { occupancy: now, since });
         Ok(is_free)
     }
 
@@ -176,6 +190,21 @@ impl QueuePoller<'_> {
     async fn is_claimed(&self) -> bool {
         let Some(database) = &self.check.database else { return false };
         !matches!(timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await, Ok(Ok(Some(_))))
+    }
+}
+
+/// Logs that this manager stands by, or cannot see the consumers, unless the poll before has found the same.
+fn log_if_new(before: Option<Occupancy>, now: Occupancy) {
+    if before.is_some_and(|before| discriminant(&before) == discriminant(&now)) {
+        return;
+    }
+    match now {
+        Occupancy::Taken { .. } => tracing::info!("the queue has a consumer: this manager stands by"),
+        Occupancy::Hidden => tracing::warn!(
+            "cannot see whether another manager consumes: give the account the permission configure for the queue, \
+             or run only one manager"
+        ),
+        Occupancy::Idle | Occupancy::Vacant => {}
     }
 }
 

@@ -1,4 +1,4 @@
-//! Messages that are read and not stored, and which of them must wait for which.
+//! The messages that were read from the queue and are not stored yet, and which of them must wait for which.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -11,12 +11,12 @@ use super::entry::Entry;
 /// Largest message about a run that shares a request, in bytes. Larger ones list many items, and take a while each.
 const SHARED_RUN_SIZE_MAX: usize = 2048;
 
-/// Messages in the order of the queue.
+/// The messages that wait for their upload, in the order of the queue.
 #[derive(Default)]
 pub(super) struct Unacknowledged {
     pub(super) parts: VecDeque<Part>,
     /// When a message was last given up only because others had waited too long.
-    pub(super) unblocked: Option<Instant>,
+    pub(super) last_unblocked_at: Option<Instant>,
 }
 
 /// The messages of one request.
@@ -27,17 +27,28 @@ pub(super) struct Part {
 }
 
 pub(super) enum Messages {
-    /// At least one.
+    /// A batch of at least one item.
     Items(Vec<Entry>),
     Run(Box<Entry<RunMessage>>),
 }
 
-/// What the messages that are not stored are about. A message waits for an earlier one with the same item or message
-/// id. A message about a run waits for all earlier ones of its site, and all later ones of its site wait for it.
+/// The next part of a pass.
+pub(super) enum NextPart {
+    /// It may be uploaded.
+    Free(Part),
+    /// It must wait for an earlier message that is not stored.
+    Blocked(Part),
+}
+
+/// The ids and sites of earlier messages that are not stored. They decide which later messages must wait:
+///
+/// - An item waits for an earlier message with the same item id or message id, and for an earlier run of its site.
+/// - A message about a run waits for all earlier messages of its site.
 #[derive(Default)]
 pub(super) struct Blockers {
-    items: HashSet<String>,
+    item_ids: HashSet<String>,
     message_ids: HashSet<String>,
+    /// The sites of both items and runs.
     sites: HashSet<String>,
     sites_of_runs: HashSet<String>,
 }
@@ -45,13 +56,16 @@ pub(super) struct Blockers {
 impl Unacknowledged {
     /// Appends a batch, unless it is empty.
     pub(super) fn push_items(&mut self, items: Vec<Entry>) {
-        self.parts.extend((!items.is_empty()).then(|| Part::new(Messages::Items(items))));
+        if !items.is_empty() {
+            self.parts.push_back(Part::new(Messages::Items(items)));
+        }
     }
 
     pub(super) fn push_run(&mut self, run: Entry<RunMessage>) {
         self.parts.push_back(Part::new(Messages::Run(Box::new(run))));
     }
 
+    /// Returns the number of messages.
     pub(super) fn len(&self) -> usize {
         self.parts.iter().map(Part::len).sum()
     }
@@ -61,17 +75,17 @@ impl Unacknowledged {
     }
 
     /// Returns when the oldest message arrived.
-    pub(super) fn since(&self) -> Option<Instant> {
+    pub(super) fn oldest_arrival(&self) -> Option<Instant> {
         self.parts.front().and_then(Part::arrived)
     }
 
     /// Returns whether one of these messages would have to wait for `part`.
-    pub(super) fn waits_for(&self, part: &Part) -> bool {
+    pub(super) fn any_waits_for(&self, part: &Part) -> bool {
         let mut blockers = Blockers::default();
         blockers.add(part);
         self.parts.iter().any(|later| match &later.messages {
-            Messages::Items(items) => items.iter().any(|item| blockers.block_item(item)),
-            Messages::Run(run) => blockers.block_run(run),
+            Messages::Items(items) => items.iter().any(|item| blockers.blocks_item(item)),
+            Messages::Run(run) => blockers.blocks_run(run),
         })
     }
 
@@ -80,36 +94,42 @@ impl Unacknowledged {
     }
 
     /// Returns copies of the first messages, if they are about runs and several can share a request.
-    pub(super) fn leading_runs(&self, blockers: &Blockers) -> Option<RunBatch> {
+    pub(super) fn first_runs(&self, blockers: &Blockers) -> Option<RunBatch> {
         let shareable = |part: &Part| {
             let Part { messages: Messages::Run(run), has_failed: false } = part else { return None };
             let is_small = run.delivery.message.body.len() <= SHARED_RUN_SIZE_MAX;
-            (is_small && !blockers.block_run(run)).then(|| run.content.clone())
+            (is_small && !blockers.blocks_run(run)).then(|| run.content.clone())
         };
+
         let messages: Vec<_> = self.parts.iter().take(RunBatch::MESSAGES_MAX).map_while(shareable).collect();
         (messages.len() > 1).then_some(RunBatch { messages })
     }
 
-    /// Takes the next request, and returns whether it must wait. A part in which only some items must wait is divided.
-    pub(super) fn pop(&mut self, blockers: &Blockers) -> Option<(Part, bool)> {
+    /// Takes the first part. If only some of its items must wait, takes only the first items that are all free or all blocked.
+    pub(super) fn pop(&mut self, blockers: &Blockers) -> Option<NextPart> {
         let mut part = self.parts.pop_front()?;
-        let must_wait = match &mut part.messages {
-            Messages::Run(run) => blockers.block_run(run),
+        let is_blocked = match &mut part.messages {
+            Messages::Run(run) => blockers.blocks_run(run),
             Messages::Items(items) => {
-                let must_wait = items.first().is_some_and(|item| blockers.block_item(item));
-                if let Some(end) = items.iter().position(|item| blockers.block_item(item) != must_wait) {
-                    self.parts.push_front(Part::new(Messages::Items(items.split_off(end))));
+                let is_first_blocked = items.first().is_some_and(|item| blockers.blocks_item(item));
+                if let Some(end) = items.iter().position(|item| blockers.blocks_item(item) != is_first_blocked) {
+                    let rest = items.split_off(end);
+                    self.parts.push_front(Part::new(Messages::Items(rest)));
                 }
-                must_wait
+                is_first_blocked
             }
         };
-        Some((part, must_wait))
+        Some(if is_blocked { NextPart::Blocked(part) } else { NextPart::Free(part) })
     }
 }
 
 impl Part {
     pub(super) fn new(messages: Messages) -> Self {
         Self { messages, has_failed: false }
+    }
+
+    pub(super) fn failed(messages: Messages) -> Self {
+        Self { messages, has_failed: true }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -139,7 +159,7 @@ impl Blockers {
     pub(super) fn add(&mut self, part: &Part) {
         match &part.messages {
             Messages::Items(items) => {
-                self.items.extend(items.iter().map(|item| item.content.id.clone()));
+                self.item_ids.extend(items.iter().map(|item| item.content.id.clone()));
                 self.message_ids.extend(items.iter().map(|item| item.message_id().to_owned()));
                 self.sites.extend(items.iter().map(|item| item.content.site.clone()));
             }
@@ -150,13 +170,13 @@ impl Blockers {
         }
     }
 
-    fn block_item(&self, item: &Entry) -> bool {
-        self.items.contains(&item.content.id)
+    fn blocks_item(&self, item: &Entry) -> bool {
+        self.item_ids.contains(&item.content.id)
             || self.message_ids.contains(item.message_id())
             || self.sites_of_runs.contains(&item.content.site)
     }
 
-    fn block_run(&self, run: &Entry<RunMessage>) -> bool {
+    fn blocks_run(&self, run: &Entry<RunMessage>) -> bool {
         self.sites.contains(&run.content.site)
     }
 }

@@ -32,9 +32,9 @@ use tokio_util::sync::CancellationToken;
 use super::{acknowledge, entry::Entry};
 use crate::{dead_letters::DeadLetters, known_leader::KnownLeader, write_check::WriteCheck};
 
-/// Attempts at one request to a healthy leader before its items are suspected.
-const ATTEMPTS_MAX: u32 = 3;
-/// Backoff between attempts at one request.
+/// Failures of one request after which its content is suspected, provided that the leader is healthy.
+const REQUEST_FAILURES_MAX: u32 = 3;
+/// Backoff before a request is repeated.
 const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(100);
 const RETRY_BACKOFF_MAX: Duration = Duration::from_secs(3);
 /// Backoff between readiness checks.
@@ -67,22 +67,24 @@ pub(crate) struct Uploader {
     pub(super) check: WriteCheck,
     pub(super) dead_letters: DeadLetters,
     leader_health: Dependency,
+    /// Number of counted failures that make a message a dead letter.
     deliveries_max: u64,
-    /// How often each message has failed while others were stored, by id. The broker's count includes outages.
+    /// The failures that have counted against each message, by its id. The broker's count of deliveries would include
+    /// outages.
     suspects: Mutex<HashMap<String, u64>>,
     pub(super) timeouts: Timeouts,
     /// The latest term whose leader took no messages about runs.
-    unsupported_in: AtomicU64,
-    /// Changes with each message whose time seems to count seconds.
+    unsupported_in_term: AtomicU64,
+    /// Signals each stored batch with an item whose time seems to count seconds, and not milliseconds.
     pub(crate) seconds_seen: watch::Sender<()>,
 }
 
-/// Outcome of a batch.
+/// Outcome of an attempt to upload messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Uploaded {
     /// The leader stores items. A message that is left has failed because of its own item.
     Done,
-    /// No leader stores the items in time.
+    /// Nothing shows that a leader stores items, or no leader has answered in time.
     Nothing,
     /// The manager stops.
     Stopped,
@@ -112,18 +114,18 @@ struct TextEntry<'a> {
     delivered_at_ms: i64,
 }
 
-/// Outcome of one request, after all its attempts.
+/// Outcome of one request, after all its repetitions.
 pub(super) enum Response {
-    /// The leader stored the content, or knows it. There is a result for each item.
-    Results(Vec<Receipt>),
+    /// The leader has stored the content, now or before. There is a receipt for each item.
+    Stored(Vec<Receipt>),
     /// The leader of this term has no route for messages about runs.
     Unsupported { term: u64 },
     /// The leader refuses the content.
     Refused(String),
     /// The leader is ready and the database commits, but the request fails.
     Failed(String),
-    /// There was no response in time.
-    None(Uploaded),
+    /// No leader has answered before the deadline or the shutdown. This has the outcome for the whole attempt.
+    Unanswered(Uploaded),
 }
 
 impl Uploader {
@@ -146,13 +148,13 @@ impl Uploader {
             deliveries_max,
             suspects,
             timeouts,
-            unsupported_in: AtomicU64::new(0),
+            unsupported_in_term: AtomicU64::new(0),
             seconds_seen: watch::Sender::default(),
         }
     }
 
     /// Returns whether a leader is ready now.
-    pub(super) async fn has_leader(&self) -> bool {
+    pub(super) async fn has_ready_leader(&self) -> bool {
         self.check.has_ready_leader().await
     }
 
@@ -161,10 +163,11 @@ impl Uploader {
         let mut leaders = self.known_leader.subscribe();
         let mut backoff = Backoff::new(READINESS_BACKOFF_MIN, READINESS_BACKOFF_MAX);
         loop {
-            // `self.route` keeps the channel open.
+            // `self.known_leader` keeps the channel open.
             let leader = leaders.wait_for(Option::is_some).await.map(|leader| leader.clone());
             let Ok(Some(leader)) = leader else { return };
             leaders.mark_unchanged();
+
             match self.known_leader.ask(&leader, self.client.readiness(&leader.url)).await {
                 Ok(()) => {
                     self.leader_health.up();
@@ -175,6 +178,7 @@ impl Uploader {
                     self.known_leader.request_search();
                 }
             }
+
             tokio::select! {
                 _ = leaders.changed() => backoff.reset(),
                 () = sleep(backoff.next_wait()) => {}
@@ -184,22 +188,22 @@ impl Uploader {
 
     /// Warns, once in a term, that its leader takes no messages about runs.
     pub(super) fn warn_of_dropped_runs(&self, term: u64) {
-        if self.unsupported_in.swap(term, Ordering::Relaxed) != term {
+        if self.unsupported_in_term.swap(term, Ordering::Relaxed) != term {
             tracing::warn!(term, "the leader takes no messages about runs, so they are dropped: upgrade it");
         }
     }
 
     /// Returns whether a failure of a message was counted.
-    pub(super) fn is_suspect(&self, id: &str) -> bool {
+    pub(super) fn has_counted_failure(&self, id: &str) -> bool {
         self.suspects.lock().unwrap_or_else(PoisonError::into_inner).contains_key(id)
     }
 
     /// Returns the reason for the dead letter of a message that has failed too often.
-    pub(super) fn given_up(&self, last_error: &str) -> String {
+    pub(super) fn reason_after_last_failure(&self, last_error: &str) -> String {
         format!("not stored in {} deliveries; the last error: {last_error}", self.deliveries_max)
     }
 
-    /// Counts a failure of a message. Returns whether that was its last.
+    /// Counts a failure of a message. Returns whether the message has now failed `deliveries_max` times.
     pub(super) fn count_failure(&self, id: &str) -> bool {
         let mut suspects = self.suspects.lock().unwrap_or_else(PoisonError::into_inner);
         let failures = suspects.remove(id).unwrap_or(0) + 1;
@@ -212,35 +216,44 @@ impl Uploader {
         failures >= self.deliveries_max
     }
 
-    /// Posts a request until there is a response about its content.
-    pub(super) async fn post(&self, request: &Request<'_>, give_up: Instant, shutdown: &CancellationToken) -> Response {
+    /// Posts a request to the known leader, and repeats it until there is a response about its content, or until `deadline`.
+    pub(super) async fn post(
+        &self,
+        request: &Request<'_>,
+        deadline: Instant,
+        shutdown: &CancellationToken,
+    ) -> Response {
         let mut backoff = Backoff::new(RETRY_BACKOFF_MIN, RETRY_BACKOFF_MAX);
         let mut failures = 0;
         let mut leaders = self.known_leader.subscribe();
         loop {
             let known = tokio::select! {
                 biased;
-                () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
-                known = timeout_at(give_up, leaders.wait_for(Option::is_some)) => known,
+                () = shutdown.cancelled() => return Response::Unanswered(Uploaded::Stopped),
+                known = timeout_at(deadline, leaders.wait_for(Option::is_some)) => known,
             };
             let Ok(Ok(Some(leader))) = known.map(|known| known.map(|leader| leader.clone())) else {
-                return Response::None(Uploaded::Nothing);
+                return Response::Unanswered(Uploaded::Nothing);
             };
             leaders.mark_unchanged();
+
+            // A request in flight gets some time after a shutdown, because its items may be about to be stored.
             let response = tokio::select! {
                 response = self.known_leader.ask(&leader, self.send(&leader, request)) => response,
-                () = self.drained(shutdown) => return Response::None(Uploaded::Stopped),
+                () = self.drain_timeout(shutdown) => return Response::Unanswered(Uploaded::Stopped),
             };
+
             match response {
-                Ok(results) => {
+                Ok(receipts) => {
                     self.leader_health.up();
-                    tracing::debug!(items = results.len(), term = leader.token.term, "{} stored", request.name());
-                    return Response::Results(results);
+                    tracing::debug!(items = receipts.len(), term = leader.token.term, "{} stored", request.name());
+                    return Response::Stored(receipts);
                 }
                 Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
                     self.leader_health.up();
                     return Response::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title)));
                 }
+                // A leader of an earlier release lacks the routes for runs.
                 Err(ClientError::Refused { status: 404 | 405, .. }) if !matches!(request, Request::Items(_)) => {
                     return Response::Unsupported { term: leader.token.term };
                 }
@@ -253,32 +266,36 @@ impl Uploader {
                     tracing::warn!(url = leader.url, %error, items = request.items(), "{} not stored yet", request.name());
                     self.leader_health.down(format!("{}: {error}", leader.url));
                     failures += 1;
-                    if failures >= ATTEMPTS_MAX
+
+                    // During an outage, the request is repeated whole. Only a healthy leader puts the blame on the content.
+                    if failures >= REQUEST_FAILURES_MAX
                         && shutdown.run_until_cancelled(self.is_healthy(&leader)).await == Some(true)
                     {
                         return Response::Failed(error.to_string());
                     }
                 }
             }
+
             self.known_leader.request_search();
             let wait = backoff.next_wait();
             tokio::select! {
                 biased;
-                () = shutdown.cancelled() => return Response::None(Uploaded::Stopped),
+                () = shutdown.cancelled() => return Response::Unanswered(Uploaded::Stopped),
                 _ = leaders.changed() => backoff.reset(),
                 () = sleep(wait) => {}
             }
-            if Instant::now() >= give_up {
-                return Response::None(Uploaded::Nothing);
+            if Instant::now() >= deadline {
+                return Response::Unanswered(Uploaded::Nothing);
             }
         }
     }
 
+    /// Sends a request once. Only items have receipts.
     async fn send(&self, leader: &Leader, request: &Request<'_>) -> Result<Vec<Receipt>, ClientError> {
         let url = &leader.url;
         let term = leader.token.term;
         match request {
-            Request::Items(items) => results_of(items, self.send_items(url, term, items).await?.results),
+            Request::Items(items) => matching_receipts(items, self.send_items(url, term, items).await?.results),
             Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
             Request::Runs(batch) => self.client.store_runs(url, term, batch).await.map(|_| Vec::new()),
         }
@@ -298,12 +315,13 @@ impl Uploader {
         }
     }
 
-    /// Returns when the time for the request in flight is over.
-    async fn drained(&self, shutdown: &CancellationToken) {
+    /// Waits for `shutdown`, and then for the time that the request in flight gets.
+    async fn drain_timeout(&self, shutdown: &CancellationToken) {
         shutdown.cancelled().await;
         sleep(self.timeouts.drain).await;
     }
 
+    /// Returns whether the leader is ready, and its database has room and commits.
     async fn is_healthy(&self, leader: &Leader) -> bool {
         self.check.is_ready(leader).await && !self.check.lacks_storage(leader).await && self.check.commits().await
     }
@@ -313,6 +331,7 @@ impl Uploader {
         if entries.iter().any(|entry| is_in_seconds(entry.content.scraped_at_ms)) {
             self.seconds_seen.send_replace(());
         }
+
         stream::iter(entries.into_iter().zip(results))
             .for_each_concurrent(None, |(entry, result)| async move {
                 match rejection(&entry, result) {
@@ -332,8 +351,8 @@ impl<'a> Request<'a> {
             queued_at_ms: entry.delivery.published_at_ms,
             delivered_at_ms: entry.delivered_at_ms,
         };
-        let told = entries.iter().filter(|entry| !entry.reading.is_plain());
-        let readings = told.map(|entry| (entry.message_id(), entry.reading)).collect();
+        let with_reading = entries.iter().filter(|entry| !entry.reading.is_plain());
+        let readings = with_reading.map(|entry| (entry.message_id(), entry.reading)).collect();
         Self::Items(TextBatch { items: entries.iter().map(text).collect(), readings })
     }
 
@@ -355,10 +374,10 @@ impl<'a> Request<'a> {
 }
 
 /// Returns the reason for a dead letter, if the leader's receipt calls for one.
-///
-/// It is normal that a newer state overtakes a message. But an operator who replays a dead letter expects to find it stored,
-/// and a publisher that sends seconds would lose every message. The queue gives neither of them another answer.
 fn rejection(entry: &Entry, receipt: Receipt) -> Option<String> {
+    // An outdated message is normally just acknowledged, because a newer state has overtaken it. But an operator who replays a
+    // dead letter expects to find it stored, and a publisher that sends seconds would lose every message. A dead letter is
+    // the only way to tell either of them.
     let must_tell = entry.delivery.is_replay || is_in_seconds(entry.content.scraped_at_ms);
     match receipt.outcome {
         Outcome::Conflict => Some("409: another item was stored under this message id".to_owned()),
@@ -366,8 +385,8 @@ fn rejection(entry: &Entry, receipt: Receipt) -> Option<String> {
     }
 }
 
-/// Returns the results if there is one for each item, in order.
-fn results_of(request: &TextBatch<'_>, results: Vec<Receipt>) -> Result<Vec<Receipt>, ClientError> {
+/// Returns the leader's receipts if there is one for each item, in the order of the request.
+fn matching_receipts(request: &TextBatch<'_>, results: Vec<Receipt>) -> Result<Vec<Receipt>, ClientError> {
     let ids = request.items.iter().map(|entry| entry.message_id);
     if ids.eq(results.iter().map(|result| result.message_id.as_str())) {
         Ok(results)

@@ -69,7 +69,7 @@ async fn while_no_item_is_stored_only_one_at_a_time_is_given_up_for_those_that_w
     let (running, web) = consumer(&messages, &["a", "b", "alone"], timeouts).await;
     eventually(async || !running.broker.rejected().is_empty()).await;
     let posts = web.posts().len();
-    // The rest of this round.
+    // The rest of this attempt.
     eventually(async || web.posts()[posts..].iter().any(|(_, ids)| ids == &["alone"])).await;
     assert_eq!((running.broker.rejected().len(), stored(&web).len()), (1, 0));
     eventually(async || stored(&web) == ["x"]).await;
