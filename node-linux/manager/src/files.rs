@@ -1,11 +1,13 @@
 //! Fetches new files from the FTP server, and uploads them to the leader.
 
 mod cleanup;
+mod fetch;
 mod listings;
 mod report;
 mod scan;
 mod selection;
 mod skipped;
+pub(crate) mod upload;
 
 use std::{
     collections::HashSet,
@@ -14,30 +16,27 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use metrics::{counter, gauge};
-use sha2::{Digest as _, Sha256};
+use metrics::gauge;
 use symphony_client::WebClient;
 use symphony_config as config;
 use symphony_model::records::{FileState, Token};
-use symphony_pipeline::{gauge::as_gauge, wording};
+use symphony_pipeline::gauge::as_gauge;
 use symphony_protocols::{
     backoff::Backoff,
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
-    http::{ClientError, Dependency},
-    task,
+    http::Dependency,
     tls::Tls,
 };
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 use tokio::{
     sync::Notify,
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 use tokio_util::sync::CancellationToken;
 
 use self::{cleanup::Cleanup, listings::Listings, scan::Scan, selection::FileSelection, skipped::Skipped};
-use super::backlog::Backlog;
-use crate::{known_leader::KnownLeader, write_check::WriteCheck};
+use crate::{backlog::Backlog, known_leader::KnownLeader};
 
 /// Largest file that the leader accepts, in bytes.
 const FILE_SIZE_MAX: u64 = 64 * 1024 * 1024;
@@ -52,12 +51,6 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
 /// Intervals of `manager.ftp_every` after which a file that keeps changing is shown as a problem. By default, these are ten
 /// minutes, in which an upload of the largest file ends at 1 Mbit/s.
 const CHANGING_INTERVALS_MAX: u32 = 20;
-
-/// Replies of an FTP server that shuts down, cannot open the data connection, or has lost it (RFC 959, section 4.2).
-const CONNECTION_CODES: [u32; 3] = [421, 425, 426];
-
-/// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same file.
-const LOCK: &str = "symphony.files";
 
 /// Fetches complete files, and uploads each of them once.
 pub(crate) struct Files {
@@ -88,23 +81,6 @@ enum RoundOutcome {
     NothingNew,
     /// Some files wait for another listing.
     Pending,
-}
-
-/// What a failed attempt costs a file.
-#[derive(Debug, PartialEq, Eq)]
-enum Setback {
-    /// Later files pass it.
-    PutBack,
-    /// It keeps its place, unless this happens too often.
-    Interrupted,
-}
-
-/// The leader's response to an upload.
-pub(crate) enum Delivery {
-    /// The leader with this token has the file.
-    Stored(Token),
-    /// It can never be stored, for this reason.
-    Refused(String),
 }
 
 /// An error that ends a round. The next round tries again.
@@ -233,135 +209,6 @@ impl Files {
         self.skipped.show(&scan.root, reasons, &undecided, &self.database, token).await
     }
 
-    async fn fetch_new(&mut self, ftp: &mut FtpClient, listing: &[RemoteFile]) -> Result<RoundOutcome, RoundError> {
-        let mut stable = self.listings.update(listing, Instant::now());
-        if !stable.is_empty() {
-            self.listings.dead = self.database.files_given_up().await?.into_iter().collect();
-            stable.retain(|file| !self.listings.is_done_with(file));
-        }
-        if stable.is_empty() {
-            return Ok(self.outcome(listing));
-        }
-        // Hold the lock until the leader has every file, so that the next manager sees them in the ledger.
-        let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(RoundOutcome::Pending) };
-        let begun = Instant::now();
-        for file in stable {
-            if begun.elapsed() > ROUND_TIME {
-                return Ok(RoundOutcome::Pending);
-            }
-            if self.database.has_file(&file.path, file.size, file.modified_at_ms).await? {
-                self.listings.finish(&file);
-            } else {
-                // Further failures count against the file, so they must not be those of an outage.
-                if self.listings.was_interrupted(&file) && !self.write_check().passes().await {
-                    self.known_leader.request_search();
-                    return Err(RoundError::Leader("none is ready, or the database does not commit".into()));
-                }
-
-                let delivered = timeout(FILE_TIMEOUT, self.fetch_and_deliver(ftp, &file)).await;
-                let delivered = delivered.unwrap_or_else(|_| Err(RoundError::Timeout(file.path.clone())));
-                let is_disk_full = delivered.is_err() && self.is_disk_full().await;
-                match Setback::from_attempt(&delivered, is_disk_full) {
-                    None => {}
-                    Some(Setback::PutBack) => self.listings.put_back(&file, Instant::now(), self.every),
-                    Some(Setback::Interrupted) => self.listings.note_interruption(&file, Instant::now(), self.every),
-                }
-                delivered?;
-            }
-        }
-        self.delivered.notify_one();
-        Ok(self.outcome(listing))
-    }
-
-    async fn is_disk_full(&self) -> bool {
-        let Some(leader) = self.known_leader.current() else { return false };
-        self.write_check().lacks_storage(&leader).await
-    }
-
-    fn write_check(&self) -> WriteCheck {
-        WriteCheck {
-            client: self.client.clone(),
-            known_leader: self.known_leader.clone(),
-            database: Some(self.database.clone()),
-        }
-    }
-
-    fn outcome(&self, listing: &[RemoteFile]) -> RoundOutcome {
-        if self.listings.knows_all(listing) { RoundOutcome::NothingNew } else { RoundOutcome::Pending }
-    }
-
-    /// Returns whether the file is delivered or given up.
-    async fn fetch_and_deliver(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<bool, RoundError> {
-        if let Some(content) = self.fetch(ftp, file).await? {
-            self.deliver(file, content).await?;
-        }
-        Ok(self.listings.is_done_with(file))
-    }
-
-    /// Returns the content of a file; none if only this file cannot be fetched.
-    async fn fetch(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<Option<Vec<u8>>, RoundError> {
-        if self.known_leader.current().is_none() {
-            self.known_leader.request_search();
-            return Err(RoundError::Leader("none is known".into()));
-        }
-        match ftp.download(&file.path, FILE_SIZE_MAX).await {
-            Ok(content) if u64::try_from(content.len()) == Ok(file.size) => Ok(Some(content)),
-            Ok(content) => {
-                tracing::info!(path = file.path, listed = file.size, fetched = content.len(), "the file still changes");
-                self.listings.note_refusal(file, "the server sends another number of bytes than it lists".to_owned());
-                Ok(None)
-            }
-            Err(error @ FtpError::TooLarge { .. }) => {
-                self.give_up(file, &error.to_string()).await?;
-                Ok(None)
-            }
-            Err(error) if is_about_file(&error) => {
-                tracing::warn!(path = file.path, %error, "cannot fetch a file yet");
-                self.listings.note_refusal(file, error.to_string());
-                Ok(None)
-            }
-            Err(error) => {
-                self.listings.note_refusal(file, error.to_string());
-                Err(error.into())
-            }
-        }
-    }
-
-    async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
-        let (content, sha256) = with_sha256(content).await?;
-        if let Delivery::Refused(reason) =
-            upload(&self.client, &self.known_leader, &state(file), &sha256, content).await?
-        {
-            return self.give_up(file, &reason).await;
-        }
-        counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
-        self.listings.finish(file);
-        Ok(())
-    }
-
-    /// Gives a file up: operators can see it, and other managers do not fetch it.
-    async fn give_up(&mut self, file: &RemoteFile, reason: &str) -> Result<(), RoundError> {
-        let leader = self.known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
-        let state = state(file);
-        let mail = wording::dead_file(&state, reason);
-        match self.database.give_up_file(&leader.token, &state, reason, mail).await {
-            Ok(()) => drop(self.listings.dead.insert(state)),
-            Err(DatabaseError::Fenced(leader)) => {
-                self.known_leader.follow_fence(leader);
-                return Err(RoundError::Leader("another leads by now".into()));
-            }
-            // The path is too long for the database, so only this manager remembers it.
-            Err(DatabaseError::Invalid(error)) => {
-                tracing::error!(path = file.path, error, "gave up a file, but the database cannot store that");
-                self.listings.finish(file);
-            }
-            Err(error) => return Err(error.into()),
-        }
-        tracing::error!(path = file.path, reason, "gave up a file");
-        counter!("symphony_manager_files_total", "outcome" => "refused").increment(1);
-        Ok(())
-    }
-
     fn report(&self, error: &RoundError) {
         if let RoundError::Ftp(error) = error {
             self.health.down(error.to_string());
@@ -370,93 +217,6 @@ impl Files {
     }
 }
 
-impl Setback {
-    /// Judges the result of [`Files::fetch_and_deliver`].
-    fn from_attempt(delivered: &Result<bool, RoundError>, is_disk_full: bool) -> Option<Self> {
-        match delivered {
-            Ok(true) => None,
-            Ok(false) | Err(RoundError::Timeout(_)) => Some(Self::PutBack),
-            // The attempts go on, because only they can show that the database has room again.
-            Err(RoundError::Database(_) | RoundError::Leader(_)) if is_disk_full => None,
-            Err(RoundError::Ftp(_) | RoundError::Database(_) | RoundError::Leader(_)) => Some(Self::Interrupted),
-        }
-    }
-}
-
-/// Uploads a file to the leader.
-pub(crate) async fn upload(
-    client: &WebClient,
-    known_leader: &KnownLeader,
-    FileState { path, size, modified_at_ms }: &FileState,
-    sha256: &str,
-    content: Vec<u8>,
-) -> Result<Delivery, RoundError> {
-    let leader = known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
-    let posted =
-        client.store_file(&leader.url, leader.token.term, path, *modified_at_ms, media_type(path), sha256, content);
-    match known_leader.ask(&leader, posted).await {
-        Ok(response) => {
-            tracing::info!(path, size, sha256, outcome = ?response.outcome, "file delivered");
-            Ok(Delivery::Stored(leader.token))
-        }
-        Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
-            Ok(Delivery::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title))))
-        }
-        Err(error) => {
-            if let ClientError::NotLeader { leader, .. } = &error {
-                known_leader.follow_node(leader.clone());
-            }
-            known_leader.request_search();
-            Err(RoundError::Leader(format!("{}: {error}", leader.url)))
-        }
-    }
-}
-
-pub(crate) async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), RoundError> {
-    let hashed = task::blocking(move || {
-        let sha256 = hex::encode(Sha256::digest(&content));
-        (content, sha256)
-    });
-    hashed.await.map_err(|error| RoundError::Leader(error.to_string()))
-}
-
-/// Returns whether a download has failed because of its file, so that the next file can be fetched.
-fn is_about_file(error: &FtpError) -> bool {
-    match error {
-        FtpError::Refused { code, .. } => !CONNECTION_CODES.contains(code),
-        _ => matches!(error, FtpError::Incomplete { .. } | FtpError::Changed(_) | FtpError::Name { .. }),
-    }
-}
-
 fn state(file: &RemoteFile) -> FileState {
     FileState { path: file.path.clone(), size: file.size, modified_at_ms: file.modified_at_ms }
-}
-
-/// Returns the media type of a file by its name.
-pub fn media_type(name: &str) -> &'static str {
-    match name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).as_deref() {
-        Some("csv") => "text/csv",
-        Some("json") => "application/json",
-        Some("txt") => "text/plain",
-        _ => "application/octet-stream",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn media_types_follow_the_name() {
-        assert_eq!(media_type("run.CSV"), "text/csv");
-        assert_eq!(media_type("run.json"), "application/json");
-        assert_eq!(media_type("run"), "application/octet-stream");
-    }
-
-    #[test]
-    fn a_full_disk_does_not_count_against_a_file() {
-        let not_stored = Err(RoundError::Leader("503".into()));
-        assert_eq!(Setback::from_attempt(&not_stored, true), None);
-        assert_eq!(Setback::from_attempt(&not_stored, false), Some(Setback::Interrupted));
-    }
 }

@@ -58,7 +58,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::{
     api::previews::{Fetchers, Preview},
-    files::media_type,
+    files::upload::media_type,
     links::Download,
     role::ManagerRole,
 };

@@ -15,7 +15,10 @@ use symphony_store::Store;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::files::{Delivery, RoundError, upload, with_sha256};
+use super::files::{
+    RoundError,
+    upload::{Delivery, upload, with_sha256},
+};
 use crate::known_leader::KnownLeader;
 
 /// Time between searches for a link that is due.

@@ -40,7 +40,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{scraper_previews::ScraperPreviews, unavailable::unavailable};
 use crate::{
-    files::{Delivery, upload, with_sha256},
+    files::upload::{Delivery, upload, with_sha256},
     known_leader::KnownLeader,
     links::Download,
 };

@@ -26,7 +26,7 @@ use super::{
     FILE_SIZE_MAX, ROUND_TIME, RoundError, report,
     scan::Scan,
     skipped::{DEAD_READ_MAX, is_skipped},
-    with_sha256,
+    upload::with_sha256,
 };
 
 /// Time between runs.

@@ -1,0 +1,200 @@
+//! Downloads the new files of a listing one by one, and uploads each to the leader. Decides what follows if that fails.
+
+use metrics::counter;
+use symphony_pipeline::wording;
+use symphony_protocols::ftp::{FtpClient, FtpError, RemoteFile};
+use symphony_store::DatabaseError;
+use tokio::time::{Instant, timeout};
+
+use super::{
+    FILE_SIZE_MAX, FILE_TIMEOUT, Files, ROUND_TIME, RoundError, RoundOutcome, state,
+    upload::{Delivery, upload, with_sha256},
+};
+use crate::write_check::WriteCheck;
+
+/// Replies of an FTP server that shuts down, cannot open the data connection, or has lost it (RFC 959, section 4.2).
+const CONNECTION_CODES: [u32; 3] = [421, 425, 426];
+
+/// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same file.
+const LOCK: &str = "symphony.files";
+
+/// What a failed attempt costs a file.
+#[derive(Debug, PartialEq, Eq)]
+enum Setback {
+    /// Later files pass it.
+    PutBack,
+    /// It keeps its place, unless this happens too often.
+    Interrupted,
+}
+
+impl Files {
+    pub(super) async fn fetch_new(
+        &mut self,
+        ftp: &mut FtpClient,
+        listing: &[RemoteFile],
+    ) -> Result<RoundOutcome, RoundError> {
+        let mut stable = self.listings.update(listing, Instant::now());
+        if !stable.is_empty() {
+            self.listings.dead = self.database.files_given_up().await?.into_iter().collect();
+            stable.retain(|file| !self.listings.is_done_with(file));
+        }
+        if stable.is_empty() {
+            return Ok(self.outcome(listing));
+        }
+        // Hold the lock until the leader has every file, so that the next manager sees them in the ledger.
+        let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(RoundOutcome::Pending) };
+        let begun = Instant::now();
+        for file in stable {
+            if begun.elapsed() > ROUND_TIME {
+                return Ok(RoundOutcome::Pending);
+            }
+            if self.database.has_file(&file.path, file.size, file.modified_at_ms).await? {
+                self.listings.finish(&file);
+            } else {
+                // Further failures count against the file, so they must not be those of an outage.
+                if self.listings.was_interrupted(&file) && !self.write_check().passes().await {
+                    self.known_leader.request_search();
+                    return Err(RoundError::Leader("none is ready, or the database does not commit".into()));
+                }
+
+                let delivered = timeout(FILE_TIMEOUT, self.fetch_and_deliver(ftp, &file)).await;
+                let delivered = delivered.unwrap_or_else(|_| Err(RoundError::Timeout(file.path.clone())));
+                let is_disk_full = delivered.is_err() && self.is_disk_full().await;
+                match Setback::from_attempt(&delivered, is_disk_full) {
+                    None => {}
+                    Some(Setback::PutBack) => self.listings.put_back(&file, Instant::now(), self.every),
+                    Some(Setback::Interrupted) => self.listings.note_interruption(&file, Instant::now(), self.every),
+                }
+                delivered?;
+            }
+        }
+        self.delivered.notify_one();
+        Ok(self.outcome(listing))
+    }
+
+    async fn is_disk_full(&self) -> bool {
+        let Some(leader) = self.known_leader.current() else { return false };
+        self.write_check().lacks_storage(&leader).await
+    }
+
+    fn write_check(&self) -> WriteCheck {
+        WriteCheck {
+            client: self.client.clone(),
+            known_leader: self.known_leader.clone(),
+            database: Some(self.database.clone()),
+        }
+    }
+
+    fn outcome(&self, listing: &[RemoteFile]) -> RoundOutcome {
+        if self.listings.knows_all(listing) { RoundOutcome::NothingNew } else { RoundOutcome::Pending }
+    }
+
+    /// Returns whether the file is delivered or given up.
+    pub(super) async fn fetch_and_deliver(
+        &mut self,
+        ftp: &mut FtpClient,
+        file: &RemoteFile,
+    ) -> Result<bool, RoundError> {
+        if let Some(content) = self.fetch(ftp, file).await? {
+            self.deliver(file, content).await?;
+        }
+        Ok(self.listings.is_done_with(file))
+    }
+
+    /// Returns the content of a file; none if only this file cannot be fetched.
+    async fn fetch(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<Option<Vec<u8>>, RoundError> {
+        if self.known_leader.current().is_none() {
+            self.known_leader.request_search();
+            return Err(RoundError::Leader("none is known".into()));
+        }
+        match ftp.download(&file.path, FILE_SIZE_MAX).await {
+            Ok(content) if u64::try_from(content.len()) == Ok(file.size) => Ok(Some(content)),
+            Ok(content) => {
+                tracing::info!(path = file.path, listed = file.size, fetched = content.len(), "the file still changes");
+                self.listings.note_refusal(file, "the server sends another number of bytes than it lists".to_owned());
+                Ok(None)
+            }
+            Err(error @ FtpError::TooLarge { .. }) => {
+                self.give_up(file, &error.to_string()).await?;
+                Ok(None)
+            }
+            Err(error) if is_about_file(&error) => {
+                tracing::warn!(path = file.path, %error, "cannot fetch a file yet");
+                self.listings.note_refusal(file, error.to_string());
+                Ok(None)
+            }
+            Err(error) => {
+                self.listings.note_refusal(file, error.to_string());
+                Err(error.into())
+            }
+        }
+    }
+
+    async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
+        let (content, sha256) = with_sha256(content).await?;
+        if let Delivery::Refused(reason) =
+            upload(&self.client, &self.known_leader, &state(file), &sha256, content).await?
+        {
+            return self.give_up(file, &reason).await;
+        }
+        counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
+        self.listings.finish(file);
+        Ok(())
+    }
+
+    /// Gives a file up: operators can see it, and other managers do not fetch it.
+    async fn give_up(&mut self, file: &RemoteFile, reason: &str) -> Result<(), RoundError> {
+        let leader = self.known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
+        let state = state(file);
+        let mail = wording::dead_file(&state, reason);
+        match self.database.give_up_file(&leader.token, &state, reason, mail).await {
+            Ok(()) => drop(self.listings.dead.insert(state)),
+            Err(DatabaseError::Fenced(leader)) => {
+                self.known_leader.follow_fence(leader);
+                return Err(RoundError::Leader("another leads by now".into()));
+            }
+            // The path is too long for the database, so only this manager remembers it.
+            Err(DatabaseError::Invalid(error)) => {
+                tracing::error!(path = file.path, error, "gave up a file, but the database cannot store that");
+                self.listings.finish(file);
+            }
+            Err(error) => return Err(error.into()),
+        }
+        tracing::error!(path = file.path, reason, "gave up a file");
+        counter!("symphony_manager_files_total", "outcome" => "refused").increment(1);
+        Ok(())
+    }
+}
+
+impl Setback {
+    /// Judges the result of [`Files::fetch_and_deliver`].
+    fn from_attempt(delivered: &Result<bool, RoundError>, is_disk_full: bool) -> Option<Self> {
+        match delivered {
+            Ok(true) => None,
+            Ok(false) | Err(RoundError::Timeout(_)) => Some(Self::PutBack),
+            // The attempts go on, because only they can show that the database has room again.
+            Err(RoundError::Database(_) | RoundError::Leader(_)) if is_disk_full => None,
+            Err(RoundError::Ftp(_) | RoundError::Database(_) | RoundError::Leader(_)) => Some(Self::Interrupted),
+        }
+    }
+}
+
+/// Returns whether a download has failed because of its file, so that the next file can be fetched.
+fn is_about_file(error: &FtpError) -> bool {
+    match error {
+        FtpError::Refused { code, .. } => !CONNECTION_CODES.contains(code),
+        _ => matches!(error, FtpError::Incomplete { .. } | FtpError::Changed(_) | FtpError::Name { .. }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_disk_does_not_count_against_a_file() {
+        let not_stored = Err(RoundError::Leader("503".into()));
+        assert_eq!(Setback::from_attempt(&not_stored, true), None);
+        assert_eq!(Setback::from_attempt(&not_stored, false), Some(Setback::Interrupted));
+    }
+}
