@@ -28,7 +28,7 @@ use url::form_urlencoded;
 
 use super::{backlog::Backlog, write_check::WriteCheck};
 
-/// Time between rounds.
+/// Time between cycles.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Longest time between two comparisons of a site, even if it has not changed.
 const INTERVAL_MAX: Duration = Duration::from_secs(3600);

@@ -42,8 +42,8 @@ use crate::{backlog::Backlog, known_leader::KnownLeader};
 const FILE_SIZE_MAX: u64 = 64 * 1024 * 1024;
 /// Time between the two listings that show whether a new file is complete.
 const SECOND_LISTING_AFTER: Duration = Duration::from_secs(10);
-/// Time after which a round starts no further file. The next round continues there.
-const ROUND_TIME: Duration = Duration::from_secs(600);
+/// Time after which a cycle starts no further file. The next cycle continues there.
+const CYCLE_TIME: Duration = Duration::from_secs(600);
 /// Longest transfer of a file, including its upload.
 const FILE_TIMEOUT: Duration = Duration::from_secs(1200);
 /// Time after which an unfinished upload that does not change is shown as a problem.
@@ -62,9 +62,9 @@ pub(crate) struct Files {
     pub(crate) known_leader: KnownLeader,
     pub(crate) health: Dependency,
     pub(crate) listings: Listings,
-    /// Files on the FTP server that were not stored at the end of the last round.
+    /// Files on the FTP server that were not stored at the end of the last cycle.
     pub(crate) backlog: Backlog,
-    /// Notified after a round that has delivered files, each of which puts a mail into the outbox.
+    /// Notified after a cycle that has delivered files, each of which puts a mail into the outbox.
     pub(crate) delivered: Arc<Notify>,
     /// `ftp.depth`.
     depth: u8,
@@ -75,17 +75,17 @@ pub(crate) struct Files {
     cleanup: Cleanup,
 }
 
-/// Result of a round.
-enum RoundOutcome {
+/// Result of a cycle.
+enum CycleOutcome {
     /// Every file is delivered or has failed.
     NothingNew,
     /// Some files wait for another listing.
     Pending,
 }
 
-/// An error that ends a round. The next round tries again.
+/// An error that ends a cycle. The next cycle tries again.
 #[derive(Debug, Error)]
-pub(crate) enum RoundError {
+pub(crate) enum TransferError {
     #[error(transparent)]
     Ftp(#[from] FtpError),
     #[error(transparent)]
@@ -124,23 +124,23 @@ impl Files {
         }
     }
 
-    /// Runs rounds until `shutdown`.
+    /// Runs cycles until `shutdown`.
     pub(crate) async fn run(mut self, shutdown: CancellationToken) {
         let second_listing_after = self.every.min(SECOND_LISTING_AFTER);
         let mut backoff = Backoff::new(second_listing_after, self.every);
         loop {
             let result = tokio::select! {
                 () = shutdown.cancelled() => return,
-                result = self.round() => result,
+                result = self.run_cycle() => result,
             };
             if result.is_ok() {
                 backoff.reset();
             }
             let pause = match result {
-                Ok(RoundOutcome::NothingNew) => self.every,
-                Ok(RoundOutcome::Pending) => second_listing_after,
+                Ok(CycleOutcome::NothingNew) => self.every,
+                Ok(CycleOutcome::Pending) => second_listing_after,
                 Err(error) => {
-                    self.report(&error);
+                    self.log_failure(&error);
                     backoff.next_wait()
                 }
             };
@@ -151,14 +151,14 @@ impl Files {
         }
     }
 
-    async fn round(&mut self) -> Result<RoundOutcome, RoundError> {
+    async fn run_cycle(&mut self) -> Result<CycleOutcome, TransferError> {
         let mut ftp = FtpClient::connect(&self.settings).await?;
-        let result = self.poll(&mut ftp).await;
+        let result = self.list_and_fetch(&mut ftp).await;
         ftp.quit().await;
         result
     }
 
-    async fn poll(&mut self, ftp: &mut FtpClient) -> Result<RoundOutcome, RoundError> {
+    async fn list_and_fetch(&mut self, ftp: &mut FtpClient) -> Result<CycleOutcome, TransferError> {
         let mut scan = Scan::run(ftp, &self.folder, self.depth, &self.selection).await?;
         if let Some(reason) = &scan.failure {
             self.health.down(reason);
@@ -172,13 +172,13 @@ impl Files {
         let seen = self.fetch_new(ftp, &scan.files).await;
         self.backlog.set(scan.files.iter().filter(|file| !self.listings.is_done_with(file)).count());
         let Some(leader) = self.known_leader.current() else { return seen };
-        // Also after a failed round, because the same file may end every round.
+        // Also after a failed cycle, because the same file may end every cycle.
         let shown = self.show_skipped(&mut scan, &leader.token).await;
         let seen = seen?;
         shown?;
         if scan.failure.is_none() {
             for file in self.cleanup.run(ftp, &scan, &self.database, &leader.token).await? {
-                self.fetch_and_deliver(ftp, &file).await?;
+                self.fetch_and_upload(ftp, &file).await?;
             }
         }
         Ok(seen)
@@ -209,14 +209,14 @@ impl Files {
         self.skipped.show(&scan.root, reasons, &undecided, &self.database, token).await
     }
 
-    fn report(&self, error: &RoundError) {
-        if let RoundError::Ftp(error) = error {
+    fn log_failure(&self, error: &TransferError) {
+        if let TransferError::Ftp(error) = error {
             self.health.down(error.to_string());
         }
         tracing::warn!(%error, "files not fetched; trying again");
     }
 }
 
-fn state(file: &RemoteFile) -> FileState {
+fn file_state(file: &RemoteFile) -> FileState {
     FileState { path: file.path.clone(), size: file.size, modified_at_ms: file.modified_at_ms }
 }

@@ -16,8 +16,8 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::files::{
-    RoundError,
-    upload::{Delivery, upload, with_sha256},
+    TransferError,
+    upload::{UploadOutcome, upload, with_sha256},
 };
 use crate::known_leader::KnownLeader;
 
@@ -50,7 +50,7 @@ impl Links {
     /// Fetches the links that are due until `shutdown`.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let mut backoff = Backoff::new(EVERY, BACKOFF_MAX);
-        let rounds = async {
+        let cycles = async {
             loop {
                 match self.fetch_next().await {
                     Ok(true) => backoff.reset(),
@@ -65,11 +65,11 @@ impl Links {
                 }
             }
         };
-        shutdown.run_until_cancelled(rounds).await;
+        shutdown.run_until_cancelled(cycles).await;
     }
 
     /// Returns whether there was a link to fetch.
-    async fn fetch_next(&self) -> Result<bool, RoundError> {
+    async fn fetch_next(&self) -> Result<bool, TransferError> {
         // Other parts report a database that does not answer.
         if self.known_leader.current().is_none() || !matches!(self.database.due_link().await, Ok(Some(_))) {
             return Ok(false);
@@ -102,7 +102,7 @@ impl Links {
         &self,
         state: &mut LinkState,
         LinkFile { content, validators, .. }: LinkFile,
-    ) -> Result<Result<&'static str, LinkFailure>, RoundError> {
+    ) -> Result<Result<&'static str, LinkFailure>, TransferError> {
         let (content, sha256) = with_sha256(content).await?;
         let is_new = state.sha256.as_ref() != Some(&sha256);
         if is_new {
@@ -115,8 +115,10 @@ impl Links {
             let file = FileState { path: state.path(), size: content.len() as u64, modified_at_ms };
             match upload(&self.client, &self.known_leader, &file, &sha256, content).await? {
                 // No listing of the FTP server ends the entry of the ledger, if there is no such server.
-                Delivery::Stored(token) => drop(self.database.mark_gone(&token, &[file]).await),
-                Delivery::Refused(reason) => return Ok(Err(format!("the leader refuses the file: {reason}").into())),
+                UploadOutcome::Stored(token) => drop(self.database.mark_gone(&token, &[file]).await),
+                UploadOutcome::Refused(reason) => {
+                    return Ok(Err(format!("the leader refuses the file: {reason}").into()));
+                }
             }
         }
         state.sha256 = Some(sha256);

@@ -15,7 +15,7 @@ use crate::{
     write_check::WriteCheck,
 };
 
-/// Longest wait after a round without a successful request, so that a failover does not cost a whole interval.
+/// Longest wait after a cycle without a successful request, so that a failover does not cost a whole interval.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 pub(crate) struct Monitor {

@@ -164,7 +164,7 @@ pub struct MailGrant {
     pub pending: Vec<String>,
 }
 
-/// The result of one round of checks.
+/// The result of one cycle of checks.
 #[derive(Debug, Default)]
 pub struct Observation {
     /// The faults that are there now.

@@ -40,7 +40,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{scraper_previews::ScraperPreviews, unavailable::unavailable};
 use crate::{
-    files::upload::{Delivery, upload, with_sha256},
+    files::upload::{UploadOutcome, upload, with_sha256},
     known_leader::KnownLeader,
     links::Download,
 };
@@ -153,8 +153,8 @@ async fn link(
     let path = upload_path("", &file_name(&link.url));
     let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
     match upload(client, known_leader, &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
-        Delivery::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
-        Delivery::Refused(reason) => return Err(failed(&reason)),
+        UploadOutcome::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
+        UploadOutcome::Refused(reason) => return Err(failed(&reason)),
     }
     Ok(Json(Upload { sha256, path: file.path, pages: Some(pages) }))
 }

@@ -29,7 +29,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// Backoff between attempts to store letters that were taken.
 const KEEP_BACKOFF_MIN: Duration = Duration::from_millis(250);
 const KEEP_BACKOFF_MAX: Duration = Duration::from_secs(30);
-/// Time for the round in progress when the manager stops.
+/// Time for the cycle in progress when the manager stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The task that fills a [`LetterStore`].

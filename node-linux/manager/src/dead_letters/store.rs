@@ -39,7 +39,7 @@ const REQUESTS_MAX: usize = 16;
 pub(crate) struct LetterStore {
     pub(super) broker: Arc<dyn Broker>,
     database: Store,
-    /// Asks the collector for a round. It drops the sender afterwards.
+    /// Asks the collector for a cycle. It drops the sender afterwards.
     requests: mpsc::Sender<oneshot::Sender<()>>,
 }
 

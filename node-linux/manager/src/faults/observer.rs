@@ -25,7 +25,7 @@ use crate::api::pipeline::PipelineSources;
 /// Longest wait for the report on the cluster. A node waits up to four seconds for a leader that is silent.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// Number of rounds of each term in which the history is fetched. A leader announces its reason only after the hand-over.
+/// Number of cycles of each term in which the history is fetched. A leader announces its reason only after the hand-over.
 const HISTORY_FETCHES: u32 = 3;
 
 /// The sources that a manager has once its database is open.
@@ -50,7 +50,7 @@ pub(super) struct Observer {
     expiries: Vec<Expiry>,
 }
 
-/// The results that are too costly to find in each round.
+/// The results that are too costly to find in each cycle.
 struct Recent {
     letters: LetterCauses,
     seconds: SecondsSearch,

@@ -23,7 +23,7 @@ use symphony_protocols::{
 use symphony_store::{DatabaseError, Store};
 
 use super::{
-    FILE_SIZE_MAX, ROUND_TIME, RoundError, report,
+    CYCLE_TIME, FILE_SIZE_MAX, TransferError, report,
     scan::Scan,
     skipped::{DEAD_READ_MAX, is_skipped},
     upload::with_sha256,
@@ -33,7 +33,7 @@ use super::{
 const EVERY: Duration = Duration::from_secs(10);
 /// Most ledger entries in one run.
 const PAGE: u32 = 200;
-/// Younger files may be missing in the listing because they were uploaded after it: a round takes up to half an hour.
+/// Younger files may be missing in the listing because they were uploaded after it: a cycle takes up to half an hour.
 const LISTED_WITHIN: Duration = Duration::from_secs(3600);
 /// Backoff after the server refused to delete a file.
 const REFUSED_WAIT_MIN: Duration = Duration::from_secs(60);
@@ -90,7 +90,7 @@ impl Cleanup {
         scan: &Scan,
         database: &Store,
         token: &Token,
-    ) -> Result<Vec<RemoteFile>, RoundError> {
+    ) -> Result<Vec<RemoteFile>, TransferError> {
         let begun = Instant::now();
         if begun < self.next_at {
             return Ok(Vec::new());
@@ -106,7 +106,7 @@ impl Cleanup {
         self.after = page.last().filter(|_| !is_last).cloned();
         let mut gone = Vec::new();
         let mut changed = Vec::new();
-        for entry in page.into_iter().take_while(|_| begun.elapsed() < ROUND_TIME) {
+        for entry in page.into_iter().take_while(|_| begun.elapsed() < CYCLE_TIME) {
             let Some(listed) = find(&by_path, &entry.file) else {
                 gone.extend(is_older(entry.stored_at_ms, clock, Some(LISTED_WITHIN)).then_some(entry.file));
                 continue;
@@ -204,7 +204,12 @@ impl Cleanup {
     }
 
     /// Returns whether the file is gone from the server.
-    async fn delete(&mut self, ftp: &mut FtpClient, file: &RemoteFile, uploader: Uploader) -> Result<bool, RoundError> {
+    async fn delete(
+        &mut self,
+        ftp: &mut FtpClient,
+        file: &RemoteFile,
+        uploader: Uploader,
+    ) -> Result<bool, TransferError> {
         let setting = match uploader {
             Uploader::Scraper => "retention.ftp",
             Uploader::Other => "retention.ftp_foreign",
@@ -242,7 +247,7 @@ impl Cleanup {
 }
 
 /// Returns whether a file on the server has the content of its copy; none if it cannot be read.
-async fn has_content(ftp: &mut FtpClient, file: &RemoteFile, copy: &StoredFile) -> Result<Option<bool>, RoundError> {
+async fn has_content(ftp: &mut FtpClient, file: &RemoteFile, copy: &StoredFile) -> Result<Option<bool>, TransferError> {
     match ftp.download(&file.path, FILE_SIZE_MAX).await {
         Ok(content) => Ok(Some(with_sha256(content).await?.1 == copy.sha256)),
         Err(error) if error.keeps_connection() => {

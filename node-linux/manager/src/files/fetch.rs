@@ -7,8 +7,8 @@ use symphony_store::DatabaseError;
 use tokio::time::{Instant, timeout};
 
 use super::{
-    FILE_SIZE_MAX, FILE_TIMEOUT, Files, ROUND_TIME, RoundError, RoundOutcome, state,
-    upload::{Delivery, upload, with_sha256},
+    CYCLE_TIME, CycleOutcome, FILE_SIZE_MAX, FILE_TIMEOUT, Files, TransferError, file_state,
+    upload::{UploadOutcome, upload, with_sha256},
 };
 use crate::write_check::WriteCheck;
 
@@ -32,21 +32,21 @@ impl Files {
         &mut self,
         ftp: &mut FtpClient,
         listing: &[RemoteFile],
-    ) -> Result<RoundOutcome, RoundError> {
+    ) -> Result<CycleOutcome, TransferError> {
         let mut stable = self.listings.update(listing, Instant::now());
         if !stable.is_empty() {
             self.listings.dead = self.database.files_given_up().await?.into_iter().collect();
             stable.retain(|file| !self.listings.is_done_with(file));
         }
         if stable.is_empty() {
-            return Ok(self.outcome(listing));
+            return Ok(self.cycle_outcome(listing));
         }
         // Hold the lock until the leader has every file, so that the next manager sees them in the ledger.
-        let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(RoundOutcome::Pending) };
+        let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(CycleOutcome::Pending) };
         let begun = Instant::now();
         for file in stable {
-            if begun.elapsed() > ROUND_TIME {
-                return Ok(RoundOutcome::Pending);
+            if begun.elapsed() > CYCLE_TIME {
+                return Ok(CycleOutcome::Pending);
             }
             if self.database.has_file(&file.path, file.size, file.modified_at_ms).await? {
                 self.listings.finish(&file);
@@ -54,11 +54,11 @@ impl Files {
                 // Further failures count against the file, so they must not be those of an outage.
                 if self.listings.was_interrupted(&file) && !self.write_check().passes().await {
                     self.known_leader.request_search();
-                    return Err(RoundError::Leader("none is ready, or the database does not commit".into()));
+                    return Err(TransferError::Leader("none is ready, or the database does not commit".into()));
                 }
 
-                let delivered = timeout(FILE_TIMEOUT, self.fetch_and_deliver(ftp, &file)).await;
-                let delivered = delivered.unwrap_or_else(|_| Err(RoundError::Timeout(file.path.clone())));
+                let delivered = timeout(FILE_TIMEOUT, self.fetch_and_upload(ftp, &file)).await;
+                let delivered = delivered.unwrap_or_else(|_| Err(TransferError::Timeout(file.path.clone())));
                 let is_disk_full = delivered.is_err() && self.is_disk_full().await;
                 match Setback::from_attempt(&delivered, is_disk_full) {
                     None => {}
@@ -69,7 +69,7 @@ impl Files {
             }
         }
         self.delivered.notify_one();
-        Ok(self.outcome(listing))
+        Ok(self.cycle_outcome(listing))
     }
 
     async fn is_disk_full(&self) -> bool {
@@ -85,27 +85,27 @@ impl Files {
         }
     }
 
-    fn outcome(&self, listing: &[RemoteFile]) -> RoundOutcome {
-        if self.listings.knows_all(listing) { RoundOutcome::NothingNew } else { RoundOutcome::Pending }
+    fn cycle_outcome(&self, listing: &[RemoteFile]) -> CycleOutcome {
+        if self.listings.knows_all(listing) { CycleOutcome::NothingNew } else { CycleOutcome::Pending }
     }
 
     /// Returns whether the file is delivered or given up.
-    pub(super) async fn fetch_and_deliver(
+    pub(super) async fn fetch_and_upload(
         &mut self,
         ftp: &mut FtpClient,
         file: &RemoteFile,
-    ) -> Result<bool, RoundError> {
-        if let Some(content) = self.fetch(ftp, file).await? {
-            self.deliver(file, content).await?;
+    ) -> Result<bool, TransferError> {
+        if let Some(content) = self.download(ftp, file).await? {
+            self.upload_content(file, content).await?;
         }
         Ok(self.listings.is_done_with(file))
     }
 
     /// Returns the content of a file; none if only this file cannot be fetched.
-    async fn fetch(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<Option<Vec<u8>>, RoundError> {
+    async fn download(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<Option<Vec<u8>>, TransferError> {
         if self.known_leader.current().is_none() {
             self.known_leader.request_search();
-            return Err(RoundError::Leader("none is known".into()));
+            return Err(TransferError::Leader("none is known".into()));
         }
         match ftp.download(&file.path, FILE_SIZE_MAX).await {
             Ok(content) if u64::try_from(content.len()) == Ok(file.size) => Ok(Some(content)),
@@ -130,10 +130,10 @@ impl Files {
         }
     }
 
-    async fn deliver(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), RoundError> {
+    async fn upload_content(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), TransferError> {
         let (content, sha256) = with_sha256(content).await?;
-        if let Delivery::Refused(reason) =
-            upload(&self.client, &self.known_leader, &state(file), &sha256, content).await?
+        if let UploadOutcome::Refused(reason) =
+            upload(&self.client, &self.known_leader, &file_state(file), &sha256, content).await?
         {
             return self.give_up(file, &reason).await;
         }
@@ -143,15 +143,15 @@ impl Files {
     }
 
     /// Gives a file up: operators can see it, and other managers do not fetch it.
-    async fn give_up(&mut self, file: &RemoteFile, reason: &str) -> Result<(), RoundError> {
-        let leader = self.known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
-        let state = state(file);
+    async fn give_up(&mut self, file: &RemoteFile, reason: &str) -> Result<(), TransferError> {
+        let leader = self.known_leader.current().ok_or_else(|| TransferError::Leader("none is known".into()))?;
+        let state = file_state(file);
         let mail = wording::dead_file(&state, reason);
         match self.database.give_up_file(&leader.token, &state, reason, mail).await {
             Ok(()) => drop(self.listings.dead.insert(state)),
             Err(DatabaseError::Fenced(leader)) => {
                 self.known_leader.follow_fence(leader);
-                return Err(RoundError::Leader("another leads by now".into()));
+                return Err(TransferError::Leader("another leads by now".into()));
             }
             // The path is too long for the database, so only this manager remembers it.
             Err(DatabaseError::Invalid(error)) => {
@@ -167,14 +167,16 @@ impl Files {
 }
 
 impl Setback {
-    /// Judges the result of [`Files::fetch_and_deliver`].
-    fn from_attempt(delivered: &Result<bool, RoundError>, is_disk_full: bool) -> Option<Self> {
+    /// Judges the result of [`Files::fetch_and_upload`].
+    fn from_attempt(delivered: &Result<bool, TransferError>, is_disk_full: bool) -> Option<Self> {
         match delivered {
             Ok(true) => None,
-            Ok(false) | Err(RoundError::Timeout(_)) => Some(Self::PutBack),
+            Ok(false) | Err(TransferError::Timeout(_)) => Some(Self::PutBack),
             // The attempts go on, because only they can show that the database has room again.
-            Err(RoundError::Database(_) | RoundError::Leader(_)) if is_disk_full => None,
-            Err(RoundError::Ftp(_) | RoundError::Database(_) | RoundError::Leader(_)) => Some(Self::Interrupted),
+            Err(TransferError::Database(_) | TransferError::Leader(_)) if is_disk_full => None,
+            Err(TransferError::Ftp(_) | TransferError::Database(_) | TransferError::Leader(_)) => {
+                Some(Self::Interrupted)
+            }
         }
     }
 }
@@ -193,7 +195,7 @@ mod tests {
 
     #[test]
     fn a_full_disk_does_not_count_against_a_file() {
-        let not_stored = Err(RoundError::Leader("503".into()));
+        let not_stored = Err(TransferError::Leader("503".into()));
         assert_eq!(Setback::from_attempt(&not_stored, true), None);
         assert_eq!(Setback::from_attempt(&not_stored, false), Some(Setback::Interrupted));
     }

@@ -10,7 +10,7 @@ use symphony_model::records::FileState;
 use symphony_protocols::{backoff::Backoff, ftp::RemoteFile};
 use tokio::time::Instant;
 
-use super::{report, state};
+use super::{file_state, report};
 
 /// Longest wait before a file that could not be fetched is tried again.
 const RETRY_MAX: Duration = Duration::from_secs(600);
@@ -161,7 +161,7 @@ impl Listings {
     /// Returns whether there is nothing more to do for a file as it is.
     pub(super) fn is_done_with(&self, file: &RemoteFile) -> bool {
         self.listed.get(&file.path).is_some_and(|listed| listed.is_done && listed.is(file))
-            || self.dead.contains(&state(file))
+            || self.dead.contains(&file_state(file))
     }
 }
 
@@ -326,7 +326,7 @@ mod tests {
         let mut listings = Listings::default();
         let listing = [file("a", 1)];
         let _ = listings.update(&listing, Instant::now());
-        listings.dead.insert(state(&file("a", 1)));
+        listings.dead.insert(file_state(&file("a", 1)));
         assert!(listings.is_done_with(&file("a", 1)) && listings.knows_all(&listing));
         listings.dead.clear();
         assert!(!listings.is_done_with(&file("a", 1)) && !listings.knows_all(&listing));

@@ -23,12 +23,12 @@ const SHOWN_PATH_LEN_MAX: usize = 2000;
 /// Keeps the list up to date.
 #[derive(Default)]
 pub(super) struct Skipped {
-    /// The paths that the round before has skipped.
+    /// The paths that the cycle before has skipped.
     before: HashSet<String>,
 }
 
 impl Skipped {
-    /// Adds what two rounds in a row have skipped: a file may vanish during one. Removes an entry that is not skipped,
+    /// Adds what two cycles in a row have skipped: a file may vanish during one. Removes an entry that is not skipped,
     /// unless its path is `undecided`, because another manager or an earlier process may know more about it.
     ///
     /// `reasons` are by path. `root` is the path of `ftp.folder`.

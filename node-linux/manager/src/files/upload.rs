@@ -5,11 +5,11 @@ use symphony_client::WebClient;
 use symphony_model::records::{FileState, Token};
 use symphony_protocols::{http::ClientError, task};
 
-use super::RoundError;
+use super::TransferError;
 use crate::known_leader::KnownLeader;
 
 /// The leader's response to an upload.
-pub(crate) enum Delivery {
+pub(crate) enum UploadOutcome {
     /// The leader with this token has the file.
     Stored(Token),
     /// It can never be stored, for this reason.
@@ -23,34 +23,34 @@ pub(crate) async fn upload(
     FileState { path, size, modified_at_ms }: &FileState,
     sha256: &str,
     content: Vec<u8>,
-) -> Result<Delivery, RoundError> {
-    let leader = known_leader.current().ok_or_else(|| RoundError::Leader("none is known".into()))?;
+) -> Result<UploadOutcome, TransferError> {
+    let leader = known_leader.current().ok_or_else(|| TransferError::Leader("none is known".into()))?;
     let posted =
         client.store_file(&leader.url, leader.token.term, path, *modified_at_ms, media_type(path), sha256, content);
     match known_leader.ask(&leader, posted).await {
         Ok(response) => {
             tracing::info!(path, size, sha256, outcome = ?response.outcome, "file delivered");
-            Ok(Delivery::Stored(leader.token))
+            Ok(UploadOutcome::Stored(leader.token))
         }
         Err(ClientError::Refused { status, problem }) if problem.is_about_content() => {
-            Ok(Delivery::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title))))
+            Ok(UploadOutcome::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title))))
         }
         Err(error) => {
             if let ClientError::NotLeader { leader, .. } = &error {
                 known_leader.follow_node(leader.clone());
             }
             known_leader.request_search();
-            Err(RoundError::Leader(format!("{}: {error}", leader.url)))
+            Err(TransferError::Leader(format!("{}: {error}", leader.url)))
         }
     }
 }
 
-pub(crate) async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), RoundError> {
+pub(crate) async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), TransferError> {
     let hashed = task::blocking(move || {
         let sha256 = hex::encode(Sha256::digest(&content));
         (content, sha256)
     });
-    hashed.await.map_err(|error| RoundError::Leader(error.to_string()))
+    hashed.await.map_err(|error| TransferError::Leader(error.to_string()))
 }
 
 /// Returns the media type of a file by its name.

@@ -108,7 +108,7 @@ async fn a_file_that_no_leader_takes_is_shown_left_alone_and_tried_again_when_as
     shutdown.cancel();
     manager.await.unwrap().unwrap();
     let running = RunningManager::start_in(folder, with()).await;
-    // The order within the first round is unknown, but the second round begins after it.
+    // The order within the first cycle is unknown, but the second cycle begins after it.
     for name in ["next.csv", "last.csv"] {
         std::fs::write(ftp_root.path().join(name), name).unwrap();
         eventually(async || web.set(|script| script.files.contains(&format!("/{name}")))).await;

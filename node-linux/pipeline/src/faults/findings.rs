@@ -4,7 +4,7 @@ use symphony_model::pipeline::Stage;
 
 use super::{ClusterHealth, Fault, Observation, Subject};
 
-/// The answers of a manager's sources in one round.
+/// The answers of a manager's sources in one cycle.
 #[derive(Debug, Default)]
 pub struct Findings {
     /// The state of each stage of the pipeline.

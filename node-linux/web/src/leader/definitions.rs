@@ -24,7 +24,7 @@ pub(crate) async fn run(web: WebState) {
     let mut warn_at = None;
     loop {
         let token = task.next().await;
-        let round = async {
+        let cycle = async {
             let defined = web.definitions.current().await?;
             let is_former =
                 |id: &&String| Source::node(id).is_some_and(|n| n != token.holder && !web.leadership.is_member(n));
@@ -42,7 +42,7 @@ pub(crate) async fn run(web: WebState) {
             }
             in_steps(|| web.database.settle_definitions(&token)).await
         };
-        let result = Box::pin(round).await;
+        let result = Box::pin(cycle).await;
         task.finish(&token, result);
     }
 }

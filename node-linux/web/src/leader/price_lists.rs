@@ -52,7 +52,7 @@ pub(crate) async fn run(web: WebState) {
                 continue;
             }
         };
-        let round = async {
+        let cycle = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             find_lists(&web, &feeds, &token, &mut search).await?;
             let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
@@ -63,7 +63,7 @@ pub(crate) async fn run(web: WebState) {
             Box::pin(import::import(&web, &token, next)).await.map(|()| true)
         };
         let begun = std::time::Instant::now();
-        let has_worked = round.await;
+        let has_worked = cycle.await;
         if matches!(has_worked, Ok(false)) {
             web.lists_read.send_replace(Some(begun));
         }

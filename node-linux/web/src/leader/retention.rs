@@ -41,14 +41,14 @@ pub(crate) async fn summarize(web: WebState) {
         let step = || async {
             Ok(web.database.catch_up_items(&token).await? > 0 || web.database.catch_up_sites(&token).await?)
         };
-        let round = async {
+        let cycle = async {
             if !are_prices_searched {
                 web.database.outdate_former_prices(&token).await?;
                 are_prices_searched = true;
             }
             in_steps(step).await
         };
-        task.finish(&token, round.await);
+        task.finish(&token, cycle.await);
     }
 }
 

@@ -8,7 +8,7 @@ use tokio::time::Interval;
 
 use crate::{WebState, leadership::LeadershipHandle, ticks::every};
 
-/// Paces the rounds of one task, and logs its failures.
+/// Paces the cycles of one task, and logs its failures.
 pub(crate) struct LeaderTask {
     leadership: LeadershipHandle,
     database: Store,
@@ -25,7 +25,7 @@ impl LeaderTask {
         Self { leadership, database, ticks: every(interval), failure_message, has_failed: false }
     }
 
-    /// Waits for the next round in which this node leads, and returns its fence token.
+    /// Waits for the next cycle in which this node leads, and returns its fence token.
     pub(crate) async fn next(&mut self) -> Token {
         loop {
             self.ticks.tick().await;
@@ -36,12 +36,12 @@ impl LeaderTask {
         }
     }
 
-    /// Lets the next round begin at once.
+    /// Lets the next cycle begin at once.
     pub(crate) fn run_again_now(&mut self) {
         self.ticks.reset_immediately();
     }
 
-    /// Takes the result of a round. If another leader holds the fence, the promotion of this node ends.
+    /// Takes the result of a cycle. If another leader holds the fence, the promotion of this node ends.
     pub(crate) fn finish(&mut self, token: &Token, result: Result<(), DatabaseError>) {
         let had_failed = std::mem::take(&mut self.has_failed);
         match result {

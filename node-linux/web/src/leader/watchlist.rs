@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::task::LeaderTask;
 use crate::{WebState, watchlist};
 
-/// Time between the task's rounds, and between its searches for lost and overdue checks.
+/// Time between the task's cycles, and between its searches for lost and overdue checks.
 const EVERY: Duration = Duration::from_secs(1);
 const SEARCH_EVERY: Duration = Duration::from_secs(60);
 
@@ -29,7 +29,7 @@ pub(crate) async fn run(web: WebState) {
     let mut open_checks = OpenChecks::new();
     loop {
         let token = task.next().await;
-        let round = async {
+        let cycle = async {
             if completed_term != Some(token.term) {
                 create_rows(&web, &token).await?;
                 completed_term = Some(token.term);
@@ -44,7 +44,7 @@ pub(crate) async fn run(web: WebState) {
             }
             Ok(())
         };
-        let result = Box::pin(round).await;
+        let result = Box::pin(cycle).await;
         task.finish(&token, result);
     }
 }
