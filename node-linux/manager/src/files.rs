@@ -1,4 +1,12 @@
 //! Fetches new files from the FTP server, and uploads them to the leader.
+//!
+//! Each cycle takes these steps on one connection:
+//!
+//! 1. `scan` lists the server, as far as `selection` wants its entries.
+//! 2. `listings` compares that with the listing before, to tell which files are complete.
+//! 3. `fetch` downloads those files, and `upload` sends each to the leader.
+//! 4. `skipped` shows the operator what cannot be fetched.
+//! 5. `cleanup` deletes old files from the server once they are stored. `report` recognises the scraper's own files.
 
 mod cleanup;
 mod fetch;
@@ -55,16 +63,18 @@ const CHANGING_INTERVALS_MAX: u32 = 20;
 /// Fetches complete files, and uploads each of them once.
 pub(crate) struct Files {
     pub(crate) settings: FtpSettings,
+    /// `ftp.folder`.
     pub(crate) folder: String,
+    /// `manager.ftp_every`: the time between two cycles.
     pub(crate) every: Duration,
     pub(crate) database: Store,
     pub(crate) client: WebClient,
     pub(crate) known_leader: KnownLeader,
     pub(crate) health: Dependency,
     pub(crate) listings: Listings,
-    /// Files on the FTP server that were not stored at the end of the last cycle.
+    /// Number of the files on the FTP server that were not stored at the end of the last cycle.
     pub(crate) backlog: Backlog,
-    /// Notified after a cycle that has delivered files, each of which puts a mail into the outbox.
+    /// Wakes the sender of mails after a cycle with new files, because a stored file may have put a mail into the outbox.
     pub(crate) delivered: Arc<Notify>,
     /// `ftp.depth`.
     depth: u8,
@@ -79,11 +89,11 @@ pub(crate) struct Files {
 enum CycleOutcome {
     /// Every file is delivered or has failed.
     NothingNew,
-    /// Some files wait for another listing.
+    /// Some files wait for the next cycle, which therefore comes sooner.
     Pending,
 }
 
-/// An error that ends a cycle. The next cycle tries again.
+/// An error of the FTP server, the database or the leader. It ends the cycle, and the next cycle tries again.
 #[derive(Debug, Error)]
 pub(crate) enum TransferError {
     #[error(transparent)]
@@ -136,6 +146,7 @@ impl Files {
             if result.is_ok() {
                 backoff.reset();
             }
+
             let pause = match result {
                 Ok(CycleOutcome::NothingNew) => self.every,
                 Ok(CycleOutcome::Pending) => second_listing_after,
@@ -151,6 +162,7 @@ impl Files {
         }
     }
 
+    /// Connects to the server for one cycle.
     async fn run_cycle(&mut self) -> Result<CycleOutcome, TransferError> {
         let mut ftp = FtpClient::connect(&self.settings).await?;
         let result = self.list_and_fetch(&mut ftp).await;
@@ -158,8 +170,33 @@ impl Files {
         result
     }
 
+    /// Lists the server once, fetches its new files, and cleans up.
     async fn list_and_fetch(&mut self, ftp: &mut FtpClient) -> Result<CycleOutcome, TransferError> {
         let mut scan = Scan::run(ftp, &self.folder, self.depth, &self.selection).await?;
+        self.update_health_and_metrics(&scan);
+
+        let fetched = self.fetch_new(ftp, &scan.files).await;
+        self.backlog.set(scan.files.iter().filter(|file| !self.listings.is_done_with(file)).count());
+
+        // The remaining steps write to the database, which needs the leader's token.
+        let Some(leader) = self.known_leader.current() else { return fetched };
+
+        // Skipped files are shown even if fetching has failed, because the same file may end every cycle.
+        let shown = self.show_skipped(&mut scan, &leader.token).await;
+        let outcome = fetched?;
+        shown?;
+
+        // If `ftp.folder` could not be listed, the cleanup would take all its files for gone.
+        if scan.failure.is_none() {
+            let rewritten = self.cleanup.run(ftp, &scan, &self.database, &leader.token).await?;
+            for file in rewritten {
+                self.fetch_and_upload(ftp, &file).await?;
+            }
+        }
+        Ok(outcome)
+    }
+
+    fn update_health_and_metrics(&self, scan: &Scan) {
         if let Some(reason) = &scan.failure {
             self.health.down(reason);
         } else {
@@ -167,26 +204,15 @@ impl Files {
             let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             gauge!("symphony_manager_ftp_look_timestamp_seconds").set(since_epoch.as_secs_f64());
         }
+
         let size = scan.files.iter().map(|file| file.size).fold(0, u64::saturating_add);
         gauge!("symphony_manager_ftp_bytes").set(as_gauge(size));
-        let seen = self.fetch_new(ftp, &scan.files).await;
-        self.backlog.set(scan.files.iter().filter(|file| !self.listings.is_done_with(file)).count());
-        let Some(leader) = self.known_leader.current() else { return seen };
-        // Also after a failed cycle, because the same file may end every cycle.
-        let shown = self.show_skipped(&mut scan, &leader.token).await;
-        let seen = seen?;
-        shown?;
-        if scan.failure.is_none() {
-            for file in self.cleanup.run(ftp, &scan, &self.database, &leader.token).await? {
-                self.fetch_and_upload(ftp, &file).await?;
-            }
-        }
-        Ok(seen)
     }
 
     /// Shows what the scan has skipped, the files that keep changing or that the server does not send, and abandoned uploads.
     async fn show_skipped(&mut self, scan: &mut Scan, token: &Token) -> Result<(), DatabaseError> {
         let mut reasons = mem::take(&mut scan.skipped);
+
         let waiting: Vec<_> = scan.files.iter().filter(|file| !self.listings.is_done_with(file)).collect();
         let patience = self.every.saturating_mul(CHANGING_INTERVALS_MAX);
         for file in &waiting {
@@ -199,11 +225,15 @@ impl Files {
                 reasons.insert(file.path.clone(), refusal.to_owned());
             }
         }
+
+        // These listings have a minimum age of `ABANDONED_AFTER`, so they return the uploads that have stopped.
         for file in self.unfinished.update(&scan.unfinished, Instant::now()) {
             let reason = "it has the name of an unfinished upload, and has not changed for an hour. Rename it if it is \
                           complete; otherwise delete it";
             reasons.insert(file.path, reason.to_owned());
         }
+
+        // A file that is not done yet stays in the list if it is there. Another manager may know why it cannot be fetched.
         let undecided: HashSet<_> =
             waiting.into_iter().chain(&scan.unfinished).map(|file| file.path.as_str()).collect();
         self.skipped.show(&scan.root, reasons, &undecided, &self.database, token).await
@@ -217,6 +247,7 @@ impl Files {
     }
 }
 
+/// Returns what identifies a version of a file in the database.
 fn file_state(file: &RemoteFile) -> FileState {
     FileState { path: file.path.clone(), size: file.size, modified_at_ms: file.modified_at_ms }
 }

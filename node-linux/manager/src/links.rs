@@ -1,4 +1,4 @@
-//! Fetches the lists of feeds with a `url`, and uploads them to the leader like files from the FTP server.
+//! Fetches the price lists of feeds with a `url`, and uploads them to the leader like files from the FTP server.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use symphony_model::{
 use symphony_pipeline::wording;
 use symphony_protocols::{backoff::Backoff, tls::Tls};
 use symphony_store::Store;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::files::{
@@ -27,13 +27,13 @@ const EVERY: Duration = Duration::from_secs(1);
 /// Longest wait after the leader or the database has failed. The next attempt fetches the file again.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
-/// Longest time for a link, with all its redirects. The lock of a manager ends after 15 minutes.
+/// Longest time for a link, with all its redirects. It must stay below the 15 minutes after which a manager's lock ends.
 const LINK_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same link.
 const LOCK: &str = "symphony.links";
 
-/// Returns the file behind a link; none if it is still the one with these validators.
+/// Returns the file behind a link; none if the validators show that the file has not changed.
 pub type Download =
     for<'a> fn(&'a ListLink, &'a LinkValidators, &'a Tls) -> BoxFuture<'a, Result<Option<LinkFile>, LinkFailure>>;
 
@@ -44,6 +44,15 @@ pub(crate) struct Links {
     pub(crate) database: Store,
     pub(crate) client: WebClient,
     pub(crate) known_leader: KnownLeader,
+}
+
+/// What has become of a request for a link.
+enum LinkOutcome {
+    /// The leader has stored a new file.
+    Delivered,
+    /// The link still has the file that was stored last.
+    Unchanged,
+    Failed(LinkFailure),
 }
 
 impl Links {
@@ -68,61 +77,81 @@ impl Links {
         shutdown.run_until_cancelled(cycles).await;
     }
 
-    /// Returns whether there was a link to fetch.
+    /// Fetches one link that is due, and stores when it is due again. Returns whether there was such a link.
     async fn fetch_next(&self) -> Result<bool, TransferError> {
-        // Other parts report a database that does not answer.
-        if self.known_leader.current().is_none() || !matches!(self.database.due_link().await, Ok(Some(_))) {
+        if self.known_leader.current().is_none() {
             return Ok(false);
         }
+        // An error is ignored here, because other tasks report a database that does not answer.
+        let Ok(Some(_)) = self.database.due_link().await else { return Ok(false) };
+
         let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(false) };
-        // Another manager may have fetched it before this one got the lock.
+        // Another manager may have fetched the link before this one got the lock.
         let Some(mut state) = self.database.due_link().await? else { return Ok(false) };
-        let response =
-            tokio::time::timeout(LINK_TIMEOUT, (self.download)(&state.link, &state.validators, &self.tls)).await;
-        let outcome = match response.unwrap_or_else(|_| Err(format!("it takes longer than {LINK_TIMEOUT:?}").into())) {
-            Ok(Some(file)) => self.deliver(&mut state, file).await?,
-            Ok(None) => Ok("unchanged"),
-            Err(failure) => Err(failure),
+
+        let response = timeout(LINK_TIMEOUT, (self.download)(&state.link, &state.validators, &self.tls)).await;
+        let outcome = match response {
+            Ok(Ok(Some(file))) => self.upload_if_new(&mut state, file).await?,
+            Ok(Ok(None)) => LinkOutcome::Unchanged,
+            Ok(Err(failure)) => LinkOutcome::Failed(failure),
+            Err(_) => LinkOutcome::Failed(format!("it takes longer than {LINK_TIMEOUT:?}").into()),
         };
-        let (label, wait) = match outcome {
-            Ok(label) => (label, state.succeed()),
-            Err(failure) => {
+
+        let label = outcome.label();
+        let due_in = match outcome {
+            LinkOutcome::Delivered | LinkOutcome::Unchanged => state.succeed(),
+            LinkOutcome::Failed(failure) => {
                 tracing::warn!(feed = state.feed, reason = failure.reason, "cannot fetch the list of a link");
-                ("failed", state.fail(failure))
+                state.fail(failure)
             }
         };
         counter!("symphony_manager_links_total", "outcome" => label).increment(1);
+
+        // The store sends this mail only when the failures become a problem, and not after each of them.
         let mail = state.error.is_some().then(|| wording::failing_link(&state));
-        self.database.note_link(&state, wait, mail).await?;
+        self.database.note_link(&state, due_in, mail).await?;
         Ok(true)
     }
 
-    /// Uploads a file unless it is the last one again. Returns the outcome for the metric.
-    async fn deliver(
-        &self,
-        state: &mut LinkState,
-        LinkFile { content, validators, .. }: LinkFile,
-    ) -> Result<Result<&'static str, LinkFailure>, TransferError> {
+    /// Uploads a file unless it has the content of the last one. Unless the leader refuses it, `state` then describes it.
+    async fn upload_if_new(&self, state: &mut LinkState, file: LinkFile) -> Result<LinkOutcome, TransferError> {
+        let LinkFile { content, validators, .. } = file;
         let (content, sha256) = with_sha256(content).await?;
+
         let is_new = state.sha256.as_ref() != Some(&sha256);
         if is_new {
-            // If this manager ends after the upload, the former file must not count as the stored one.
-            let unknown = LinkState { sha256: None, validators: LinkValidators::default(), ..state.clone() };
-            self.database.note_link(&unknown, Duration::ZERO, None).await?;
+            // The database forgets the former file first. If this manager crashed right after the upload, that file would
+            // otherwise still count as the last one, and a return to it would go unnoticed.
+            let without_file = LinkState { sha256: None, validators: LinkValidators::default(), ..state.clone() };
+            self.database.note_link(&without_file, Duration::ZERO, None).await?;
 
-            // The last file that was fetched is the newest, also if the supplier has gone back to an earlier one.
+            // The time of the fetch makes this file the newest, even if the supplier has gone back to an earlier one.
             let modified_at_ms = self.database.now_ms().await?;
             let file = FileState { path: state.path(), size: content.len() as u64, modified_at_ms };
+
             match upload(&self.client, &self.known_leader, &file, &sha256, content).await? {
-                // No listing of the FTP server ends the entry of the ledger, if there is no such server.
+                // The ledger's entry of a file ends when a listing of the FTP server lacks the file. There may be no such
+                // server, so the entry is ended here.
                 UploadOutcome::Stored(token) => drop(self.database.mark_gone(&token, &[file]).await),
                 UploadOutcome::Refused(reason) => {
-                    return Ok(Err(format!("the leader refuses the file: {reason}").into()));
+                    return Ok(LinkOutcome::Failed(format!("the leader refuses the file: {reason}").into()));
                 }
             }
         }
+
         state.sha256 = Some(sha256);
         state.validators = validators;
-        Ok(Ok(if is_new { "delivered" } else { "unchanged" }))
+        Ok(if is_new { LinkOutcome::Delivered } else { LinkOutcome::Unchanged })
+    }
+}
+
+impl LinkOutcome {
+    /// Returns the label for the metric.
+    fn label(&self) -> &'static str {
+        match self {
+            Self::Delivered => "delivered",
+            Self::Unchanged => "unchanged",
+            Self::Failed(_) => "failed",
+        }
     }
 }

@@ -18,60 +18,74 @@ const CONNECTION_CODES: [u32; 3] = [421, 425, 426];
 /// Name of the lock that a manager holds while it fetches, so that no two managers fetch the same file.
 const LOCK: &str = "symphony.files";
 
-/// What a failed attempt costs a file.
+/// What a failed transfer means for the place of its file among those that wait.
 #[derive(Debug, PartialEq, Eq)]
 enum Setback {
-    /// Later files pass it.
+    /// The file itself is the likely cause, so it waits, and later files pass it.
     PutBack,
-    /// It keeps its place, unless this happens too often.
+    /// A server has failed. The file keeps its place, unless this happens too often.
     Interrupted,
 }
 
 impl Files {
+    /// Fetches the files of a listing that are complete, and are not stored yet.
     pub(super) async fn fetch_new(
         &mut self,
         ftp: &mut FtpClient,
         listing: &[RemoteFile],
     ) -> Result<CycleOutcome, TransferError> {
-        let mut stable = self.listings.update(listing, Instant::now());
-        if !stable.is_empty() {
+        let mut complete = self.listings.update(listing, Instant::now());
+        if !complete.is_empty() {
+            // Another manager may have given up a file, or an operator may have asked for a retry.
             self.listings.dead = self.database.files_given_up().await?.into_iter().collect();
-            stable.retain(|file| !self.listings.is_done_with(file));
+            complete.retain(|file| !self.listings.is_done_with(file));
         }
-        if stable.is_empty() {
+        if complete.is_empty() {
             return Ok(self.cycle_outcome(listing));
         }
+
         // Hold the lock until the leader has every file, so that the next manager sees them in the ledger.
         let Some(_lock) = self.database.try_lock(LOCK).await? else { return Ok(CycleOutcome::Pending) };
+
         let begun = Instant::now();
-        for file in stable {
+        for file in complete {
             if begun.elapsed() > CYCLE_TIME {
                 return Ok(CycleOutcome::Pending);
             }
-            if self.database.has_file(&file.path, file.size, file.modified_at_ms).await? {
+
+            let is_stored = self.database.has_file(&file.path, file.size, file.modified_at_ms).await?;
+            if is_stored {
                 self.listings.finish(&file);
             } else {
-                // Further failures count against the file, so they must not be those of an outage.
-                if self.listings.was_interrupted(&file) && !self.write_check().passes().await {
-                    self.known_leader.request_search();
-                    return Err(TransferError::Leader("none is ready, or the database does not commit".into()));
-                }
-
-                let delivered = timeout(FILE_TIMEOUT, self.fetch_and_upload(ftp, &file)).await;
-                let delivered = delivered.unwrap_or_else(|_| Err(TransferError::Timeout(file.path.clone())));
-                let is_disk_full = delivered.is_err() && self.is_disk_full().await;
-                match Setback::from_attempt(&delivered, is_disk_full) {
-                    None => {}
-                    Some(Setback::PutBack) => self.listings.put_back(&file, Instant::now(), self.every),
-                    Some(Setback::Interrupted) => self.listings.note_interruption(&file, Instant::now(), self.every),
-                }
-                delivered?;
+                self.transfer(ftp, &file).await?;
             }
         }
+
         self.delivered.notify_one();
         Ok(self.cycle_outcome(listing))
     }
 
+    /// Fetches and uploads a file within [`FILE_TIMEOUT`], and records a failure in the listings.
+    async fn transfer(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<(), TransferError> {
+        // Each further interruption counts against the file, so it is not tried again during an outage.
+        if self.listings.was_interrupted(file) && !self.write_check().passes().await {
+            self.known_leader.request_search();
+            return Err(TransferError::Leader("none is ready, or the database does not commit".into()));
+        }
+
+        let result = timeout(FILE_TIMEOUT, self.fetch_and_upload(ftp, file)).await;
+        let result = result.unwrap_or_else(|_| Err(TransferError::Timeout(file.path.clone())));
+
+        let is_disk_full = result.is_err() && self.is_disk_full().await;
+        match Setback::from_attempt(&result, is_disk_full) {
+            None => {}
+            Some(Setback::PutBack) => self.listings.put_back(file, Instant::now(), self.every),
+            Some(Setback::Interrupted) => self.listings.note_interruption(file, Instant::now(), self.every),
+        }
+        result.map(drop)
+    }
+
+    /// Returns whether the disk of the database has lately refused a write of the leader.
     async fn is_disk_full(&self) -> bool {
         let Some(leader) = self.known_leader.current() else { return false };
         self.write_check().lacks_storage(&leader).await
@@ -89,7 +103,7 @@ impl Files {
         if self.listings.knows_all(listing) { CycleOutcome::NothingNew } else { CycleOutcome::Pending }
     }
 
-    /// Returns whether the file is delivered or given up.
+    /// Returns whether the file is done: stored, or given up.
     pub(super) async fn fetch_and_upload(
         &mut self,
         ftp: &mut FtpClient,
@@ -101,12 +115,14 @@ impl Files {
         Ok(self.listings.is_done_with(file))
     }
 
-    /// Returns the content of a file; none if only this file cannot be fetched.
+    /// Returns the content of a file. Returns none if this file cannot be fetched, but the next one may be.
     async fn download(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<Option<Vec<u8>>, TransferError> {
+        // Without a leader, the download would be wasted.
         if self.known_leader.current().is_none() {
             self.known_leader.request_search();
             return Err(TransferError::Leader("none is known".into()));
         }
+
         match ftp.download(&file.path, FILE_SIZE_MAX).await {
             Ok(content) if u64::try_from(content.len()) == Ok(file.size) => Ok(Some(content)),
             Ok(content) => {
@@ -130,13 +146,14 @@ impl Files {
         }
     }
 
+    /// Uploads the content of a file, and gives the file up if the leader refuses it.
     async fn upload_content(&mut self, file: &RemoteFile, content: Vec<u8>) -> Result<(), TransferError> {
         let (content, sha256) = with_sha256(content).await?;
-        if let UploadOutcome::Refused(reason) =
-            upload(&self.client, &self.known_leader, &file_state(file), &sha256, content).await?
-        {
+        let outcome = upload(&self.client, &self.known_leader, &file_state(file), &sha256, content).await?;
+        if let UploadOutcome::Refused(reason) = outcome {
             return self.give_up(file, &reason).await;
         }
+
         counter!("symphony_manager_files_total", "outcome" => "delivered").increment(1);
         self.listings.finish(file);
         Ok(())
@@ -147,6 +164,7 @@ impl Files {
         let leader = self.known_leader.current().ok_or_else(|| TransferError::Leader("none is known".into()))?;
         let state = file_state(file);
         let mail = wording::dead_file(&state, reason);
+
         match self.database.give_up_file(&leader.token, &state, reason, mail).await {
             Ok(()) => drop(self.listings.dead.insert(state)),
             Err(DatabaseError::Fenced(leader)) => {
@@ -160,6 +178,7 @@ impl Files {
             }
             Err(error) => return Err(error.into()),
         }
+
         tracing::error!(path = file.path, reason, "gave up a file");
         counter!("symphony_manager_files_total", "outcome" => "refused").increment(1);
         Ok(())
@@ -167,9 +186,9 @@ impl Files {
 }
 
 impl Setback {
-    /// Judges the result of [`Files::fetch_and_upload`].
-    fn from_attempt(delivered: &Result<bool, TransferError>, is_disk_full: bool) -> Option<Self> {
-        match delivered {
+    /// Judges the result of [`Files::fetch_and_upload`]. Returns none if nothing counts against the file.
+    fn from_attempt(result: &Result<bool, TransferError>, is_disk_full: bool) -> Option<Self> {
+        match result {
             Ok(true) => None,
             Ok(false) | Err(TransferError::Timeout(_)) => Some(Self::PutBack),
             // The attempts go on, because only they can show that the database has room again.

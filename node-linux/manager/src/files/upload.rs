@@ -12,11 +12,11 @@ use crate::known_leader::KnownLeader;
 pub(crate) enum UploadOutcome {
     /// The leader with this token has the file.
     Stored(Token),
-    /// It can never be stored, for this reason.
+    /// The file can never be stored, for this reason.
     Refused(String),
 }
 
-/// Uploads a file to the leader.
+/// Uploads a file to the leader, with one request. After an error, the caller tries again later.
 pub(crate) async fn upload(
     client: &WebClient,
     known_leader: &KnownLeader,
@@ -25,9 +25,10 @@ pub(crate) async fn upload(
     content: Vec<u8>,
 ) -> Result<UploadOutcome, TransferError> {
     let leader = known_leader.current().ok_or_else(|| TransferError::Leader("none is known".into()))?;
-    let posted =
+    let request =
         client.store_file(&leader.url, leader.token.term, path, *modified_at_ms, media_type(path), sha256, content);
-    match known_leader.ask(&leader, posted).await {
+
+    match known_leader.ask(&leader, request).await {
         Ok(response) => {
             tracing::info!(path, size, sha256, outcome = ?response.outcome, "file delivered");
             Ok(UploadOutcome::Stored(leader.token))
@@ -45,6 +46,7 @@ pub(crate) async fn upload(
     }
 }
 
+/// Returns a content and its SHA-256 in hexadecimal. The hash is computed on a thread for blocking work.
 pub(crate) async fn with_sha256(content: Vec<u8>) -> Result<(Vec<u8>, String), TransferError> {
     let hashed = task::blocking(move || {
         let sha256 = hex::encode(Sha256::digest(&content));
