@@ -13,7 +13,7 @@ use crate::known_leader::KnownLeader;
 
 /// Longest request to the database.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Backoff between searches while no leader is known, or it does not act as one.
+/// Backoff between searches while no leader is known, or the known one fails.
 const SEARCH_BACKOFF_MIN: Duration = Duration::from_millis(100);
 const SEARCH_BACKOFF_MAX: Duration = Duration::from_secs(2);
 /// Time between searches while a leader is known, in case an announcement was lost.
@@ -26,6 +26,7 @@ pub(crate) struct LeaderSearch {
     pub(crate) client: WebClient,
     /// Base URLs of the web nodes.
     pub(crate) web: Vec<String>,
+    /// The dependency `leader` in this manager's health.
     pub(crate) health: Dependency,
 }
 
@@ -39,6 +40,7 @@ impl LeaderSearch {
                 () = shutdown.cancelled() => return,
                 () = self.search() => {}
             }
+
             if leaders.has_changed().unwrap_or(false) {
                 leaders.mark_unchanged();
                 backoff.reset();
@@ -46,12 +48,15 @@ impl LeaderSearch {
             } else if self.known_leader.current().is_none() {
                 self.health.down("no leader is known");
             }
-            // Every failed request asks for a search, so limit the number of searches.
+
+            // Every failed request to the leader asks for a search. This pause limits the number of searches.
             let pause = backoff.next_wait();
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 () = sleep(pause) => {}
             }
+
+            // Without a leader, the search goes on at once. With one, the next search needs a cause.
             if self.known_leader.current().is_none() {
                 continue;
             }
@@ -64,7 +69,7 @@ impl LeaderSearch {
         }
     }
 
-    /// Searches once: reads the fence, and asks the web nodes if it has not changed.
+    /// Searches once: reads the fence, and asks the web nodes unless the fence names a new leader.
     async fn search(&self) {
         let before = self.known_leader.current();
         match timeout(DATABASE_TIMEOUT, self.database.leader()).await {
@@ -75,8 +80,10 @@ impl LeaderSearch {
         if self.known_leader.current() != before {
             return;
         }
+
         let mut responses: FuturesUnordered<_> = self.web.iter().map(|url| self.client.leader(url)).collect();
-        // A node that is frozen or gone must not delay the discovery of its successor.
+        // All nodes are asked at once, and the first news ends the search. So a node that is frozen or gone does not delay the
+        // discovery of its successor.
         while self.known_leader.current() == before
             && let Some(response) = responses.next().await
         {

@@ -3,7 +3,7 @@
 //! - `role`: starts and stops all tasks.
 //! - `consumer`: moves items from the queue to the leader. `dead_letters` keeps the messages that cannot be stored, and
 //!   `audit` finds those that the queue has lost.
-//! - `files`, `links`: fetch files from the FTP server, and price lists from URLs.
+//! - `files`: fetches files from the FTP server. `links`: fetches price lists from URLs.
 //! - `destinations`: where notices go. `mails`, `mail_server`, `webhooks`: send the rows of the outbox.
 //! - `relay`: passes the scrapers' requests for work on to the leader.
 //! - `api`: the HTTP routes. `compat` has their responses for earlier releases.

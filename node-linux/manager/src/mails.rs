@@ -1,8 +1,12 @@
 //! Sends the mails in the outbox.
 //!
-//! A mail is sent only after its row is claimed with the leader's fence token. Its Message-ID contains the id of the row, so
-//! a mail that is sent twice can be recognised. A burst of mails is sent as one digest. If the server refuses some
-//! recipients, the row notes the others, and later attempts leave them out.
+//! A mail is sent only after its row is claimed with the leader's fence token. The claim keeps other managers from sending
+//! the same mail. The Message-ID contains the id of the row, so a mail that is sent twice after a crash can be recognised.
+//!
+//! A burst of mails is sent as one digest. If the server refuses some recipients, the row notes those that it has accepted, and
+//! later attempts do not send them the mail again.
+
+mod digest;
 
 use std::{future::Future, sync::Arc, time::Duration};
 
@@ -35,22 +39,19 @@ const DIGEST_MAILS_MAX: u32 = 100;
 const AFTER_DIGEST: Duration = Duration::from_secs(5);
 /// Duration of a claim: longer than sending a mail and storing the outcome.
 const CLAIM_FOR: Duration = Duration::from_secs(300);
-/// Time after the claim in which sending may start, by this machine's clock.
+/// Time after the claim in which sending may start, by this machine's clock. The rest of the claim is for the sending itself.
 const SEND_WITHIN: Duration = Duration::from_secs(150);
 /// Longest request to the database.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time to finish the current mail when the manager stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(8);
 /// Attempts to store the outcome of a mail.
-const SETTLE_ATTEMPTS_MAX: u32 = 5;
+const STORE_ATTEMPTS_MAX: u32 = 5;
 /// Attempts to send one mail, over about two days.
 const SEND_ATTEMPTS_MAX: u32 = 54;
 /// Backoff between attempts to send a mail.
 const SEND_BACKOFF_MIN: Duration = Duration::from_secs(5);
 const SEND_BACKOFF_MAX: Duration = Duration::from_secs(3600);
-
-/// Most characters of each mail in a digest.
-const DIGEST_PART_LEN_MAX: usize = 2000;
 
 /// Sends the mails in the outbox.
 pub(crate) struct Mails {
@@ -73,12 +74,13 @@ enum Claimed {
 #[derive(Debug, PartialEq, Eq)]
 struct Attempt {
     outcome: MailOutcome,
-    /// Whether the server has answered for each recipient. If so, neither it nor the content is at fault.
+    /// Whether the server has answered for each recipient. If so, a failure is about a recipient, and neither about the
+    /// server nor about the content.
     has_receipt: bool,
 }
 
 impl Attempt {
-    /// Returns whether other mails would fail too.
+    /// Returns whether the mail server is unavailable, so that other mails would fail too.
     fn is_outage(&self) -> bool {
         !self.has_receipt && matches!(self.outcome, MailOutcome::Retry { .. })
     }
@@ -105,6 +107,7 @@ impl Mails {
                 pause = self.send_due(&shutdown) => pause,
                 () = drained(&shutdown) => return,
             };
+
             let wait = match pause {
                 PauseReason::Idle => {
                     backoff.reset();
@@ -116,6 +119,7 @@ impl Mails {
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 () = async { sleep(wait).await; self.database.rest().await } => {}
+                // New mail must not shorten the pause after a digest or a failure.
                 () = self.wake.notified(), if matches!(pause, PauseReason::Idle) => {}
             }
         }
@@ -125,7 +129,9 @@ impl Mails {
     async fn send_due(&self, shutdown: &CancellationToken) -> PauseReason {
         while !shutdown.is_cancelled() {
             let Some(leader) = self.known_leader.current() else { return PauseReason::Idle };
-            let claim = Lease::new(BootTime::now(), SEND_WITHIN);
+
+            // This time begins before the claim, so it cannot end after it.
+            let start_by = Lease::new(BootTime::now(), SEND_WITHIN);
             let claimed = match timeout(DATABASE_TIMEOUT, self.claim(&leader.token)).await {
                 Ok(Ok(claimed)) => claimed,
                 Ok(Err(DatabaseError::Fenced(fence))) => {
@@ -138,23 +144,26 @@ impl Mails {
                 }
                 Err(_) => return PauseReason::Outage,
             };
+
             match claimed {
                 Claimed::Nothing => {
                     self.end_outage().await;
                     return PauseReason::Idle;
                 }
                 Claimed::Mail(mail) => {
-                    if !self.send_and_record(&mail, claim).await {
+                    if !self.send_and_record(&mail, start_by).await {
                         return PauseReason::Outage;
                     }
                 }
-                Claimed::Digest(digest) => return self.send_digest(&digest, claim, shutdown).await,
+                Claimed::Digest(digest) => return self.send_digest(&digest, start_by, shutdown).await,
             }
         }
         PauseReason::Idle
     }
 
+    /// Claims a digest if enough mails are due, and else a single mail.
     async fn claim(&self, token: &Token) -> Result<Claimed, DatabaseError> {
+        // A claim is a write, which an empty outbox should not cost.
         if !self.database.has_due_mails().await? {
             return Ok(Claimed::Nothing);
         }
@@ -174,49 +183,74 @@ impl Mails {
         }
     }
 
-    /// Returns whether the next mail can follow at once.
-    async fn send_and_record(&self, mail: &ClaimedMail, claim: Lease) -> bool {
-        let Some(attempt) = self.send(mail, false, claim).await else { return false };
+    /// Sends a single mail, and stores the outcome. Returns whether the next mail can follow at once.
+    async fn send_and_record(&self, mail: &ClaimedMail, start_by: Lease) -> bool {
+        let Some(attempt) = self.send(mail, false, start_by).await else { return false };
         store_outcome(mail.id, || self.database.settle_mail(mail, &attempt.outcome)).await;
         !attempt.is_outage()
     }
 
-    /// Sends several mails as a digest. If the mail server refuses its content permanently, each mail is sent alone.
-    async fn send_digest(&self, digest: &ClaimedDigest, claim: Lease, shutdown: &CancellationToken) -> PauseReason {
-        let Some(attempt) = self.send(&as_one(digest), true, claim).await else { return PauseReason::Outage };
+    /// Sends several mails as a digest.
+    async fn send_digest(&self, digest: &ClaimedDigest, start_by: Lease, shutdown: &CancellationToken) -> PauseReason {
+        let Some(attempt) = self.send(&digest::as_mail(digest), true, start_by).await else {
+            return PauseReason::Outage;
+        };
+
+        // The digest as a whole is given up, perhaps because of one mail in it. So each mail gets an attempt of its own.
         if matches!(attempt, Attempt { outcome: MailOutcome::Dead { .. }, has_receipt: false }) {
             for mail in &digest.mails {
-                if shutdown.is_cancelled() || !self.send_and_record(mail, claim).await {
+                if shutdown.is_cancelled() || !self.send_and_record(mail, start_by).await {
                     return PauseReason::Outage;
                 }
             }
             return PauseReason::Digest;
         }
+
         store_outcome(digest.id, || self.database.settle_digest(digest, &attempt.outcome)).await;
         if attempt.is_outage() { PauseReason::Outage } else { PauseReason::Digest }
     }
 
-    /// Sends a mail to those who lack it. Returns none if the database does not tell who, or the claim is almost over.
-    async fn send(&self, claimed: &ClaimedMail, as_digest: bool, claim: Lease) -> Option<Attempt> {
+    /// Sends a mail to the recipients for whom the server has not accepted it yet. Returns none, without an attempt, if the
+    /// database does not tell who they are, or if `start_by` has passed.
+    async fn send(&self, claimed: &ClaimedMail, as_digest: bool, start_by: Lease) -> Option<Attempt> {
         let ClaimedMail { id, mail, attempts, .. } = claimed;
-        let envelope = timeout(DATABASE_TIMEOUT, self.database.mail_envelope(*id)).await;
-        let (Ok(Ok((envelope, mut served))), Some(_)) = (envelope, claim.remaining()) else {
-            tracing::info!(key = mail.key, "cannot send this mail within its claim; it is sent when the claim ends");
-            return None;
+        let stored = timeout(DATABASE_TIMEOUT, self.database.mail_envelope(*id)).await;
+        let (envelope, mut accepted_for) = match stored {
+            Ok(Ok(stored)) if start_by.remaining().is_some() => stored,
+            _ => {
+                tracing::info!(
+                    key = mail.key,
+                    "cannot send this mail within its claim; it is sent when the claim ends"
+                );
+                return None;
+            }
         };
+
         let outgoing = OutgoingMail { id: format!("row-{id}"), subject: mail.subject.clone(), text: mail.body.clone() };
-        let sent = self.mailer.send_except(&outgoing, &envelope.to, envelope.html.as_deref(), &served).await;
+        let sent = self.mailer.send_except(&outgoing, &envelope.to, envelope.html.as_deref(), &accepted_for).await;
         let has_receipt = sent.is_ok();
-        let (result, accepted) = match sent {
+        let (result, newly_accepted) = match sent {
             Ok(receipt) => (receipt.result(), receipt.accepted),
             Err(error) => (Err(error), Vec::new()),
         };
-        if result.is_err() && !accepted.is_empty() {
-            served.extend(accepted);
-            store_outcome(*id, || self.database.set_mail_accepted_for(*id, as_digest, &served)).await;
+
+        // The server has refused only some recipients. The others must not get the mail again with the next attempt.
+        if result.is_err() && !newly_accepted.is_empty() {
+            accepted_for.extend(newly_accepted);
+            store_outcome(*id, || self.database.set_mail_accepted_for(*id, as_digest, &accepted_for)).await;
         }
-        let outcome = result.map_or_else(|error| after_failure(&error, *attempts, &served), |()| MailOutcome::Sent);
-        match &outcome {
+
+        let outcome = match result {
+            Ok(()) => MailOutcome::Sent,
+            Err(error) => after_failure(&error, *attempts, &accepted_for),
+        };
+        self.log_and_count(mail, &outcome);
+        Some(Attempt { outcome, has_receipt })
+    }
+
+    /// Shows the outcome of an attempt in the log, the metric and the health of the mail server.
+    fn log_and_count(&self, mail: &NewMail, outcome: &MailOutcome) {
+        match outcome {
             MailOutcome::Sent => {
                 self.health.up();
                 tracing::info!(key = mail.key, subject = mail.subject, "mail sent");
@@ -232,15 +266,14 @@ impl Mails {
                 count("dead");
             }
         }
-        Some(Attempt { outcome, has_receipt })
     }
 }
 
-/// Stores the outcome for a row of the outbox, with some attempts.
-pub(crate) async fn store_outcome<S: Future<Output = Result<(), DatabaseError>>>(id: i64, settlement: impl Fn() -> S) {
+/// Stores the outcome for a row of the outbox, with several attempts. `store` makes one attempt.
+pub(crate) async fn store_outcome<S: Future<Output = Result<(), DatabaseError>>>(id: i64, store: impl Fn() -> S) {
     let mut backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(5));
-    for _ in 0..SETTLE_ATTEMPTS_MAX {
-        match timeout(DATABASE_TIMEOUT, settlement()).await {
+    for _ in 0..STORE_ATTEMPTS_MAX {
+        match timeout(DATABASE_TIMEOUT, store()).await {
             Ok(Ok(())) => return,
             Ok(Err(error)) => tracing::debug!(id, %error, "cannot store the outcome of a mail yet"),
             Err(_) => tracing::debug!(id, "cannot store the outcome of a mail yet: the database does not answer"),
@@ -250,40 +283,20 @@ pub(crate) async fn store_outcome<S: Future<Output = Result<(), DatabaseError>>>
     tracing::warn!(id, "cannot store the outcome of a mail; it is sent again when its claim ends");
 }
 
-/// Returns a digest as a mail, with all subjects and then all texts.
-fn as_one(digest: &ClaimedDigest) -> ClaimedMail {
-    let count = digest.mails.len();
-    let subjects = digest.mails.iter().map(|mail| mail.mail.subject.as_str());
-    let first = subjects.clone().next().unwrap_or_default();
-    let mut body = format!("{count} notices, which came at once:\n\n");
-    for subject in subjects {
-        body.push_str(&format!("  - {subject}\n"));
-    }
-    for ClaimedMail { mail: NewMail { subject, body: text, .. }, .. } in &digest.mails {
-        let text: String = text.chars().take(DIGEST_PART_LEN_MAX).collect();
-        body.push_str(&format!("\n---- {subject}\n\n{}\n", text.trim_end()));
-    }
-    ClaimedMail {
-        id: digest.id,
-        mail: NewMail {
-            key: format!("digest-{}", digest.id),
-            subject: format!("{first} and {} more", count - 1),
-            body,
-        },
-        attempts: digest.mails.iter().map(|mail| mail.attempts).max().unwrap_or_default(),
-        claim: digest.claim,
-    }
-}
-
-fn after_failure(error: &MailError, attempts_before: u32, served: &[String]) -> MailOutcome {
-    let text = if served.is_empty() { error.to_string() } else { format!("{error}; sent to {}", served.join(", ")) };
+/// Returns the outcome of an attempt that has failed. `accepted_for` are the recipients that have the mail nevertheless.
+fn after_failure(error: &MailError, attempts_before: u32, accepted_for: &[String]) -> MailOutcome {
+    let text = if accepted_for.is_empty() {
+        error.to_string()
+    } else {
+        format!("{error}; sent to {}", accepted_for.join(", "))
+    };
     match error {
         MailError::Permanent { .. } | MailError::Invalid(_) => MailOutcome::Dead { error: text },
         _ => after_temporary_failure(text, attempts_before),
     }
 }
 
-/// Returns another attempt, unless this was the last.
+/// Returns the outcome of a failure that may pass: a retry, unless this was the last attempt.
 pub(crate) fn after_temporary_failure(error: String, attempts_before: u32) -> MailOutcome {
     if attempts_before.saturating_add(1) >= SEND_ATTEMPTS_MAX {
         return MailOutcome::Dead { error };
@@ -296,11 +309,12 @@ fn retry_delay(attempts_before: u32) -> Duration {
     Backoff::after(attempts_before, SEND_BACKOFF_MIN, SEND_BACKOFF_MAX).next_wait()
 }
 
+/// Counts a mail in the metric.
 pub(crate) fn count(outcome: &'static str) {
     counter!("symphony_manager_mails_total", "outcome" => outcome).increment(1);
 }
 
-/// Returns when the time to finish after `shutdown` is over.
+/// Waits for `shutdown`, and then for the time that the current mail gets to finish.
 pub(crate) async fn drained(shutdown: &CancellationToken) {
     shutdown.cancelled().await;
     sleep(DRAIN_TIMEOUT).await;
@@ -321,27 +335,6 @@ mod tests {
         assert!(
             matches!(after_failure(&refused, 0, &[]), MailOutcome::Dead { error } if error.contains("no such user"))
         );
-    }
-
-    #[test]
-    fn a_digest_says_everything_its_mails_do_but_their_length() {
-        let mail = |id: i64| ClaimedMail {
-            id,
-            mail: NewMail { key: id.to_string(), subject: format!("Subject {id}"), body: format!("Body {id}\n") },
-            attempts: u32::try_from(id).unwrap(),
-            claim: 9,
-        };
-        let mut mails: Vec<_> = (3..=6).map(mail).collect();
-        mails[3].mail.body = "x".repeat(10 * DIGEST_PART_LEN_MAX);
-        let digest = as_one(&ClaimedDigest { id: 3, mails, claim: 9 });
-        assert_eq!((digest.id, digest.attempts, digest.mail.subject.as_str()), (3, 6, "Subject 3 and 3 more"));
-        let body = &digest.mail.body;
-        assert!(body.starts_with("4 notices"), "{body}");
-        for id in 3..6 {
-            assert!(body.contains(&format!("  - Subject {id}\n")), "{body}");
-            assert!(body.contains(&format!("\n---- Subject {id}\n\nBody {id}\n")), "{body}");
-        }
-        assert!(body.len() < 2 * DIGEST_PART_LEN_MAX);
     }
 
     #[tokio::test]
