@@ -130,7 +130,7 @@ impl Mails {
         while !shutdown.is_cancelled() {
             let Some(leader) = self.known_leader.current() else { return PauseReason::Idle };
 
-            // This time begins before the claim, so it cannot end after it.
+            // The time to start sending is counted from before the claim, so a slow claim cannot extend it.
             let start_by = Lease::new(BootTime::now(), SEND_WITHIN);
             let claimed = match timeout(DATABASE_TIMEOUT, self.claim(&leader.token)).await {
                 Ok(Ok(claimed)) => claimed,

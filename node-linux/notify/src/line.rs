@@ -25,8 +25,8 @@ use crate::text::{format_money, shorten};
 const TITLE_LEN_MAX: usize = 80;
 const VALUE_LEN_MAX: usize = 40;
 
-/// Most parts of a description that ordinary fields may fill. A part is a phrase between two commas. The same number limits
-/// the crossed limits, the amounts and the doubts that a line names.
+/// Number of parts beyond which further changed fields are only counted. A part is a phrase of a description, such as
+/// "temperature 28 → 31.5". A line also names at most this many crossed limits, amounts and doubts.
 const PARTS_MAX: usize = 4;
 
 /// A change in words.
