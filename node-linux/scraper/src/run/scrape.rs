@@ -234,7 +234,7 @@ impl SiteRunner {
                     break;
                 }
             }
-            // Held items are released only at the end of a crawl that was not interrupted.
+            // Postponed items are compared only at the end of a crawl that was not interrupted.
             if !self.job.stop.is_cancelled() {
                 let pages = self
                     .plan
@@ -246,8 +246,8 @@ impl SiteRunner {
         let diffing = task::blocking(move || {
             while let Some(message) = receiver.blocking_recv() {
                 match message {
-                    Continue(page_items) => differ.offer(page_items, &queue)?,
-                    Break(pages) => differ.release(&pages, &queue)?,
+                    Continue(page_items) => differ.compare_page(page_items, &queue)?,
+                    Break(pages) => differ.compare_postponed(&pages, &queue)?,
                 }
             }
             io::Result::Ok(differ)
