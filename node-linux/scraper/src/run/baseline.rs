@@ -2,11 +2,13 @@
 //! had the site before, and whatever was lost or restored since.
 //!
 //! The queue keeps the order of messages. Once the start of the run is stored, every earlier message is stored or lost,
-//! and the database is what the run must compare with. The grant of a routine run has that already.
+//! and the database is what the run must compare with. A routine run need not wait, because its grant has the baseline.
 //!
-//! Without a leader, a run compares with its folder. It then cannot tell the database that a product has moved to
-//! another URL. If another scraper takes the site before the next regular run, it may report that product as gone, and
-//! as new.
+//! Without a leader, a run compares with the ledger in its folder. It then cannot tell the database that an item has moved to
+//! another URL. If another scraper takes the site before the next run with a leader, that scraper may report the item as gone,
+//! and as new.
+
+mod tracked_product;
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -24,7 +26,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{SiteRunner, begin::Opened};
 use crate::{
-    fetch::picture,
     hash::Hash128,
     leader::Leader,
     memory::SMALL_ITEMS_MAX,
@@ -45,57 +46,60 @@ const BACKOFF_LONGEST: Duration = Duration::from_millis(500);
 /// Time after which the start is published again. The queue may have been lost with it.
 const START_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
+/// The first request for the baseline waits for this share of the time that the latest start took to pass the queue.
+const FIRST_WAIT_SHARE: f32 = 0.7;
+
 /// How a run reaches the database.
 pub(crate) struct Comparison {
     pub(crate) leader: Leader,
-    /// Longest wait for each step, after which the run compares with its folder; none if the folder may be outdated.
+    /// Longest wait for each step, after which the run compares with its folder. None if the folder may be outdated, so that
+    /// the run must wait for the leader.
     pub(crate) timeout: Option<Duration>,
-    /// Whether the run covers all items of the site. A single run covers only those behind its start pages,
-    /// because another may read other pages under the same name.
+    /// Whether the run covers all items of the site. A one-off run covers only those behind its start pages, because
+    /// another run may read other pages under the same site name.
     pub(crate) owns_site: bool,
 }
 
-/// The requests of one run.
+/// Makes the requests of one run to the leader.
 pub(super) struct Baseline<'a> {
     pub(super) runner: &'a SiteRunner,
     pub(super) comparison: &'a Comparison,
 }
 
-/// A run whose ledger agrees with the database.
+/// The proof that a run's ledger agrees with the database.
 pub(super) struct Compared {
     /// The hash of the notes that the database has.
-    notes: Option<String>,
+    notes_hash: Option<String>,
 }
 
 impl Baseline<'_> {
-    /// Takes over what the database has. Returns none if the leader has not answered in time.
+    /// Changes the ledger so that it agrees with the database. Returns none if the leader has not answered in time.
     pub(super) async fn adopt(
         &self,
         opened: &mut Opened,
         reporter: &mut RunReporter<'_>,
     ) -> io::Result<Option<Compared>> {
-        let page = match opened.routine.take() {
+        let first_page = match opened.routine.take() {
             Some(routine) => Some(routine.baseline),
-            None => self.in_time(self.first_page(opened, reporter)).await.transpose()?,
+            None => self.within_timeout(self.first_page(opened, reporter)).await.transpose()?,
         };
-        let Some(BaselinePage { mut items, mut next, notes, now_ms }) = page else { return Ok(None) };
-        let mut offered = HashSet::new();
-        let mut differing = Vec::new();
+        let Some(BaselinePage { mut items, mut next, notes: notes_hash, now_ms }) = first_page else { return Ok(None) };
+
+        // The baseline has only ids and times, page by page. They tell which items must be fetched whole.
+        let mut stored_ids = HashSet::new();
+        let mut differing_ids = Vec::new();
         loop {
             if items.len() > SMALL_ITEMS_MAX {
                 self.runner.job.budget.enlarge().await;
             }
-            // Other programs may store items of this site, with ids of their own.
-            for (id, at_ms) in items.iter().filter_map(|(id, at_ms)| Some((id.parse().ok()?, *at_ms))) {
-                let can_be_visited = |known: &Published| {
-                    !self.runner.plan.explores() || opened.addresses.get(&id).is_some_and(|it| is_address_of(it, known))
-                };
-                let is_stored = |known: &Published| known.scraped_at_ms == at_ms && can_be_visited(known);
-                let agrees = |known: &Published| !known.gone && (is_stored(known) || known.refused.is_some());
-                if offered.insert(id) && !opened.ledger.published.get(&id).is_some_and(agrees) {
-                    differing.push(id.to_string());
+            for (id, scraped_at_ms) in &items {
+                // Other programs may store items of this site, with ids of their own. The run leaves those alone.
+                let Ok(id) = id.parse::<Hash128>() else { continue };
+                if stored_ids.insert(id) && !self.ledger_agrees(opened, id, *scraped_at_ms) {
+                    differing_ids.push(id.to_string());
                 }
             }
+
             let Some(after) = next else { break };
             let request = WorkRequest::Baseline { site: self.site(), started_at_ms: 0, after: Some(after) };
             let Some(WorkAnswer::Baseline(page)) = self.ask(&request).await else { return Ok(None) };
@@ -103,72 +107,50 @@ impl Baseline<'_> {
             next = page.next;
         }
 
-        // Another scraper of this version may have read the outdated items.
-        let mut is_current = differing.is_empty() && !opened.upgrade.has_outdated_items();
-        let lacking = opened.ledger.published.iter_mut().filter(|(id, it)| !it.gone && !offered.contains(*id));
-        for (_, published) in lacking.filter(|(_, published)| published.refused.is_none()) {
-            published.gone = true;
-            published.message_id = self.predecessor(None);
-            is_current = false;
+        let has_lost_items = self.mark_unstored_as_gone(&mut opened.ledger, &stored_ids);
+        // Another scraper of this version may have read the outdated items already, which only the notes can tell.
+        let needs_notes = has_lost_items || !differing_ids.is_empty() || opened.upgrade.has_outdated_items();
+        if needs_notes && !self.adopt_notes_and_items(opened, differing_ids, now_ms).await? {
+            return Ok(None);
         }
-        let is_adopted = is_current || self.adopt_items(opened, differing, now_ms).await?;
-        Ok(is_adopted.then_some(Compared { notes }))
+        Ok(Some(Compared { notes_hash }))
     }
 
-    /// Retires the items that the start pages no longer lead to, and leaves the notes for the next scraper. If either
-    /// fails, the next run repeats it.
+    /// Leaves the notes for the next scraper, and retires the `dropped` items, to which the start pages no longer lead. If
+    /// either fails, the next run repeats it.
     pub(super) async fn hand_over(&self, compared: Compared, notes: Notes, dropped: &[Hash128], at_ms: i64) {
-        let retire = |ids: &[Hash128]| WorkRequest::Retire {
-            site: self.site(),
-            ids: ids.iter().map(Hash128::to_string).collect(),
-            at_ms,
-        };
-        let hash = Some(notes.hash()).filter(|hash| compared.notes.as_ref() != Some(hash));
-        let notes = hash.and_then(|hash| Some((hash, serde_json::to_string(&notes).ok()?)));
-        let notes = notes.filter(|(_, notes)| notes.len() < BODY_SIZE_MAX / 2);
-        let keep = notes.map(|(hash, notes)| WorkRequest::KeepNotes { site: self.site(), hash, notes });
-        let requests: Vec<_> = keep.into_iter().chain(dropped.chunks(IDS_MAX).map(retire)).collect();
+        let mut requests = Vec::new();
+
+        // The notes travel as a text within JSON. Escaping may double their size.
+        let hash = notes.hash();
+        if compared.notes_hash.as_ref() != Some(&hash)
+            && let Ok(notes) = serde_json::to_string(&notes)
+            && notes.len() < BODY_SIZE_MAX / 2
+        {
+            requests.push(WorkRequest::KeepNotes { site: self.site(), hash, notes });
+        }
+
+        for chunk in dropped.chunks(IDS_MAX) {
+            let ids = chunk.iter().map(Hash128::to_string).collect();
+            requests.push(WorkRequest::Retire { site: self.site(), ids, at_ms });
+        }
+
         for request in requests {
             if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
-                return tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the notes");
+                tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the notes");
+                return;
             }
         }
     }
 
-    /// Fetches the picture of a tracked product for the leader.
-    pub(super) async fn hand_over_picture(&self, source: String) {
-        let fetcher = self.runner.fetcher.without_retries();
-        let picture = picture::fetch(&fetcher, &source).await;
-        let request = WorkRequest::KeepPicture { site: self.site(), source, picture };
-        if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
-            tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the picture");
-        }
-    }
-
-    /// Waits a while for the start of a routine check to be stored. The leader then knows that its result is on the way, and
-    /// puts its alert into one message with those of the shop's other products.
-    pub(super) async fn wait_for_start(&self, reporter: &RunReporter<'_>) {
-        if self.runner.job.product.is_none() {
-            return;
-        }
-        reporter.try_start(&self.runner.job.stop).await;
-
-        let request = WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
-        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
-        let stored = async {
-            while let Ok(WorkAnswer::Waiting) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
-                sleep(backoff.next_wait_without_jitter()).await;
-            }
-        };
-        let _ = timeout(START_AGAIN_AFTER, stored).await;
-    }
-
-    /// Publishes the start of the run, and waits until it is stored.
+    /// Publishes the start of the run, waits until it is stored, and returns the first page of the baseline.
     async fn first_page(&self, opened: &mut Opened, reporter: &mut RunReporter<'_>) -> io::Result<BaselinePage> {
         // Requests that come too early only add to the load that has made the queue slow.
         let queue_time = &self.runner.shared.queue_time;
-        let first_wait = queue_time.borrow().mul_f32(0.7).clamp(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let first_wait = queue_time.borrow().mul_f32(FIRST_WAIT_SHARE).clamp(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut backoff = Backoff::new(first_wait, BACKOFF_LONGEST);
+
+        // None while the start must be published, for the first time or again.
         let mut published_at = None::<Instant>;
         loop {
             if published_at.is_none_or(|at| at.elapsed() > START_AGAIN_AFTER) {
@@ -176,75 +158,142 @@ impl Baseline<'_> {
                 published_at = matches!(published, Ok(Ok(()))).then(Instant::now);
             }
             sleep(backoff.next_wait_without_jitter()).await;
+
             let waited = published_at.map(|at| at.elapsed()).unwrap_or_default();
             let request =
                 WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
             match self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
                 Ok(WorkAnswer::Baseline(page)) => {
                     queue_time.send_replace(waited);
-                    if !self.runner.adopt_database_clock(page.now_ms, &mut opened.ledger, reporter).await? {
+                    // If this machine's clock is far from the database's, the run starts again by the database's clock.
+                    let has_new_start =
+                        self.runner.adopt_database_clock(page.now_ms, &mut opened.ledger, reporter).await?;
+                    if !has_new_start {
                         return Ok(page);
                     }
                     published_at = None;
                 }
+                // A later run is stored, so the leader would ignore this start.
                 Ok(WorkAnswer::StartAfter(at_ms)) => {
                     self.runner.start_after(at_ms, opened, reporter).await?;
                     published_at = None;
                 }
+                // The start is still in the queue, or no leader answers.
                 _ => {}
             }
         }
     }
 
+    /// Returns whether the ledger may keep its state of an item that the database has with this time of scraping.
+    fn ledger_agrees(&self, opened: &Opened, id: Hash128, scraped_at_ms: i64) -> bool {
+        let Some(known) = opened.ledger.published.get(&id).filter(|known| !known.gone) else { return false };
+        // The latest state is a dead letter, so the database cannot have it.
+        if known.refused.is_some() {
+            return true;
+        }
+
+        // A crawl that looks for products by itself also visits the known ones, for which it needs their URLs.
+        let has_url = || opened.addresses.get(&id).is_some_and(|url| is_address_of(url, known));
+        known.scraped_at_ms == scraped_at_ms && (!self.runner.plan.explores() || has_url())
+    }
+
+    /// Marks the items of the ledger that the baseline lacks as gone, so that the run publishes them again if it finds them.
+    /// Dead letters stay as they are. Returns whether it has marked any item.
+    fn mark_unstored_as_gone(&self, ledger: &mut Ledger, stored_ids: &HashSet<Hash128>) -> bool {
+        let mut has_marked = false;
+        for (id, published) in &mut ledger.published {
+            if !published.gone && published.refused.is_none() && !stored_ids.contains(id) {
+                published.gone = true;
+                published.message_id = self.substitute_message_id(None);
+                has_marked = true;
+            }
+        }
+        has_marked
+    }
+
     /// Takes over the notes, and the items with these ids. Returns false if the leader has not answered in time.
-    async fn adopt_items(&self, opened: &mut Opened, mut ids: Vec<String>, now_ms: i64) -> io::Result<bool> {
+    async fn adopt_notes_and_items(&self, opened: &mut Opened, mut ids: Vec<String>, now_ms: i64) -> io::Result<bool> {
         let Some(WorkAnswer::Notes(notes)) = self.ask(&WorkRequest::Notes { site: self.site() }).await else {
             return Ok(false);
         };
-        let Opened { ledger, history, upgrade, addresses, .. } = opened;
-        let plan = &self.runner.plan;
         let Notes { items: mut hints, stored_routes, reader, .. } =
             notes.as_deref().and_then(Notes::parse).unwrap_or_default();
-        history.adopt(stored_routes);
-        // Without notes, the folder knows better which version has read the items that agree.
-        let agreeing = ledger.present().map(|(id, _)| *id).filter(|_| notes.is_some());
-        upgrade.adopt(&reader, ids.iter().filter_map(|id| id.parse().ok()).chain(agreeing));
+        opened.history.adopt(stored_routes);
+
+        // The notes say which version of the reader has read each item. Without notes, the folder knows that better for the
+        // items that it has.
+        let in_ledger = opened.ledger.present().map(|(id, _)| *id).filter(|_| notes.is_some());
+        let differing = ids.iter().filter_map(|id| id.parse::<Hash128>().ok());
+        opened.upgrade.adopt(&reader, differing.chain(in_ledger));
+
         ids.sort_unstable();
         let mut rest = ids.as_slice();
         while !rest.is_empty() {
             let asked = rest.iter().take(IDS_MAX).cloned().collect();
             let request = WorkRequest::Items { site: self.site(), ids: asked };
             let Some(WorkAnswer::Items(items)) = self.ask(&request).await else { return Ok(false) };
-            let done = items.last().map_or(IDS_MAX, |last| rest.partition_point(|id| *id <= last.id).max(1));
-            rest = rest.get(done..).unwrap_or_default();
+
+            // The items come in the order of their ids, and a large response lacks the last ones. So the next request begins
+            // after the last item that has come.
+            let answered = match items.last() {
+                Some(last) => rest.partition_point(|id| *id <= last.id).max(1),
+                None => IDS_MAX,
+            };
+            rest = rest.get(answered..).unwrap_or_default();
+
             let mut adopted = Vec::new();
-            for (id, item) in items.into_iter().filter_map(|item| Some((item.id.parse().ok()?, item))) {
-                let own = ledger.published.get(&id);
-                let hint = hints.remove(&id).or_else(|| own?.sighting.as_ref().map(Hint::from_sighting));
-                let sighting = hint.unwrap_or_else(|| Hint::usual(plan)).sighting(&item);
-                if self.comparison.owns_site || own.is_some() || history.leads_to(sighting.page_id, &plan.start) {
-                    // A run without a leader has taken this item for a new one, and the leader has known better.
-                    if let Some(alias) = sighting.alias.as_deref()
-                        && ledger.published.get(alias).is_some_and(|published| published.gone)
-                    {
-                        ledger.published.remove(alias);
-                    }
-                    ledger.insert(id, Published { sighting: Some(sighting), ..self.published(&item, now_ms) });
-                    addresses.extend(plan.explores().then(|| (id, item.url.as_str().into())));
+            for item in items {
+                let Ok(id) = item.id.parse::<Hash128>() else { continue };
+                if self.adopt_item(opened, id, &item, hints.remove(&id), now_ms) {
                     adopted.push(item);
                 }
             }
+
             let folder = self.runner.folder.clone();
             task::blocking(move || seen::add_earlier(&folder, &adopted)).await??;
         }
-        self.adopt_gone_aliases(ledger, hints, now_ms);
+
+        self.adopt_gone_aliases(&mut opened.ledger, hints, now_ms);
         Ok(true)
     }
 
-    /// Adds the gone items that have an alias, so that they keep their ids if they come back.
+    /// Puts a stored item into the ledger, with the `hint` that the notes have about it. Returns false, and changes nothing, if
+    /// this run does not cover the item.
+    fn adopt_item(&self, opened: &mut Opened, id: Hash128, item: &Item, hint: Option<Hint>, now_ms: i64) -> bool {
+        let Opened { ledger, history, addresses, .. } = opened;
+        let plan = &self.runner.plan;
+
+        let known = ledger.published.get(&id);
+        let hint = hint.or_else(|| known?.sighting.as_ref().map(Hint::from_sighting));
+        let sighting = hint.unwrap_or_else(|| Hint::usual(plan)).sighting(item);
+
+        let is_covered =
+            self.comparison.owns_site || known.is_some() || history.leads_to(sighting.page_id, &plan.start);
+        if !is_covered {
+            return false;
+        }
+
+        // A run without a leader has taken this moved item for a new one, and has published it under its alias. The leader
+        // has stored it under its old id, so the ledger's entry for the alias is wrong.
+        if let Some(alias) = sighting.alias.as_deref()
+            && ledger.published.get(alias).is_some_and(|published| published.gone)
+        {
+            ledger.published.remove(alias);
+        }
+
+        ledger.insert(id, Published { sighting: Some(sighting), ..self.ledger_entry(item, now_ms) });
+        if plan.explores() {
+            addresses.insert(id, item.url.as_str().into());
+        }
+        true
+    }
+
+    /// Adds the gone items that have an alias, so that they keep their ids if they come back. `hints` are those that
+    /// are left after the stored items have taken theirs.
     fn adopt_gone_aliases(&self, ledger: &mut Ledger, hints: BTreeMap<Hash128, Hint>, now_ms: i64) {
         for (id, hint) in hints {
             if hint.alias.is_some() && !ledger.published.contains_key(&id) {
+                // The baseline has no gone items, so an empty item stands in for the content.
                 let item = Item {
                     id: id.to_string(),
                     site: String::new(),
@@ -253,32 +302,40 @@ impl Baseline<'_> {
                     fields: BTreeMap::new(),
                     scraped_at_ms: now_ms,
                 };
-                let published =
-                    Published { sighting: Some(hint.sighting(&item)), gone: true, ..self.published(&item, now_ms) };
-                ledger.insert(id, Published { scraped_at_ms: 0, ..published });
+                let sighting = Some(hint.sighting(&item));
+                ledger.insert(
+                    id,
+                    Published { sighting, gone: true, scraped_at_ms: 0, ..self.ledger_entry(&item, now_ms) },
+                );
             }
         }
     }
 
-    /// Returns the state of a stored item. A time from a clock that was ahead is not passed on to later messages.
-    fn published(&self, item: &Item, now_ms: i64) -> Published {
+    /// Returns the ledger's entry for a stored item. `now_ms` is the time of the database.
+    fn ledger_entry(&self, item: &Item, now_ms: i64) -> Published {
         Published {
             content: Hash128::from_content(item),
-            message_id: self.predecessor(Some(item.scraped_at_ms)),
+            message_id: self.substitute_message_id(Some(item.scraped_at_ms)),
+            // A time from a clock that was ahead is not passed on to later messages.
             scraped_at_ms: if is_ahead(item.scraped_at_ms, now_ms) { now_ms } else { item.scraped_at_ms },
             queued_at_ms: None,
             refused: None,
+            // The present run has not seen the item yet, so this time lies in the past of this machine too.
             seen_at_ms: now_ms.min(symphony_protocols::unix_time::now_ms() - 1),
             gone: false,
             sighting: None,
         }
     }
 
-    /// Returns what stands for the id of the stored message. An item that cannot be stored then keeps one message id.
-    fn predecessor(&self, scraped_at_ms: Option<i64>) -> Hash128 {
+    /// Returns a substitute for the id of an item's last message, which the baseline does not tell.
+    ///
+    /// The id of the next message is derived from it: see [`Ledger::record`]. It is the same in every run, so a state that
+    /// the database never takes is published under one message id.
+    fn substitute_message_id(&self, scraped_at_ms: Option<i64>) -> Hash128 {
         Hash128::digest(&(&self.runner.plan.name, scraped_at_ms))
     }
 
+    /// Repeats a request until the leader answers. Returns none if that takes too long.
     async fn ask(&self, request: &WorkRequest) -> Option<WorkAnswer> {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
         let attempts = async {
@@ -289,10 +346,11 @@ impl Baseline<'_> {
                 }
             }
         };
-        self.in_time(attempts).await
+        self.within_timeout(attempts).await
     }
 
-    async fn in_time<T>(&self, step: impl Future<Output = T>) -> Option<T> {
+    /// Runs a step for at most [`Comparison::timeout`].
+    async fn within_timeout<T>(&self, step: impl Future<Output = T>) -> Option<T> {
         let result = timeout(self.comparison.timeout.unwrap_or(Duration::MAX), step).await.ok();
         if result.is_none() {
             tracing::info!(site = self.runner.plan.name, "the database is behind or away: comparing with the folder");

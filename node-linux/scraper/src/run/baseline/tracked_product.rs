@@ -1,0 +1,38 @@
+//! The requests to the leader that only the check of a tracked product makes.
+
+use symphony_model::work::{WorkAnswer, WorkRequest};
+use symphony_protocols::backoff::Backoff;
+use tokio::time::{sleep, timeout};
+
+use super::{BACKOFF_FIRST, BACKOFF_LONGEST, Baseline, RESPONSE_TIMEOUT, START_AGAIN_AFTER};
+use crate::{fetch::picture, publish::run_messages::RunReporter};
+
+impl Baseline<'_> {
+    /// Fetches the picture of a tracked product for the leader.
+    pub(in crate::run) async fn hand_over_picture(&self, source: String) {
+        let fetcher = self.runner.fetcher.without_retries();
+        let picture = picture::fetch(&fetcher, &source).await;
+        let request = WorkRequest::KeepPicture { site: self.site(), source, picture };
+        if let Err(error) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
+            tracing::debug!(site = self.runner.plan.name, %error, "the leader has not taken the picture");
+        }
+    }
+
+    /// Waits a while for the start of a routine check to be stored. The leader then knows that a result is on the way, and
+    /// puts this product's alert into one message with those of the shop's other products.
+    pub(in crate::run) async fn wait_for_start(&self, reporter: &RunReporter<'_>) {
+        if self.runner.job.product.is_none() {
+            return;
+        }
+        reporter.try_start(&self.runner.job.stop).await;
+
+        let request = WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
+        let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let stored = async {
+            while let Ok(WorkAnswer::Waiting) = self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
+                sleep(backoff.next_wait_without_jitter()).await;
+            }
+        };
+        let _ = timeout(START_AGAIN_AFTER, stored).await;
+    }
+}
