@@ -1,16 +1,17 @@
 //! Gets the content of one page for the crawl: from the cache, or by fetching, rendering and extracting it.
 
+mod prices;
+
 use std::{
     collections::BTreeSet,
     ops::ControlFlow::{self, Break, Continue},
     sync::Arc,
 };
 
-use serde_json::json;
-use symphony_model::item::{Doubt, Item, Reason};
 use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
+use self::prices::DropCheck;
 use super::{
     browser::{Browser, RenderError, Rendered, TabPermit},
     client::{FetchOutcome, Fetcher, Redirect, Resource},
@@ -34,18 +35,18 @@ use crate::{
     },
 };
 
-/// Shared by all visits of a run.
+/// The settings, connections and caches that all visits of a run share.
 pub(crate) struct VisitContext {
     pub(crate) plan: Arc<SitePlan>,
     pub(crate) fetcher: Arc<Fetcher>,
     pub(crate) cache: Option<Arc<PageCache>>,
     pub(crate) cache_check: CacheCheck,
-    /// Whether pages are compared with the cache of another version.
+    /// Whether pages are compared with the cache of another version of the reader.
     pub(crate) has_former_cache: bool,
-    /// Whether the cache gets only the pages that are worth a write.
+    /// Whether a page is written to the cache only if that saves a later request. A routine run should write nothing.
     pub(crate) saves_writes: bool,
     pub(crate) price_drops: Option<PriceDrops>,
-    /// None unless the site needs it.
+    /// None unless the site has `browser = true`.
     pub(crate) browser: Option<Browser>,
     pub(crate) freshness: Freshness,
     pub(crate) budget: Arc<MemoryBudget>,
@@ -74,13 +75,14 @@ pub(crate) struct Visit {
 
 /// Outcome of a visit.
 pub(crate) enum VisitOutcome {
+    /// The content of a full response.
     Fetched(PageContent),
     /// The content from the cache.
     Unchanged(PageContent),
     Redirect(Redirect),
-    /// 404, 410.
+    /// The status 404 or 410.
     Missing(u16),
-    /// Not HTML, with its media type.
+    /// The response is no page that the site can read. This has its media type.
     NoPage(String),
     /// The site refuses this scraper.
     Blocked(String),
@@ -88,22 +90,25 @@ pub(crate) enum VisitOutcome {
     Paused(Paused),
 }
 
-/// The outcome of a visit, or content whose price drop a second request must confirm.
+/// The result of one request. `Break` has the outcome of the visit, and `Continue` has content that a second request must
+/// confirm.
 type VisitStep = ControlFlow<VisitOutcome, PageContent>;
 
 /// What is known of a page before it is requested.
 enum Known {
     Nothing,
+    /// A cached page that may replace the response.
     Cached(CachedPage),
     /// A cached page that is due for a request without validators.
     Expired(CachedPage),
-    /// A cached page that must not replace the response. It only shows whether the shop tells the truth.
-    Doubted(CachedPage),
-    /// A response of this visit, in which a price has fallen by more than half.
-    PriceDrop(PageContent),
+    /// A cached page that must not replace the response. The comparison with it only shows whether the site's
+    /// validators and sitemap can be trusted.
+    Untrusted(CachedPage),
+    /// The first response of this visit, in which a price has fallen by more than half.
+    FirstResponse(PageContent),
 }
 
-/// The requests of a visit.
+/// What the requests of a visit have cost so far.
 #[derive(Default)]
 struct Cost {
     retries: u32,
@@ -112,52 +117,68 @@ struct Cost {
 
 /// Fetches a page unless it is unchanged, and extracts its content. After a steep fall of a price, the page is fetched
 /// once more, and the second response counts.
-pub(crate) async fn visit(context: Arc<VisitContext>, job: VisitRequest) -> Visit {
-    let target = job.target.clone();
-    let mut known = match load(&context, &job).await.unwrap_or(Known::Nothing) {
+pub(crate) async fn visit(context: Arc<VisitContext>, request: VisitRequest) -> Visit {
+    let target = request.target.clone();
+    let mut known = match load_cached(&context, &request).await.unwrap_or(Known::Nothing) {
+        // The sitemap says that the page has not changed, so no request is needed.
         Known::Cached(page) if context.freshness.spares_request(&target, &page) => {
             return Visit { target, outcome: unchanged(page.content, now_ms()), retries: 0, bytes: 0 };
         }
         other => other,
     };
+
     let mut cost = Cost::default();
     loop {
-        match fetch_and_extract(&context, job.clone(), known, &mut cost).await {
+        match fetch_and_extract(&context, request.clone(), known, &mut cost).await {
             Break(outcome) => return Visit { target, outcome, retries: cost.retries, bytes: cost.bytes },
-            Continue(content) => known = Known::PriceDrop(content),
+            Continue(content) => known = Known::FirstResponse(content),
         }
     }
 }
 
-/// Requests a page and reads it. Continues with a first response that needs a second.
-async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known: Known, cost: &mut Cost) -> VisitStep {
-    let target = job.target.clone();
+/// Requests a page once, and extracts its content.
+async fn fetch_and_extract(
+    context: &Arc<VisitContext>,
+    request: VisitRequest,
+    known: Known,
+    cost: &mut Cost,
+) -> VisitStep {
+    let target = request.target.clone();
     let validators = match &known {
         Known::Cached(page) => page.validators.clone(),
         _ => Validators::default(),
     };
 
+    // The tab is reserved before the request, so that no body waits in memory.
     let tab = match &context.browser {
         Some(browser) => Some(browser.reserve_tab().await),
         None => None,
     };
+
     let with_own_cookies = target.cookies.clone().map(|cookies| context.fetcher.with_cookies(cookies));
-    let reply =
-        with_own_cookies.as_ref().unwrap_or(&context.fetcher).get(&target.url, &validators, Resource::Page).await;
+    let fetcher = with_own_cookies.as_ref().unwrap_or(&context.fetcher);
+    let reply = fetcher.get(&target.url, &validators, Resource::Page).await;
     cost.retries += reply.retries;
     cost.bytes += reply.bytes;
     let requested_at_ms = reply.requested_at_ms;
-    Break(match (reply.outcome, known) {
+
+    let outcome = match (reply.outcome, known) {
         (FetchOutcome::NotModified, Known::Cached(page)) if modified_at_ms(&target).is_none() => {
             unchanged(page.content, requested_at_ms)
         }
+        // The 304 confirms the sitemap's time. The cache notes that, so that the sitemap can spare the next request.
         (FetchOutcome::NotModified, Known::Cached(page)) => {
             let confirmed_at_ms = Some(requested_at_ms);
             let page = CachedPage { modified_at_ms: modified_at_ms(&target), confirmed_at_ms, ..page };
             let context = Arc::clone(context);
-            return in_background(move || Break(unchanged(store(&context, &job.target, page), requested_at_ms))).await;
+            let write = move || {
+                let content = write_to_cache(&context, &request.target, page);
+                Break(unchanged(content, requested_at_ms))
+            };
+            return in_background(write).await;
         }
         (FetchOutcome::NotModified, _) => VisitOutcome::Failed("304 without having been asked".to_owned()),
+        // A large download, such as a video, is no page, and therefore no failure.
         (FetchOutcome::Page(page), _) if page.cut && !page.is_html() && !context.plan.reads_json_responses() => {
             VisitOutcome::NoPage(page.content_type.unwrap_or_default())
         }
@@ -168,11 +189,12 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
                 None => Rendered { page, warnings: BTreeSet::new(), lacks_own_response: false, bytes: 0 },
             };
             cost.bytes += rendered.bytes;
+
             let context = Arc::clone(context);
             let permit = memory::page_parse_permit(&rendered.page.body).await;
             return in_background(move || {
                 let _permit = permit;
-                read(&context, &job, rendered, known, requested_at_ms)
+                extract_and_cache(&context, &request, rendered, known, requested_at_ms)
             })
             .await;
         }
@@ -185,14 +207,17 @@ async fn fetch_and_extract(context: &Arc<VisitContext>, job: VisitRequest, known
         (FetchOutcome::Failed(reason), _) if reply.is_blocked => VisitOutcome::Blocked(reason),
         (FetchOutcome::Failed(reason), _) => VisitOutcome::Failed(reason),
         (FetchOutcome::Paused(paused), _) => VisitOutcome::Paused(paused),
-    })
+    };
+    Break(outcome)
 }
 
-/// Runs the scripts of a page. Those of a challenge never run, because they would answer it.
+/// Runs the scripts of a page. The scripts of a challenge for robots never run, because they would answer the challenge.
 async fn render(tab: TabPermit<'_>, url: &Url, page: FetchedPage) -> ControlFlow<VisitOutcome, Rendered> {
     let Some(page) = page.unless_challenge(url).await else {
         return Break(VisitOutcome::Blocked(Obstacle::Block.explain().to_owned()));
     };
+
+    // The link to the next page comes from a header, which the rendered page lacks.
     let next_link = page.next_link.clone();
     match tab.render(url, page).await {
         Ok(rendered) => Continue(Rendered { page: FetchedPage { next_link, ..rendered.page }, ..rendered }),
@@ -203,18 +228,21 @@ async fn render(tab: TabPermit<'_>, url: &Url, page: FetchedPage) -> ControlFlow
     }
 }
 
-async fn load(context: &Arc<VisitContext>, job: &VisitRequest) -> Option<Known> {
-    let page_id = job.target.page_id;
+/// Reads a page from the cache, and decides how far it is trusted.
+async fn load_cached(context: &Arc<VisitContext>, request: &VisitRequest) -> Option<Known> {
+    let page_id = request.target.page_id;
     let line = context.cache.as_ref()?.find(page_id)?;
-    let VisitRequest { target, explore, uses_cache, .. } = job.clone();
+    let VisitRequest { target, explore, uses_cache, .. } = request.clone();
     let context = Arc::clone(context);
     let read = move || {
         let page: CachedPage = context.cache.as_ref()?.load(page_id, line)?;
-        let has_links = page.content.explored || !explore;
-        let is_named = target.via == Via::Start || context.plan.products_only;
-        Some(if !(uses_cache && has_links && context.cache_check.allows(page_id, &page.content)) {
-            Known::Doubted(page)
-        } else if context.freshness.has_expired(&target, &page, is_named) {
+        let has_needed_links = page.content.explored || !explore;
+        let may_replace_response = uses_cache && has_needed_links && context.cache_check.allows(page_id, &page.content);
+        let is_named_by_user = target.via == Via::Start || context.plan.products_only;
+
+        Some(if !may_replace_response {
+            Known::Untrusted(page)
+        } else if context.freshness.has_expired(&target, &page, is_named_by_user) {
             Known::Expired(page)
         } else {
             Known::Cached(page)
@@ -224,11 +252,19 @@ async fn load(context: &Arc<VisitContext>, job: &VisitRequest) -> Option<Known> 
 }
 
 /// Extracts the content of a page, and caches it. Blocks.
-fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: Known, at_ms: i64) -> VisitStep {
-    let VisitRequest { target, page_url, explore, .. } = job;
+fn extract_and_cache(
+    context: &VisitContext,
+    request: &VisitRequest,
+    rendered: Rendered,
+    known: Known,
+    at_ms: i64,
+) -> VisitStep {
+    let VisitRequest { target, page_url, explore, .. } = request;
     let Rendered { page, mut warnings, lacks_own_response, .. } = rendered;
-    let request = Request { plan: &context.plan, url: &target.url, page_url, explore: *explore, scraped_at_ms: at_ms };
-    let mut content = match extract(&request, &page) {
+
+    let extraction =
+        Request { plan: &context.plan, url: &target.url, page_url, explore: *explore, scraped_at_ms: at_ms };
+    let mut content = match extract(&extraction, &page) {
         Ok(content) => content,
         Err(ExtractError::NoPage(content_type)) => return Break(VisitOutcome::NoPage(content_type)),
         Err(error) => return Break(VisitOutcome::Failed(error.to_string())),
@@ -236,25 +272,33 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
 
     content.doubts.append(&mut warnings);
     if lacks_own_response {
-        content.items.iter_mut().for_each(|found| doubt_price(&mut found.item));
+        // A script has got no response from the shop, so it may have left a wrong price in place.
+        for found in &mut content.items {
+            prices::add_doubt(&mut found.item);
+        }
     }
+    // The advice to use a browser does not help a site that has one.
     content.obstacle = content.obstacle.filter(|obstacle| *obstacle != Obstacle::Script || context.browser.is_none());
+
+    // A difference from the cached page may show that the site's sitemap or validators are stale.
     match &known {
         Known::Cached(before) => context.freshness.audit(target, before, &content, None),
-        Known::Expired(before) | Known::Doubted(before) => {
+        Known::Expired(before) | Known::Untrusted(before) => {
             context.freshness.audit(target, before, &content, Some(&page.validators));
         }
-        Known::Nothing | Known::PriceDrop(_) => {}
+        Known::Nothing | Known::FirstResponse(_) => {}
     }
 
-    match (&context.price_drops, &known) {
-        (Some(price_drops), Known::PriceDrop(first)) if price_drops.withhold(first, &mut content) => {
-            context.cache.iter().for_each(|cache| cache.forget(target.page_id));
+    match prices::check_drops(context, &known, &mut content) {
+        DropCheck::Passed => {}
+        DropCheck::NeedsSecondResponse => return Continue(content),
+        // The content lacks the withheld items, so it is not cached.
+        DropCheck::Withheld => {
+            if let Some(cache) = &context.cache {
+                cache.forget(target.page_id);
+            }
             return Break(VisitOutcome::Fetched(content));
         }
-        (_, Known::PriceDrop(_)) => {}
-        (Some(price_drops), _) if price_drops.any(&content) => return Continue(content),
-        _ => {}
     }
 
     let page = CachedPage {
@@ -270,43 +314,36 @@ fn read(context: &VisitContext, job: &VisitRequest, rendered: Rendered, known: K
     if context.saves_writes && is_cached_already(context, target, known, &page) {
         return Break(VisitOutcome::Fetched(page.content));
     }
-    Break(VisitOutcome::Fetched(store(context, target, page)))
+    Break(VisitOutcome::Fetched(write_to_cache(context, target, page)))
 }
 
-/// Returns whether a new line for a page would save no more requests than the one that the cache has.
+/// Returns whether writing a page to the cache would save no more requests than the entry that the cache has.
 fn is_cached_already(context: &VisitContext, target: &Target, known: Known, page: &CachedPage) -> bool {
     match known {
         Known::Expired(before) => before.equals_later(page),
-        // Without validators and a sitemap, the line of a page saves no request.
+        // Without validators and a sitemap, a cached page saves no request.
         Known::Nothing if page.validators.is_empty() && modified_at_ms(target).is_none() => {
             context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, page))
         }
-        Known::Nothing | Known::Cached(_) | Known::Doubted(_) | Known::PriceDrop(_) => false,
+        Known::Nothing | Known::Cached(_) | Known::Untrusted(_) | Known::FirstResponse(_) => false,
     }
 }
 
-/// Notes that the price of an item may be wrong, unless it has a doubt already.
-fn doubt_price(item: &mut Item) {
-    let Some((name, price)) = item.price() else { return };
-    let name = name.to_owned();
-    let doubts = item.fields.entry(Item::DOUBTS.to_owned()).or_insert_with(|| json!({}));
-    if let Some(doubts) = doubts.as_object_mut() {
-        doubts.entry(name).or_insert_with(|| json!(Doubt::new(Reason::Unclear, json!(price), None)));
-    }
-}
-
-fn store(context: &VisitContext, target: &Target, page: CachedPage) -> PageContent {
+/// Writes a page to the cache, and returns its content. Blocks.
+fn write_to_cache(context: &VisitContext, target: &Target, page: CachedPage) -> PageContent {
     if let Some(Err(error)) = context.cache.as_ref().map(|cache| cache.store(target.page_id, &page)) {
         tracing::warn!(url = %target.url, %error, "the page is not remembered and will be fetched again");
     }
     page.content
 }
 
+/// Runs `work` on a thread for blocking work.
 async fn in_background(work: impl FnOnce() -> VisitStep + Send + 'static) -> VisitStep {
     let broke_off = |error| Break(VisitOutcome::Failed(format!("reading the page broke off: {error}")));
     task::blocking(work).await.unwrap_or_else(broke_off)
 }
 
+/// Returns the outcome for cached content, whose items count as seen at `at_ms`.
 fn unchanged(mut content: PageContent, at_ms: i64) -> VisitOutcome {
     content.set_time(at_ms);
     VisitOutcome::Unchanged(content)
