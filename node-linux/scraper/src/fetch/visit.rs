@@ -43,7 +43,7 @@ pub(crate) struct VisitContext {
     pub(crate) cache_check: CacheCheck,
     /// Whether pages are compared with the cache of another version of the reader.
     pub(crate) has_former_cache: bool,
-    /// Whether a page is written to the cache only if that saves a later request. A routine run should write nothing.
+    /// Whether a page is written to the cache only if that saves a later request. This is set for routine runs.
     pub(crate) saves_writes: bool,
     pub(crate) price_drops: Option<PriceDrops>,
     /// None unless the site has `browser = true`.

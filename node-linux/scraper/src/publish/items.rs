@@ -29,7 +29,7 @@ use crate::{
     },
 };
 
-/// Items between crawl and broker. If they pile up, the crawl waits.
+/// Most items that wait between the crawl and the broker, and most items in a batch. If more pile up, the crawl waits.
 pub(crate) const QUEUE_MAX: usize = 256;
 
 /// Longest time for which items are collected. Each batch costs a sync of the journal and one of the queue.
@@ -45,17 +45,24 @@ const GRACE: Duration = Duration::from_secs(3);
 /// Publishes items.
 pub(crate) struct Publisher<'a> {
     pub(crate) broker: &'a Arc<dyn Broker>,
-    /// Its start precedes the items.
+    /// Publishes the start of the run, which must precede its items in the queue.
     pub(crate) reporter: Option<&'a RunReporter<'a>>,
     pub(crate) meter: &'a Meter,
     pub(crate) shutdown: &'a CancellationToken,
-    /// Whether the last attempt failed. Only changes are logged.
+    /// Whether the last attempt to publish has failed. The log tells only when that begins and ends.
     pub(crate) is_failing: AtomicBool,
 }
 
+/// How the broker has accepted a message.
+enum Accepted {
+    Queued,
+    /// No queue accepts the message, for this reason.
+    DeadLetter(String),
+}
+
 impl Publisher<'_> {
-    /// Publishes items in batches. Each batch is in the journal before it is published. Returns the confirmed items and
-    /// the dead letters when the queue is closed and empty, or the grace period is over.
+    /// Publishes the items of a crawl in batches, until the channel `queue` is closed and empty, or until [`GRACE`] after a
+    /// shutdown. Returns the broker's response to each item that it has confirmed or made a dead letter.
     pub(crate) async fn drain(
         &self,
         journal: &mut Journal,
@@ -72,45 +79,52 @@ impl Publisher<'_> {
                     }
                 }
             };
-            // What has arrived by then is the batch.
+            // The batch is what has arrived when it is full, or when the time is over.
             let _ = timeout(LINGER, fill).await;
+
+            // The journal comes first, so that the next run can publish the batch after a crash.
             journal.sending(&batch).await?;
-            let whole = self.publish(journal, &batch, &mut confirmations).await?;
+            let is_confirmed = self.publish(journal, &batch, &mut confirmations).await?;
             batch.clear();
-            if !whole {
+            if !is_confirmed {
                 break;
             }
         }
         Ok(confirmations)
     }
 
-    /// Publishes a batch that is in the journal. Returns false if the shutdown came first.
+    /// Publishes a batch that is in the journal, and adds the broker's responses to `confirmations`. Returns false if a
+    /// shutdown has ended the wait for them.
     pub(crate) async fn publish(
         &self,
         journal: &mut Journal,
         batch: &[Publication],
         confirmations: &mut Vec<Confirmation>,
     ) -> io::Result<bool> {
-        let sending: FuturesUnordered<_> = batch
+        let unconfirmed: FuturesUnordered<_> = batch
             .iter()
             .map(|publication| async move { (publication, self.until_confirmed(publication).await) })
             .collect();
-        let mut sending = sending.ready_chunks(QUEUE_MAX);
+        // Confirmations that arrive together share a write to the journal.
+        let mut unconfirmed = unconfirmed.ready_chunks(QUEUE_MAX);
+
         let grace = async {
             self.shutdown.cancelled().await;
             tokio::time::sleep(GRACE).await;
         };
         tokio::pin!(grace);
+
         loop {
             let sent = tokio::select! {
-                sent = sending.next() => sent,
+                sent = unconfirmed.next() => sent,
                 () = &mut grace => {
-                    let waiting = sending.get_ref().len();
+                    let waiting = unconfirmed.get_ref().len();
                     tracing::info!(waiting, "unconfirmed items are sent at the next start");
                     return Ok(false);
                 }
             };
             let Some(sent) = sent else { return Ok(true) };
+
             journal.sent(&sent).await?;
             for (_, confirmation) in sent {
                 self.meter.confirmed();
@@ -123,6 +137,7 @@ impl Publisher<'_> {
         }
     }
 
+    /// Publishes one item again and again, until the broker has confirmed it or has made it a dead letter.
     async fn until_confirmed(&self, publication: &Publication) -> Confirmation {
         let id = publication.id();
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
@@ -134,18 +149,24 @@ impl Publisher<'_> {
 
         loop {
             let reason = match timeout(CONFIRM_TIMEOUT, self.publish_or_bury(&message)).await {
-                Ok(Ok(fault)) => {
+                Ok(Ok(accepted)) => {
                     if self.is_failing.swap(false, Ordering::Relaxed) {
                         tracing::info!("the broker takes messages again");
                     }
-                    let Some(fault) = fault else { return Confirmation { id, queued_at_ms: Ok(now_ms()) } };
-                    let Item { id: item, url, .. } = &publication.item;
-                    tracing::error!(item, url, fault, "this item is a dead letter: no queue takes it");
-                    return Confirmation { id, queued_at_ms: Err(fault.into()) };
+                    let queued_at_ms = match accepted {
+                        Accepted::Queued => Ok(now_ms()),
+                        Accepted::DeadLetter(fault) => {
+                            let Item { id: item, url, .. } = &publication.item;
+                            tracing::error!(item, url, fault, "this item is a dead letter: no queue takes it");
+                            Err(fault.into())
+                        }
+                    };
+                    return Confirmation { id, queued_at_ms };
                 }
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no confirmation in time".to_owned(),
             };
+
             let delay = backoff.next_wait();
             self.meter.publish_failed(&reason);
             if !self.is_failing.swap(true, Ordering::Relaxed) {
@@ -156,16 +177,17 @@ impl Publisher<'_> {
         }
     }
 
-    /// Returns why no queue accepts the message, if that is so.
-    async fn publish_or_bury(&self, message: &Message) -> Result<Option<String>, BrokerError> {
+    /// Makes one attempt to publish a message. A message that no queue can ever accept becomes a dead letter.
+    async fn publish_or_bury(&self, message: &Message) -> Result<Accepted, BrokerError> {
         if let Some(reporter) = self.reporter {
             reporter.before_item().await?;
         }
+
         match self.broker.publish(message).await {
-            Ok(()) => Ok(None),
+            Ok(()) => Ok(Accepted::Queued),
             Err(BrokerError::Unfit(fault)) => {
                 self.broker.bury(message, &fault).await?;
-                Ok(Some(fault))
+                Ok(Accepted::DeadLetter(fault))
             }
             Err(error) => Err(error),
         }

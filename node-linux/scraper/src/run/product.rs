@@ -15,12 +15,15 @@ use crate::{
 /// Longest title of another product, in characters. The detail of a failure must have room for the prices too.
 const TITLE_LEN_MAX: usize = 120;
 
-/// Examines the pages of one run.
+/// Examines the pages of one run of a tracked product's site.
 pub(super) struct ProductCheck<'a> {
     expected: &'a ExpectedProduct,
-    /// Whether the first page with items has the product. The later ones are those of its variants.
+    /// Whether the first page with items shows the expected product. Later pages are those of its variants, and are not
+    /// compared.
     is_recognised: bool,
+    /// Set if that page shows another product.
     other_product: Option<OtherProduct>,
+    /// Whether any variant has a price.
     has_price: bool,
     /// Whether a variant shows no price, although it is not sold out.
     lacks_price: bool,
@@ -28,7 +31,7 @@ pub(super) struct ProductCheck<'a> {
     picture: Option<String>,
 }
 
-/// What was there in place of the product.
+/// The product that the page shows in place of the expected one.
 struct OtherProduct {
     identity: Identity,
     /// Its title and its prices.
@@ -47,13 +50,16 @@ impl<'a> ProductCheck<'a> {
         }
     }
 
-    /// Returns whether the items of a page belong to the product.
+    /// Returns whether the items of a page belong to the product, and may be published. Notes their prices and picture.
     pub(super) fn admits(&mut self, page: &PageItems) -> bool {
-        if !page.items.is_empty() && !self.is_recognised && self.other_product.is_none() {
+        let is_undecided = !self.is_recognised && self.other_product.is_none();
+        if is_undecided && !page.items.is_empty() {
             let seen = Identity::from_items(page.items.iter().map(|found| &found.item));
-            self.is_recognised = self.expected.identity.as_ref().is_none_or(|identity| identity.matches(&seen));
-            self.other_product =
-                (!self.is_recognised).then(|| OtherProduct { identity: seen, description: describe(page) });
+            // Without an expected identity, any product is accepted.
+            self.is_recognised = self.expected.identity.as_ref().is_none_or(|expected| expected.matches(&seen));
+            if !self.is_recognised {
+                self.other_product = Some(OtherProduct { identity: seen, description: describe(page) });
+            }
         }
         if self.other_product.is_some() {
             return false;
@@ -75,28 +81,32 @@ impl<'a> ProductCheck<'a> {
         self.picture.filter(|url| self.expected.wants_picture(url, now_ms))
     }
 
-    /// Returns the result after the crawl.
+    /// Returns the result of the check, after the crawl.
     pub(super) fn result(&self, crawl: &Crawl<'_>, diff: &RunDiff) -> ProductResult {
         let failure = if let Some(other) = &self.other_product {
             Some(Failure::new(ProblemCause::OtherProduct, &other.description))
         } else if self.lacks_price && (!self.has_price || diff.findings.is_broken()) {
-            // The items keep their stored prices then.
+            // A missing price is a failure only if no variant has one, or if the run is broken too. The items then keep
+            // their stored prices.
             Some(ProblemCause::NoPrice.into())
         } else {
             (diff.statistics.items_seen == 0).then(|| crawl.product_failure())
         };
+
         let named_variant = diff.named_variant.map(|id| id.to_string());
         let other = self.other_product.as_ref().map(|other| Box::new(other.identity.clone()));
         ProductResult { settings: self.expected.settings, failure, named_variant, other }
     }
 }
 
-/// Returns a text such as "“Coat S” at €40.00, other variants at €60.00". The user may follow one of those.
+/// Returns a text such as "“Coat S” at €40.00, other variants at €60.00". It has the prices of all variants,
+/// because the user may track any of them.
 fn describe(page: &PageItems) -> String {
     let items = || page.items.iter().map(|found| &found.item);
     let mut priced: Vec<_> = items().filter_map(|item| Some((item, item.price()?.1))).collect();
     priced.sort_by_key(|(_, price)| price.micros());
     priced.dedup_by_key(|(_, price)| price.micros());
+
     let Some(((cheapest, price), dearer)) = priced.split_first() else {
         return items().next().map(|item| format!("“{:.TITLE_LEN_MAX$}”", item.title)).unwrap_or_default();
     };

@@ -1,7 +1,7 @@
 //! Writes files so that a crash leaves the old or the new content, never a part.
 //!
-//! Uses the standard library, so all but `append` must run on a thread for blocking work. tokio writes in the
-//! background, and its sync does not report a failed write.
+//! All functions but `append` block, and must run on a thread for blocking work. They use the standard library, because
+//! tokio's files write in the background, and their sync does not report a failed write.
 
 use std::{
     fs::{self, File},
@@ -23,24 +23,39 @@ const PART: &str = ".part";
 /// Errors of the file system. The old content stays.
 pub(crate) fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
     let temporary = path.with_added_extension("part");
-    if let Err(error) = write_whole(&temporary, write).and_then(|()| fs::rename(&temporary, path)) {
+    let replaced = write_and_sync(&temporary, write).and_then(|()| fs::rename(&temporary, path));
+    if let Err(error) = replaced {
         // Free the space on a full disk. Only the first error matters.
         let _ = fs::remove_file(&temporary);
         return Err(error);
     }
+
+    // The rename survives a loss of power only after the folder is synced.
     path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
 }
 
 /// Works like [`replace`], unless the file has this content already. Returns whether it has written.
+///
+/// `write` is called once for the comparison, and again if the content differs.
 pub(crate) fn update(path: &Path, write: impl Fn(&mut dyn Write) -> io::Result<()>) -> io::Result<bool> {
-    let is_same = File::open(path).is_ok_and(|file| {
-        let mut comparer = Comparer(BufReader::new(file));
-        write(&mut comparer).is_ok() && comparer.0.fill_buf().is_ok_and(<[u8]>::is_empty)
-    });
-    if is_same { Ok(false) } else { replace(path, write).map(|()| true) }
+    if has_content(path, &write) {
+        return Ok(false);
+    }
+    replace(path, write)?;
+    Ok(true)
 }
 
-/// Takes only the bytes that come next in a file.
+/// Returns whether a file has exactly the bytes that `write` produces. Neither content is held in memory as a whole.
+fn has_content(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> bool {
+    let Ok(file) = File::open(path) else { return false };
+    let mut comparer = Comparer(BufReader::new(file));
+
+    let begins_with_content = write(&mut comparer).is_ok();
+    begins_with_content && comparer.0.fill_buf().is_ok_and(<[u8]>::is_empty)
+}
+
+/// A writer that compares instead of writing. It accepts only the bytes that come next in its file. At the first difference it
+/// accepts none, which makes `write_all` fail.
 struct Comparer(BufReader<File>);
 
 impl Write for Comparer {
@@ -68,7 +83,7 @@ pub(crate) async fn append(file: &Arc<File>, content: Vec<u8>, synced: bool) -> 
     .await?
 }
 
-fn write_whole(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+fn write_and_sync(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
     let mut writer = BufWriter::with_capacity(BUFFER_SIZE, File::create(path)?);
     write(&mut writer)?;
     writer.into_inner()?.sync_all()
@@ -98,6 +113,7 @@ pub(crate) fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(files),
         Err(error) => return Err(error),
     };
+
     for entry in entries {
         let entry = entry?;
         if let Ok(name) = entry.file_name().into_string()
@@ -105,12 +121,14 @@ pub(crate) fn list(folder: &Path) -> io::Result<Vec<FinishedFile>> {
         {
             let metadata = match entry.metadata() {
                 Ok(metadata) => metadata,
+                // Another task has removed the file since the folder was read.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                 Err(error) => return Err(error),
             };
             files.push(FinishedFile { name, size: metadata.len() });
         }
     }
+
     files.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(files)
 }
