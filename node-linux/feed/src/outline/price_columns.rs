@@ -17,7 +17,7 @@ use crate::{
     vocabulary::{
         DISCOUNT,
         hint::Hint,
-        price_heading::{PriceHeading, PriceKind, Tax, is_about_sale, words},
+        price_heading::{HeadingNumber, PriceHeading, PriceKind, Tax, is_about_sale, words},
     },
 };
 
@@ -186,9 +186,11 @@ fn by_meaning(other: &PriceHeading, chosen: Option<PriceHeading>) -> Standing {
         matches!(other.kind, PriceKind::Selling | PriceKind::List | PriceKind::Measure | PriceKind::Recommended)
             && other.kind > chosen.kind;
     let adds_tax = other.kind >= chosen.kind && other.tax == Tax::Gross && chosen.tax != Tax::Gross;
+    let has_number = other.number != HeadingNumber::Absent;
+
     if other.kind == PriceKind::Sale || (other.is_new && !is_for_others) {
         Standing::Rival
-    } else if other.kind == PriceKind::List && is_for_others && (other.is_new || other.step > 0) {
+    } else if other.kind == PriceKind::List && is_for_others && (other.is_new || has_number) {
         // "List price 2027" may follow "Price".
         Standing::Unclear
     } else if is_for_others || adds_tax {

@@ -1,7 +1,7 @@
 //! Parses the heading of a price, such as "Dealer price net per 100": who pays it, with or without tax, and for how
 //! many pieces.
 
-use std::{collections::HashSet, sync::LazyLock};
+use std::{collections::HashSet, ops::RangeInclusive, sync::LazyLock};
 
 use symphony_extract::locale::Sign;
 use symphony_model::text::{Phrases, fold};
@@ -10,6 +10,9 @@ use crate::vocabulary::{MEASURES, OTHER_UNITS, PIECES, is_in, is_unit};
 
 /// Most words of a heading. A longer text is a sentence.
 const WORDS_MAX: usize = 12;
+
+/// The numbers that a heading means as years, and not as quantities.
+const YEARS: RangeInclusive<u32> = 1990..=2100;
 
 /// Words that are also found inside others, as in "Listenpreis".
 const ROOTS: [&str; 9] = ["prices", "price", "preise", "preis", "prijzen", "prijs", "prix", "precios", "precio"];
@@ -141,18 +144,30 @@ pub(crate) enum Tax {
     Gross,
 }
 
+/// The number in a heading. Among otherwise equal columns, the first variant is most likely the buyer's price.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum HeadingNumber {
+    Absent,
+    /// A year, as in "Price 2027". All years rank the same.
+    Year,
+    /// The quantity from which the price holds, as in "Price from 10", or a price level, as in "Price 2". The lowest comes
+    /// first.
+    Tier(u32),
+}
+
 /// The meaning of a heading over prices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PriceHeading {
     pub(crate) kind: PriceKind,
     pub(crate) tax: Tax,
+    /// Whether it has a word such as "new" or "current".
     pub(crate) is_new: bool,
     /// Whether it may be about something else, as "Net" about a weight, or "PU" about a packing unit.
     pub(crate) is_vague: bool,
+    /// The currency that it names.
     pub(crate) sign: Option<Sign>,
     pub(crate) scale: Scale,
-    /// The quantity from which it holds, or the number of a price level; 0 without one, and 1 for a year.
-    pub(crate) step: u32,
+    pub(crate) number: HeadingNumber,
     /// Whether it has more words than its kind needs.
     pub(crate) is_wordy: bool,
 }
@@ -174,14 +189,20 @@ impl PriceHeading {
         is_vague: false,
         sign: None,
         scale: Scale { is_in_cents: false, per: None },
-        step: 0,
+        number: HeadingNumber::Absent,
         is_wordy: false,
     };
 
     /// Reads a heading. Returns none if it is not that of a price which holds today.
     pub(crate) fn parse(heading: &str) -> Option<Self> {
-        let words =
-            Some(heading).filter(|it| it.len() < 30 * WORDS_MAX).map(words).filter(|it| it.len() <= WORDS_MAX)?;
+        if heading.len() >= 30 * WORDS_MAX {
+            return None;
+        }
+        let words = words(heading);
+        if words.len() > WORDS_MAX {
+            return None;
+        }
+
         let has = |list| words.iter().any(|word| is_in(list, word));
         let has_price = has(PRICE);
         let has_unknown = words.iter().any(|word| !is_known(word));
@@ -191,28 +212,35 @@ impl PriceHeading {
 
         let sign = currency_in(heading);
         let scale = Scale::from_words(&words);
-        // "Price incl. 19 % VAT" and "Price without shipping" are prices.
-        let qualified = words.iter().position(|word| is_in(WITH, word) || is_in(WITHOUT, word)).unwrap_or(words.len());
-        let subject = words.iter().take(qualified).filter(|word| *word != "percent" || !has(TAX));
+
+        // Only the words before "with" or "without" say what the column holds, so "Price without shipping" is a price. Beside
+        // a tax, a percentage is its rate.
+        let qualifier_at =
+            words.iter().position(|word| is_in(WITH, word) || is_in(WITHOUT, word)).unwrap_or(words.len());
+        let subject = words.iter().take(qualifier_at).filter(|word| *word != "percent" || !has(TAX));
         if NO_PRICE.occur_in(&subject.cloned().collect::<Vec<_>>().join(" ")) {
             return None;
         }
 
         let mut kind = kind_in(&words);
-        if let Some(discount) =
-            words.iter().position(|word| is_in(DISCOUNT, word)).filter(|_| kind != Some(PriceKind::List))
+        // "Price before discount" has the kind `List`, and keeps it.
+        if let Some(discount_at) = words.iter().position(|word| is_in(DISCOUNT, word))
+            && kind != Some(PriceKind::List)
         {
-            // "Discount price" and "Price after discount" are prices, but "Price discount" is none.
-            let price = words.iter().position(|word| is_in(PRICE, word))?;
-            kind = (price > discount || qualified < discount || words.get(discount)? == "remise")
-                .then_some(PriceKind::Sale);
-            kind?;
+            // "Discount price", "Price after discount" and "Prix remisé" are prices, but "Price discount" is none.
+            let price_at = words.iter().position(|word| is_in(PRICE, word))?;
+            let is_sale = price_at > discount_at || qualifier_at < discount_at || words.get(discount_at)? == "remise";
+            if !is_sale {
+                return None;
+            }
+            kind = Some(PriceKind::Sale);
         }
 
         let tax = Tax::from_words(&words)?;
 
+        // A heading without the word "price" must point to a price in another way. "Sale" alone may head a column of flags, and
+        // "Net kg" one of weights.
         let is_money = has_price || sign.is_some() || has(SHORT_FOR_PRICE);
-        let has_unknown = has_unknown && !has_known_half(heading);
         let is_per_measure = has(MEASURES);
         let is_bare = kind.is_none() && tax == Tax::Unstated && sign.is_none() && !has(SHORT_FOR_PRICE);
         let is_flag = !is_money
@@ -221,27 +249,43 @@ impl PriceHeading {
             return None;
         }
 
+        let has_unknown = has_unknown && !has_known_half(heading);
         let kind = match kind {
             None | Some(PriceKind::Plain) if is_per_measure => PriceKind::Measure,
             None | Some(PriceKind::Plain) if has_unknown || has(OTHER_UNITS) => PriceKind::Other,
             kind => kind.unwrap_or(PriceKind::Plain),
         };
-        let mut numbers = words.iter().filter_map(|word| word.parse().ok()).filter(|it| Some(*it) != scale.per);
-        let step = numbers.next_back().filter(|_| !has("percent")).map_or(0, |it: u32| match it {
-            1990..=2100 => 1,
-            _ => it.saturating_add(2),
-        });
+
         // "From 5 €" is a cell, and no heading.
-        if step > 1 && !has_price && !has(SHORT_FOR_PRICE) && tax == Tax::Unstated {
+        let number = HeadingNumber::from_words(&words, scale);
+        if matches!(number, HeadingNumber::Tier(_)) && !has_price && !has(SHORT_FOR_PRICE) && tax == Tax::Unstated {
             return None;
         }
+
         let is_wordy = has(FILLERS) || has(PIECES);
-        Some(Self { kind, tax, is_new: has(NEW), is_vague: !is_money, sign, scale, step, is_wordy })
+        Some(Self { kind, tax, is_new: has(NEW), is_vague: !is_money, sign, scale, number, is_wordy })
     }
 
     /// Returns a value by which the buyer's price sorts first.
     pub(crate) fn rank(&self) -> impl Ord + use<> {
-        (self.kind, !self.is_new, self.tax, self.step, self.scale.per, self.is_wordy)
+        (self.kind, !self.is_new, self.tax, self.number, self.scale.per, self.is_wordy)
+    }
+}
+
+impl HeadingNumber {
+    /// Reads the last number of a heading, apart from the pieces of its `scale`.
+    fn from_words(words: &[String], scale: Scale) -> Self {
+        // The number in "Price incl. 19 % VAT" is a rate.
+        if words.iter().any(|word| word == "percent") {
+            return Self::Absent;
+        }
+
+        let mut numbers = words.iter().rev().filter_map(|word| word.parse::<u32>().ok());
+        match numbers.find(|number| Some(*number) != scale.per) {
+            None => Self::Absent,
+            Some(number) if YEARS.contains(&number) => Self::Year,
+            Some(number) => Self::Tier(number),
+        }
     }
 }
 
@@ -277,7 +321,7 @@ impl Scale {
         let per = (0..words.len()).find_map(|at| {
             let before = at.checked_sub(1).map_or("", word);
             let after = word(at + 1);
-            let count = count_of(word(at)).filter(|count| *count > 1 && !(1990..=2100).contains(count))?;
+            let count = count_of(word(at)).filter(|count| *count > 1 && !YEARS.contains(count))?;
             // "Price 100 pcs" may hold from 100 pieces on, and "Price 01/10" from a day.
             let is_per = is_in(PER, before) && (before != "/" || count >= 100 || is_unit(after));
             (is_per && !is_in(MEASURES, after)).then_some(count)
