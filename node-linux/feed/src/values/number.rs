@@ -32,13 +32,15 @@ pub(crate) struct NumberStatistics {
     has_point: bool,
     /// Whether a number is possible only with a decimal comma.
     has_comma: bool,
-    /// Whether a workbook holds a number with decimal places. Its text has a point, whatever the setting says.
+    /// Whether a typed cell has decimal places. A cell is typed if the file holds it as a number and not as a text, as a
+    /// workbook or JSON can. The text of such a cell always has a decimal point, whatever the setting `decimal` says.
     has_typed_fraction: bool,
     /// Whether a text is like `1.234`.
     has_ambiguous_point: bool,
     /// Whether a text is like `1,234`.
     has_ambiguous_comma: bool,
-    /// Whether a workbook holds a number such as 1.234. Its text needs a separator like any other.
+    /// Whether a typed cell has a number such as 1.234. An item keeps only the text of a cell, so the column must then
+    /// remember its separator.
     has_typed_ambiguous: bool,
     has_fractions: bool,
     has_minus: bool,
@@ -154,10 +156,12 @@ impl NumberStatistics {
                 let hinted = hints.setting.or_else(|| self.remembered(hints.last)).or(hints.prices);
                 return if hinted.is_none() && is_needed { Err(SET_DECIMAL) } else { Ok(hinted) };
             }
-            // The cells have both separators.
+            // The column has both separators. A typed 1.5 must keep its value, so only the point can be right. But a text
+            // such as `1,234` may follow the other notation, so with such a text the setting must confirm the point.
             (true, true) if self.has_typed_fraction => {
                 Some(Decimal::Point).filter(|_| !is_needed || hints.setting.is_some())
             }
+            // The texts have both separators, so only the setting can decide.
             (true, true) => hints.setting,
         };
         match own {

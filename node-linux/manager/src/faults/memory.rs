@@ -1,6 +1,7 @@
 //! Keeps the reported faults and the destinations through a restart.
 //!
-//! The database has both. The state file has a copy of the destinations, and the faults that the database has not taken.
+//! The database stores both. The manager's state file covers an outage of the database: it has a copy of the destinations, and
+//! the reported faults as long as the database has not stored them. "The log" is this manager's log of faults in memory.
 
 use std::path::PathBuf;
 
@@ -20,12 +21,13 @@ use crate::destinations::StoredDestinations;
 /// The name under which the database keeps the faults that were reported.
 const PREFERENCE: &str = "mailed_faults";
 
+/// Copies faults between the log, the database and the state file.
 pub(super) struct Memory {
     watch: FaultWatch,
     file: Option<StateFile>,
-    /// Whether the log has the faults of the database.
+    /// Whether the faults of the database were read into the log at least once.
     is_restored: bool,
-    /// Whether the log has reported faults or ends that the database lacks.
+    /// Whether a fault, or the end of one, was reported and is not stored in the database yet.
     is_unsaved: bool,
 }
 
@@ -45,7 +47,7 @@ impl Memory {
         stored.or_else(|| Some(self.file.as_ref()?.state().destinations.clone())).unwrap_or_default()
     }
 
-    /// Gives the log the faults of the state file.
+    /// Reads the faults of the state file into the log.
     pub(super) async fn read_file(&mut self) {
         let Some(file) = &mut self.file else { return };
         file.read().await;
@@ -55,10 +57,11 @@ impl Memory {
         self.watch.log.send_modify(|log| log.restore(unsaved));
     }
 
-    /// Gives the log the faults of the database: all at the start, and later those that it is about to report.
+    /// Reads the reported faults from the database into the log: all of them at the start, and later only before a notice is
+    /// due. Another manager may have sent that notice already.
     pub(super) async fn read_database(&mut self) {
         let Some(sources) = self.watch.sources() else { return };
-        // While the database lacks this manager's latest notice, it may list a fault that has ended.
+        // While the database lacks this manager's latest notice, the database may list a fault that has ended.
         if self.is_restored && (self.is_unsaved || self.watch.log.borrow().due(now_ms()).is_empty()) {
             return;
         }
@@ -66,7 +69,7 @@ impl Memory {
 
         let mailed = mailed.unwrap_or_default();
         let is_restored = std::mem::replace(&mut self.is_restored, true);
-        // Without a signal, because the reporter would wake itself.
+        // The closure returns false so that the change signals nobody. Otherwise the reporter would wake itself.
         self.watch.log.send_if_modified(|log| {
             if is_restored {
                 log.adopt(mailed);
@@ -77,14 +80,15 @@ impl Memory {
         });
     }
 
-    /// Notes that the log has reported something.
+    /// Notes that a fault or its end was reported, which [`Self::save`] must store.
     pub(super) fn note_change(&mut self) {
         self.is_unsaved = true;
     }
 
-    /// Stores what has changed.
+    /// Stores the reported faults in the database if they have changed, and updates the state file.
     pub(super) async fn save(&mut self) {
         let mailed = self.watch.log.borrow().mailed();
+        // Before the database was read, this write would erase the faults that it has.
         if self.is_unsaved && self.is_restored {
             self.is_unsaved = !self.save_in_database(&mailed).await;
         }

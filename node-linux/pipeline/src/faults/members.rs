@@ -65,11 +65,14 @@ enum MemberState {
 }
 
 impl MemberHealth {
-    /// Returns its id and its host, as in `5 (web4)`. A node that joins gets the next free id, whatever its host is called.
+    /// Returns the member's name for people, such as `5 (web4)`; only the id if its host is unknown.
+    ///
+    /// The id alone can mislead: a node that joins gets the next free id, so node 5 may run on the host `web4`.
     fn id_and_host(&self) -> String {
         self.host().map_or_else(|| self.id.to_string(), |host| format!("{} ({host})", self.id))
     }
 
+    /// Returns the host of the member's URL, or else the host of its UDP address.
     fn host(&self) -> Option<String> {
         let url = self.url.as_deref().and_then(|url| Url::parse(url).ok());
         let host_of_address = || Some(self.address.as_deref()?.rsplit_once(':')?.0);

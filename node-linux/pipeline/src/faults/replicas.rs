@@ -1,7 +1,7 @@
 //! Finds lost replicas: managers and scrapers that have vanished without saying goodbye, while others carry on.
 //!
-//! Replicas often share one address, so a request to it cannot tell how many there are. Instead, each reports to the
-//! leader. A process that is stopped in an orderly way says goodbye, so scaling down is no fault.
+//! Replicas often share one address, so a request to that address cannot tell how many there are. Instead, each replica
+//! reports to the leader. A process that is stopped in an orderly way says goodbye, so scaling down is no fault.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -15,7 +15,8 @@ use super::{Fault, Observation, Subject};
 pub const CHECK_IN_PATH: &str = "/v1/check-ins";
 /// Time between two check-ins of a manager. Scrapers ask for work more often.
 pub const CHECK_IN_EVERY: Duration = Duration::from_secs(4);
-/// A replica is silent if the leader has not heard it for this time. A new one must be heard for as long.
+/// A replica is silent if the leader has not heard it for this time. A new replica counts only after the leader has heard it
+/// for as long.
 const SILENCE: Duration = Duration::from_secs(15);
 /// Most processes that the leader keeps track of.
 const REPLICAS_MAX: usize = 1000;
@@ -39,14 +40,15 @@ pub enum ReplicaRole {
     Scraper,
 }
 
-/// A replica that the cluster has relied on. The database keeps the list of these.
+/// A replica that the cluster has relied on. The database keeps the list of these replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     role: ReplicaRole,
     id: String,
-    /// Its name for people.
+    /// The replica's name for people.
     label: String,
-    /// Whether it has said goodbye. It keeps its place, so that its return is not taken for that of a lost replica.
+    /// Whether the replica has said goodbye. Such a replica stays in the list. Otherwise it would return as a new replica,
+    /// take the place of a lost one, and hide that loss.
     has_left: bool,
 }
 
@@ -57,6 +59,7 @@ pub struct Roster {
     contacts: BTreeMap<(ReplicaRole, String), Contact>,
 }
 
+/// What the leader has heard from one replica.
 #[derive(Debug)]
 struct Contact {
     label: Option<String>,
@@ -71,7 +74,8 @@ impl Contact {
         !self.has_left && now - self.latest_at < SILENCE
     }
 
-    /// Returns whether it has run for a while. A process that crashes soon, or a report that overtakes a goodbye, has not.
+    /// Returns whether the replica has reported for at least [`SILENCE`]. That rules out a process that crashes soon after its
+    /// start, and a late report that arrives after a goodbye.
     fn is_established(&self, now: Instant) -> bool {
         self.is_alive(now) && self.latest_at - self.first_at >= SILENCE
     }
@@ -84,7 +88,7 @@ impl Roster {
         Self { began_at: now, contacts: BTreeMap::new() }
     }
 
-    /// Notes that a replica runs. Without a `label`, it keeps the one that it has.
+    /// Notes that a replica runs. Without a `label`, the replica keeps the label that it has.
     pub fn hear(&mut self, role: ReplicaRole, id: &str, label: Option<&str>, now: Instant) {
         let Some(contact) = self.contact(role, id, now) else { return };
         if now - contact.latest_at >= SILENCE {
@@ -143,7 +147,8 @@ impl Roster {
             let alive =
                 self.contacts.iter().filter(|((own, _), contact)| *own == role && contact.is_alive(now)).count();
             let is_new_leader = now - self.began_at < SILENCE;
-            // If all are silent, the role itself has failed, or the way to it. That is another fault.
+            // If all replicas are silent, either the whole role or the connection to it has failed. Other checks report that.
+            // A new leader has not had the time to hear every replica.
             if is_new_leader || (alive == 0 && !expected.is_empty()) {
                 seen.unknown.push(subject);
                 continue;
