@@ -142,6 +142,7 @@ impl Notices {
         changes_page: &str,
     ) -> Draft {
         let mut lines: Vec<_> = changes.first.iter().map(|change| Line::new(change, channel)).collect();
+        // Without prices and stock, the order is: back, gone, new, changed.
         ranking::sort(&mut lines, &self.verdicts);
         lines.truncate(listed_max);
 

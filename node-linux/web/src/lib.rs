@@ -5,12 +5,12 @@
 //! - `node`, `server`: start and stop the node, its tasks and its HTTP server.
 //! - `ui`: the pages under `/app`. Their forms call the API.
 //! - `api`: the routes under `/v1`.
-//! - `leader`: the tasks of the leader, such as reading price lists. `background`: the tasks of every node.
+//! - `leader`: the tasks of the leader, such as turning alerts into mails. `background`: the tasks of every node.
 //! - `managers`: requests from this node to the managers. `problems`: everything that needs a person.
 //! - `watchlist`: puts the tracked products together.
 //! - `state`: the handles that all handlers and tasks share.
 //! - `schedule`: which scraper runs which site. `runs`: stores their results. `alerting`: the links in alerts.
-//! - `definitions`: this node's copy of the sites, feeds and rules.
+//! - `definitions`: this node's copy of the sites, feeds and rules. `replicas`: the managers and scrapers that report.
 //! - `leadership`: raises the fence after a won election, and says whether this node may write.
 //! - `stored_file`, `ticks`, `error`, `metric_help`: helpers.
 //!
