@@ -1,5 +1,6 @@
 //! Decides how messages and price lists change some items, and which alerts that raises.
 
+mod list_rows;
 mod removal;
 
 use std::{
@@ -8,16 +9,15 @@ use std::{
     time::Duration,
 };
 
-pub use self::removal::Removal;
+pub use self::{list_rows::ListOptions, removal::Removal};
 use crate::{
     alert::{Channel, Event, Examined, Limit, Rule, Rules, Scope, Watch},
     change::{
-        Change, ChangeKind, Dirty, FieldChange, ItemState, MessageKind, Offers, order,
+        Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
     },
     definition::Names,
     item::Item,
-    number::ListNumbers,
     text,
 };
 
@@ -36,14 +36,8 @@ pub struct Update<'a> {
     pub alerts: Vec<Raised>,
     /// The messages that have had the id of another site's item.
     pub moves: Vec<ItemMove>,
-    /// The fields of a list with its time of export. Their values are no part of a fingerprint.
-    pub export_times: Vec<String>,
-    /// The fields that an item keeps if its row lacks them, because their columns have damaged cells.
-    pub damaged_fields: Vec<String>,
-    /// How the numbers in the cells of a list are read.
-    pub numbers: ListNumbers,
-    /// Whether a row that returns is another event, such as the next alarm of a pump.
-    pub rows_come_and_go: bool,
+    /// How the rows of a list are applied. Messages from the queue leave it at its default, which has no effect.
+    pub list: ListOptions,
     rules: &'a Rules,
     /// The watches of the items, as rules.
     watches: HashMap<String, Vec<Rule>>,
@@ -135,10 +129,7 @@ impl<'a> Update<'a> {
             changes: Vec::new(),
             alerts: Vec::new(),
             moves: Vec::new(),
-            export_times: Vec::new(),
-            damaged_fields: Vec::new(),
-            numbers: ListNumbers::default(),
-            rows_come_and_go: false,
+            list: ListOptions::default(),
             rules,
             watches: by_item,
             last_id,
@@ -162,32 +153,6 @@ impl<'a> Update<'a> {
         newer_times.into_values().collect()
     }
 
-    /// Returns whether a row of a price list says something new. If `fields` are given, the row first gets the other
-    /// fields of its item.
-    pub fn complete_row(&mut self, row: &mut Item, fields: Option<&[String]>) -> bool {
-        let Some(state) = self.states.get_mut(&row.id) else { return true };
-        // The leader has put the lists in order, so no clock may make a row outdated.
-        row.scraped_at_ms = state.time_after(row.scraped_at_ms, self.now_ms);
-        let stored = &state.item;
-        if let Some(fields) = fields {
-            complete(row, fields, stored);
-        }
-        for (name, value) in self.damaged_fields.iter().filter_map(|name| stored.fields.get_key_value(name)) {
-            row.fields.entry(name.clone()).or_insert_with(|| value.clone());
-        }
-
-        let is_same_field = |(name, value)| {
-            stored.fields.get::<String>(name).is_some_and(|old| old == value || self.export_times.contains(name))
-        };
-        let is_same = (&stored.url, &stored.title, stored.fields.len()) == (&row.url, &row.title, row.fields.len())
-            && row.fields.iter().all(is_same_field);
-        if is_same && !self.export_times.is_empty() {
-            // The stored fingerprint still includes the time. With a new one, the next list skips this row.
-            state.dirty = state.dirty.max(Dirty::Notes);
-        }
-        !is_same || state.notes.gone_at_ms.is_some()
-    }
-
     /// Applies a state of whose reading nothing is known.
     pub fn apply(&mut self, item: Item, kind: MessageKind) {
         self.receive(Arrival { item, kind, reading: ItemReading::default() });
@@ -204,10 +169,7 @@ impl<'a> Update<'a> {
             }
         };
         let Some(mut change) = change.and_then(|change| reading.judge(change)) else { return };
-        if self.rows_come_and_go && change.kind == ChangeKind::Back && !change.values.retired {
-            self.restart_numbers(&mut change);
-        }
-        change.values.numbers = self.numbers.of_changed(&change.values.fields, change.values.old_at_ms);
+        self.add_list_numbers(&mut change);
         if change.corrects_price() {
             self.states.get_mut(&change.item_id).into_iter().for_each(ItemState::forget_old_price);
         }
@@ -287,17 +249,6 @@ impl<'a> Update<'a> {
         self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
     }
 
-    /// Records the numbers of a returned row as first values, so that those beyond a limit cross it.
-    fn restart_numbers(&self, change: &mut Change) {
-        let Some(state) = self.states.get(&change.item_id) else { return };
-        for (name, value) in &state.item.fields {
-            // A price has its own events, which compare it with the price before.
-            if !value.is_object() && self.numbers.new.number(name, value).is_some() {
-                change.values.fields.insert(name.clone(), FieldChange { old: None, new: Some(value.clone()) });
-            }
-        }
-    }
-
     /// Notes a message with the id of another site's item, unless the user has removed that site.
     fn note_move(&mut self, Item { id, site, .. }: &Item) {
         if let Some(stored) = self.states.get(id).filter(|it| it.item.site != *site && it.notes.retired_at_ms.is_none())
@@ -336,20 +287,6 @@ impl<'a> Update<'a> {
             }
         }
         self.changes.push(change);
-    }
-}
-
-/// Adds the stored values for which a row has no column.
-fn complete(row: &mut Item, columns: &[String], stored: &Item) {
-    let lacks = |name: &str| !columns.iter().any(|column| column == name);
-    row.fields.extend(
-        stored.fields.iter().filter(|(name, _)| lacks(name)).map(|(name, value)| (name.clone(), value.clone())),
-    );
-    if lacks("name") {
-        row.title.clone_from(&stored.title);
-    }
-    if lacks("url") {
-        row.url.clone_from(&stored.url);
     }
 }
 

@@ -174,7 +174,7 @@ mod tests {
         let rules = Rules::from_iter([Rule { limits: vec!["level above 3".parse().unwrap()], ..Rule::default() }]);
         for (rows_come_and_go, level, alerts) in [(true, "9", 2), (true, "5", 2), (true, "2", 1), (false, "9", 1)] {
             let mut update = Update::new(Vec::new(), &[], &rules, 0, 10);
-            update.rows_come_and_go = rows_come_and_go;
+            update.list.rows_come_and_go = rows_come_and_go;
             update.apply(pump("5", 1), MessageKind::New);
             assert_eq!(update.leave("s", 2), 1);
             update.apply(pump(level, 3), MessageKind::New);

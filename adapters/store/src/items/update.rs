@@ -118,10 +118,10 @@ async fn with_watches<'a>(
 
 /// Writes the items, their changes and their alerts.
 pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
-    let Update { states, changes, mut alerts, moves, export_times, .. } = update;
+    let Update { states, changes, mut alerts, moves, list, .. } = update;
     let (sender, batches) = oneshot::channel();
     // While the database works, another thread prepares the items, and frees their memory.
-    let preparing = task::blocking(move || drop(sender.send(row::Batches::new(&states, &export_times))));
+    let preparing = task::blocking(move || drop(sender.send(row::Batches::new(&states, &list.export_times))));
     let writing = async {
         history::insert(write, &changes).await?;
         let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;

@@ -156,11 +156,11 @@ impl ListReading<'_> {
             rows.into_iter().map(|(_, item)| Item { scraped_at_ms: list.started_at_ms, ..item }).collect();
         let ids = value::keys(items.iter().map(|item| &item.id))?;
         let mut update = update::read(write, ids, rules).await?;
-        update.rows_come_and_go = list.settings.rows_come_and_go;
+        update.list.rows_come_and_go = list.settings.rows_come_and_go;
         if let Some(reading) = &list.report.reading {
-            update.export_times.clone_from(&reading.export_times);
-            update.damaged_fields.clone_from(&reading.damaged_fields);
-            update.numbers = ListNumbers {
+            update.list.export_times.clone_from(&reading.export_times);
+            update.list.damaged_fields.clone_from(&reading.damaged_fields);
+            update.list.numbers = ListNumbers {
                 new: reading.numbers.clone().unwrap_or_default(),
                 old: old_numbers.cloned().unwrap_or_default(),
             };
