@@ -4,6 +4,8 @@ mod fields;
 mod former_list;
 mod offers;
 pub mod order;
+mod price_notes;
+mod prices;
 pub mod product;
 pub mod reading;
 mod state;
@@ -17,11 +19,13 @@ pub use self::{
     fields::ValueChange,
     former_list::{FormerList, FormerRow, FormerRows},
     offers::{Candidate, OFFERS_MAX, Offers},
-    state::{Dirty, ItemState, LastKnown, MessageKind, Notes},
+    price_notes::{LastKnown, PriceNotes},
+    prices::Offer,
+    state::{Dirty, ItemState, MessageKind, Notes},
 };
 pub use crate::compat::Update;
 use crate::{
-    item::{Doubt, Item, Money, Source, kind::PRICE},
+    item::{Doubt, Item, Money},
     stock::Stock,
 };
 
@@ -137,17 +141,6 @@ pub struct ChangedValues {
     pub retired: bool,
 }
 
-/// The price of an item.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Offer {
-    /// Name of its site.
-    pub site: String,
-    /// Id of the item.
-    pub item_id: String,
-    /// The price.
-    pub price: Money,
-}
-
 /// A field before and after a change. A side on which the item lacks the field is left out.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FieldChange {
@@ -190,80 +183,16 @@ impl ChangedValues {
             old_title: old.filter(|old| old.title != new.title).map(|old| old.title.clone()),
             old_url: old.filter(|old| old.url != new.url).map(|old| old.url.clone()),
             fields,
-            numbers: BTreeMap::new(),
-            price: new
-                .price()
-                .filter(|(field, _)| !old.is_some_and(|old| is_other_amount(old, field)))
-                .map(|(_, price)| price),
-            old_price: old
-                .and_then(Item::price)
-                .filter(|(field, _)| !is_other_amount(new, field))
-                .map(|(_, price)| price),
-            stock: Stock::from_item(new),
-            old_stock: old.and_then(Stock::from_item),
-            no_longer_sold_out: old.is_some_and(|old| is_no_longer_sold_out(old, new)),
             old_at_ms: old.map(|old| old.scraped_at_ms),
-            undercuts: Vec::new(),
-            undercut_by: Vec::new(),
             doubts: new.doubts(),
-            reading_changed: false,
-            correction: false,
-            retired: false,
+            ..Self::price_and_stock(old, new)
         }
-    }
-
-    /// Returns the stock after the change, also for a page that tells its stock only while the item is sold out.
-    pub fn implied_stock(&self) -> Option<Stock> {
-        // Another version of the reader may only have missed the words.
-        let is_restocked = self.no_longer_sold_out && !self.reading_changed && !self.correction;
-        self.stock.or(is_restocked.then_some(Stock::InStock))
     }
 
     /// Returns whether the title, the address or a field has changed.
     pub fn differ(&self) -> bool {
         self.old_title.is_some() || self.old_url.is_some() || !self.fields.is_empty()
     }
-
-    /// Returns the old and the new price if there are both, and they differ.
-    pub fn prices(&self) -> Option<(&Money, &Money)> {
-        self.old_price.as_ref().zip(self.price.as_ref()).filter(|(old, new)| !old.is_same(new))
-    }
-
-    /// Returns [`Money::change_from`] of the [`ChangedValues::prices`].
-    pub fn price_change(&self) -> Option<i64> {
-        self.prices().and_then(|(old, new)| new.change_from(old))
-    }
-}
-
-impl Change {
-    /// Returns whether the price before this change was misread.
-    pub fn corrects_price(&self) -> bool {
-        self.values.correction && self.values.prices().is_some()
-    }
-
-    /// Returns a number by which the most important changes come first: falls of prices by their size, then returns to stock.
-    pub fn rank(&self) -> i64 {
-        let ChangedValues { stock, old_stock, .. } = self.values;
-        let has_arrived = stock == Some(Stock::InStock) && old_stock.is_some_and(|old| old != Stock::InStock);
-        let fall = self.values.price_change().unwrap_or_default().min(0);
-        fall.saturating_mul(2).saturating_sub((self.kind == ChangeKind::Back || has_arrived).into())
-    }
-}
-
-/// Returns whether a field is an amount beside the item's `price`, such as that for shipping. It is no price in the
-/// state before or after either, even if it is the only amount there.
-fn is_other_amount(item: &Item, field: &str) -> bool {
-    field != PRICE
-        && item.fields.get(field).and_then(Money::of).is_some()
-        && item.fields.get(PRICE).is_some_and(|price| price.is_null() || Money::of(price).is_some())
-}
-
-/// Returns whether a page has dropped its "Sold out". Declared data that lose their stock tell nothing.
-fn is_no_longer_sold_out(old: &Item, new: &Item) -> bool {
-    old.source("availability") == Some(Source::Page)
-        && Stock::from_item(old) == Some(Stock::OutOfStock)
-        && Stock::from_item(new).is_none()
-        && new.price().is_some()
 }
 
 /// Returns whether two values differ at most in how a number is written. PostgreSQL rewrites the numbers that it stores.

@@ -170,8 +170,10 @@ impl<'a> Update<'a> {
         };
         let Some(mut change) = change.and_then(|change| reading.judge(change)) else { return };
         self.add_list_numbers(&mut change);
-        if change.corrects_price() {
-            self.states.get_mut(&change.item_id).into_iter().for_each(ItemState::forget_old_price);
+        if change.corrects_price()
+            && let Some(state) = self.states.get_mut(&change.item_id)
+        {
+            state.notes.prices.forget_old_price();
         }
         self.record(change);
     }

@@ -217,7 +217,7 @@ mod tests {
             None => Verdict::Nothing,
             Some(values) if values.correction => {
                 assert_eq!(events, []);
-                assert_eq!(update.states["a"].notes.price_change, None);
+                assert_eq!(update.states["a"].notes.prices.price_change, None);
                 Verdict::Correction
             }
             Some(values) if values.reading_changed => Verdict::ReadingChanged(events),

@@ -1,12 +1,9 @@
 //! The stored state of an item, and how a message changes it.
 
-use serde::{Deserialize, Serialize};
-
-use super::{Change, ChangeKind, ChangedValues, order};
+use super::{Change, ChangeKind, ChangedValues, PriceNotes, order};
 use crate::{
     clock::{follows_step_back, is_far_ahead},
-    item::{Item, Money, kind::PRICE},
-    stock::Stock,
+    item::Item,
 };
 
 /// Whether a message was received before, which decides what it may change.
@@ -56,21 +53,8 @@ pub struct Notes {
     pub gone_at_ms: Option<i64>,
     /// Equals `gone_at_ms` if the item is gone only because it is no longer tracked.
     pub retired_at_ms: Option<i64>,
-    /// The price before its latest change.
-    pub old_price: Option<Money>,
-    /// The time of that change.
-    pub price_changed_at_ms: Option<i64>,
-    /// Its size, in hundredths of a percent.
-    pub price_change: Option<i64>,
-    /// Values that the item no longer shows.
-    pub last_known: Option<LastKnown>,
-}
-
-/// The price and the stock that an item has stopped showing. Many shops show no price for an item that is sold out.
-#[derive(Default, PartialEq, Serialize, Deserialize)]
-pub struct LastKnown {
-    price: Option<Money>,
-    stock: Option<Stock>,
+    /// The earlier price and stock of an offer. They stay empty for other items.
+    pub prices: PriceNotes,
 }
 
 impl ItemState {
@@ -107,7 +91,7 @@ impl ItemState {
             self.notes.confirmed_at_ms = Some(at_ms.min(now_ms));
             self.dirty = self.dirty.max(Dirty::Notes);
         } else {
-            self.note(&values, at_ms);
+            self.notes.prices.note(&values, at_ms);
             // A confirmation from the future would refuse states again when the clock comes near it.
             self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > at_ms);
             self.revision += i64::from(kind == MessageKind::New);
@@ -161,22 +145,10 @@ impl ItemState {
         !self.is_confirmed_after(at_ms, now_ms) && self.is_before(at_ms, now_ms)
     }
 
-    /// Drops the notes about the latest change of the price. A misread price is nothing to compare with.
-    pub(crate) fn forget_old_price(&mut self) {
-        self.notes.old_price = None;
-        self.notes.price_changed_at_ms = None;
-        self.notes.price_change = None;
-    }
-
     /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
     pub(crate) fn catch_up(&mut self, latest: Option<&Change>) {
-        let Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, .. } = self.notes;
-        let gone_at_ms = gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
-        self.notes = Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, ..Notes::default() };
-        let price = self.item.price().map(|(_, price)| price);
-        if let Some(latest) = latest.filter(|latest| latest.values.price == price) {
-            self.note(&latest.values, latest.at_ms);
-        }
+        self.notes.gone_at_ms = self.notes.gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
+        self.notes.prices = PriceNotes::from_latest_change(&self.item, latest);
     }
 
     /// Returns a time that counts as later than all that is known of the item: `at_ms`, if that does.
@@ -222,27 +194,8 @@ impl ItemState {
 
     fn compared_with(&self, item: &Item) -> ChangedValues {
         let mut values = ChangedValues::between(Some(&self.item), item);
-        if let Some(last) = &self.notes.last_known {
-            // While the price is missing, the amount that is left does not take its place.
-            if let Some((left, _)) = self.item.price().filter(|(field, _)| *field != PRICE && last.price.is_some()) {
-                values.old_price = None;
-                values.price.take_if(|_| item.price().is_some_and(|(field, _)| field == left));
-            }
-            values.old_price = values.old_price.or_else(|| last.price.clone());
-            values.old_stock = values.old_stock.or(last.stock);
-        }
+        self.notes.prices.add_last_known(&mut values, &self.item, item);
         values
-    }
-
-    fn note(&mut self, values: &ChangedValues, at_ms: i64) {
-        if let Some((old, _)) = values.prices() {
-            self.notes.old_price = Some(old.clone());
-            self.notes.price_changed_at_ms = Some(at_ms);
-            self.notes.price_change = values.price_change();
-        }
-        let price = values.old_price.clone().filter(|_| values.price.is_none());
-        let stock = values.old_stock.filter(|_| values.implied_stock().is_none());
-        self.notes.last_known = Some(LastKnown { price, stock }).filter(|last| *last != LastKnown::default());
     }
 
     /// Returns a change of this item, which has no id yet.

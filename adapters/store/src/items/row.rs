@@ -8,7 +8,7 @@ use std::{
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    change::{Dirty, ItemState, LastKnown, Notes, product},
+    change::{Dirty, ItemState, LastKnown, Notes, PriceNotes, product},
     gtin,
     item::{Fingerprint, Item, Money, weight::Weight},
     stock::Stock,
@@ -188,13 +188,35 @@ fn hash_of_keys(site: &str, others: [Option<&String>; 3], gone_at_ms: Option<i64
 
 fn state(row: StateRow) -> ItemState {
     let keys = hash_of_keys(&row.site, [&row.sort_title, &row.gtin, &row.mpn].map(Option::as_ref), row.gone_at_ms);
-    let StateRow { id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, .. } = row;
-    let StateRow { confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, .. } = row;
-    let retired_at_ms = row.retired_at_ms;
-    let notes =
-        Notes { confirmed_at_ms, gone_at_ms, retired_at_ms, old_price, price_changed_at_ms, price_change, last_known };
-    let item = Item { id, site, url, title, fields, scraped_at_ms };
-    ItemState { item, stored_at_ms, revision, notes, dirty: Dirty::Nothing, stored_keys: Some(keys) }
+
+    let item = Item {
+        id: row.id,
+        site: row.site,
+        url: row.url,
+        title: row.title,
+        fields: row.fields,
+        scraped_at_ms: row.scraped_at_ms,
+    };
+    let prices = PriceNotes {
+        old_price: row.old_price,
+        price_changed_at_ms: row.price_changed_at_ms,
+        price_change: row.price_change,
+        last_known: row.last_known,
+    };
+    let notes = Notes {
+        confirmed_at_ms: row.confirmed_at_ms,
+        gone_at_ms: row.gone_at_ms,
+        retired_at_ms: row.retired_at_ms,
+        prices,
+    };
+    ItemState {
+        item,
+        stored_at_ms: row.stored_at_ms,
+        revision: row.revision,
+        notes,
+        dirty: Dirty::Nothing,
+        stored_keys: Some(keys),
+    }
 }
 
 fn new_state<'s>(
@@ -220,10 +242,10 @@ fn new_state<'s>(
         price_micros,
         confirmed_at_ms: notes.confirmed_at_ms,
         gone_at_ms: notes.gone_at_ms,
-        old_price: &notes.old_price,
-        price_changed_at_ms: notes.price_changed_at_ms,
-        price_change: notes.price_change,
-        last_known: &notes.last_known,
+        old_price: &notes.prices.old_price,
+        price_changed_at_ms: notes.prices.price_changed_at_ms,
+        price_change: notes.prices.price_change,
+        last_known: &notes.prices.last_known,
         retired_at_ms: notes.retired_at_ms,
         mpn: product::mpn(item),
         stock: Stock::from_item(item),
