@@ -9,14 +9,15 @@ mod need;
 pub mod new_low;
 mod number_limit;
 mod offer_move;
+mod price_rules;
 pub mod told;
+mod watch;
 
 use std::{borrow::Cow, collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub(crate) use self::offer_move::{OfferMove, PriceMove};
 pub use self::{
     delivery::{Message, MessageLine, Notice, UsualChannel},
     destination::Destination,
@@ -24,16 +25,18 @@ pub use self::{
     index::Rules,
     need::Need,
     number_limit::NumberLimit,
+    price_rules::{Limit, Scope},
+    watch::Watch,
+};
+pub(crate) use self::{
+    offer_move::{OfferMove, PriceMove},
+    price_rules::CLEAR_DIFFERENCE,
 };
 use crate::{
     change::{Change, ChangeKind},
     item::{Item, Money, nested},
     text::fold,
 };
-
-/// A person notices a difference between two prices from this share on, in hundredths of a percent. Restless shops move
-/// their prices by up to 4 % without any sale.
-pub(crate) const CLEAR_DIFFERENCE: i64 = 500;
 
 /// Chooses items and events, and names the recipients.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -68,25 +71,6 @@ pub struct Rule {
     pub cheaper_than: Option<String>,
     /// The other events that it reports.
     pub events: Vec<Event>,
-}
-
-/// Whose offers a rule follows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Scope {
-    /// Each item that the rule chooses.
-    #[default]
-    Items,
-    /// Each variant of the [tracked product](crate::watchlist) that owns the rule.
-    Variants,
-    /// The one variant that counts for the tracked product that owns the rule. The setting is `per_product`.
-    Product,
-}
-
-/// A price that others are compared with.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Limit {
-    currency: String,
-    micros: i64,
 }
 
 /// The name and the recipients of a rule. The database stores this as JSON.
@@ -151,14 +135,6 @@ pub enum Event {
     Below,
 }
 
-impl Event {
-    /// The events that the check of a product decides, in the order in which its webhook has them. See [`Scope::Product`].
-    pub const PER_PRODUCT: [Self; 4] = [Self::Target, Self::AnyFall, Self::PriceRose, Self::BackInStock];
-
-    /// The events that the change of an item decides, and that a product reports only for its chosen variant, if it has one.
-    pub(crate) const PER_VARIANT: [Self; 3] = [Self::PriceBelow, Self::PriceFell, Self::OutOfStock];
-}
-
 /// A change that a rule reports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Alert {
@@ -177,19 +153,6 @@ pub struct Envelope {
     pub html: Option<String>,
     /// Where the text is posted. No mail is sent then.
     pub webhook: Option<HttpTarget>,
-}
-
-/// An alert for one item, which a user has set on its page.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub struct Watch {
-    /// Id of the item.
-    pub item_id: String,
-    /// Mail address, or URL of a [`Destination`]; empty for the usual recipients. An item has one watch for each.
-    pub recipient: String,
-    /// Reports a price that falls below this one.
-    pub price_below: Option<Money>,
-    /// Reports that the item can be bought again.
-    pub back_in_stock: bool,
 }
 
 /// A change with the numbers that every rule needs, so that they are read once.
@@ -229,23 +192,6 @@ impl Channel {
     }
 }
 
-impl Limit {
-    /// Returns a price as a limit; none if its amount is no number.
-    pub fn from_price(price: &Money) -> Option<Self> {
-        Some(Self { currency: price.currency.clone(), micros: price.micros()? })
-    }
-
-    /// Returns the limit as a price.
-    pub fn price(&self) -> Money {
-        Money::of_micros(self.micros, self.currency.clone())
-    }
-
-    /// Returns the limit below which a price is at most this one.
-    pub(crate) fn inclusive(&self) -> Self {
-        Self { currency: self.currency.clone(), micros: self.micros.saturating_add(1) }
-    }
-}
-
 impl<'a> Examined<'a> {
     /// Examines a change.
     pub fn new(change: &'a Change) -> Self {
@@ -256,10 +202,8 @@ impl<'a> Examined<'a> {
         let Change { kind, values, .. } = self.change;
         let is_known = matches!(kind, ChangeKind::Changed | ChangeKind::Back);
         match event {
-            Event::Cheaper => rule.cheaper_than.as_ref().is_some_and(|chosen| {
-                values.undercuts.iter().any(|offer| offer.site == *chosen)
-                    || (self.change.site == *chosen && !values.undercut_by.is_empty())
-            }),
+            Event::New => *kind == ChangeKind::New,
+            Event::Gone => *kind == ChangeKind::Gone,
             Event::Changed => {
                 let has_changed = |name: &String| match name.as_str() {
                     "*" => values.differ(),
@@ -272,6 +216,7 @@ impl<'a> Examined<'a> {
             Event::Above | Event::Below => {
                 rule.limits.iter().any(|limit| limit.event() == event && limit.is_crossed_by(values))
             }
+            Event::Cheaper => rule.is_rival_undercut(self.change),
             _ => self.offer.raises(event, rule),
         }
     }
@@ -291,36 +236,7 @@ impl Rule {
 
     /// Returns whether it has any event.
     pub fn has_event(&self) -> bool {
-        self.price_below.is_some()
-            || self.price_fell.is_some()
-            || self.target.is_some()
-            || self.price_rose.is_some()
-            || self.cheaper_than.is_some()
-            || !self.changed.is_empty()
-            || !self.limits.is_empty()
-            || !self.events.is_empty()
-    }
-
-    /// Returns the limit below which a price reaches the target.
-    pub fn target_limit(&self) -> Option<Limit> {
-        self.target.as_ref().map(|target| self.limit_of_target(target))
-    }
-
-    /// Returns the limit of [`Event::PriceBelow`]. The watchlist shows that of a tracked product as its target.
-    fn crossing_limit(&self) -> Option<Limit> {
-        let limit = self.price_below.as_ref()?;
-        Some(if self.is_product_alert() { self.limit_of_target(limit) } else { limit.clone() })
-    }
-
-    /// For people, a price at the target has reached it. A webhook keeps its released event, which needs a lower price.
-    fn limit_of_target(&self, target: &Limit) -> Limit {
-        if self.is_for_people() { target.inclusive() } else { target.clone() }
-    }
-
-    /// Returns whether an event is decided after each check of a tracked product, and not for each change.
-    pub(crate) fn decides_per_product(&self, event: Event) -> bool {
-        let is_fall_for_people = event == Event::PriceFell && self.is_for_people();
-        self.scope == Scope::Product && (Event::PER_PRODUCT.contains(&event) || is_fall_for_people)
+        self.follows_prices() || !self.changed.is_empty() || !self.limits.is_empty() || !self.events.is_empty()
     }
 
     /// Returns whether its alerts are mails or messages. See [`Rule::by_audience`].
@@ -337,11 +253,6 @@ impl Rule {
             Vec::from([for_webhook, for_people].map(|channel| Cow::Owned(Self { channel, ..self.clone() })))
         });
         (!is_mixed).then_some(Cow::Borrowed(self)).into_iter().chain(parts.into_iter().flatten())
-    }
-
-    /// Returns whether a tracked product owns the rule.
-    pub(crate) fn is_product_alert(&self) -> bool {
-        self.scope != Scope::Items
     }
 
     /// Returns the channel of its alerts. For people, that of a product has no name, like that of a watch.
@@ -362,34 +273,6 @@ impl Rule {
         let has_value = |field: &Value| self.value.as_ref().is_none_or(|wanted| is_value(field, wanted));
         self.field.as_ref().is_none_or(|path| nested::get(item, path).is_some_and(has_value))
             && self.words.iter().all(|word| text.contains(word.as_str()))
-    }
-}
-
-impl Watch {
-    /// Returns whether its recipient is a URL, which is a secret.
-    pub fn has_url(&self) -> bool {
-        self.recipient.contains("://")
-    }
-
-    /// Returns where its alerts go.
-    pub fn channel(&self) -> Channel {
-        let own = Some(self.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
-        if self.has_url() {
-            Channel { notify: own, ..Channel::default() }
-        } else {
-            Channel { to: own, ..Channel::default() }
-        }
-    }
-}
-
-impl From<&Watch> for Rule {
-    fn from(watch: &Watch) -> Self {
-        Self {
-            channel: watch.channel(),
-            price_below: watch.price_below.as_ref().and_then(Limit::from_price),
-            events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
-            ..Self::default()
-        }
     }
 }
 
@@ -419,70 +302,10 @@ mod tests {
         serde_json::from_value(item).unwrap()
     }
 
-    fn priced(price: &str) -> Value {
-        price.parse::<Money>().map_or(json!({}), |price| json!({"price": price}))
-    }
-
-    fn events(rule: &Rule, kind: ChangeKind, old: Value, new: Value) -> Vec<Event> {
+    pub(super) fn events(rule: &Rule, kind: ChangeKind, old: Value, new: Value) -> Vec<Event> {
         let values = ChangedValues::between((kind != ChangeKind::New).then_some(&item(old)), &item(new));
         let change = Change { id: 1, kind, item_id: "a".into(), site: "s".into(), at_ms: 1, stored_at_ms: 1, values };
         rule.events(&Examined::new(&change)).collect()
-    }
-
-    #[test]
-    fn the_limit_of_a_tracked_product_is_reached_at_its_amount_except_for_a_webhook() {
-        let price_below = Limit::from_price(&"200 EUR".parse().unwrap());
-        for scope in [Scope::Variants, Scope::Product] {
-            let mut rule = Rule { price_below: price_below.clone(), scope, ..Rule::default() };
-            let fires = |rule: &Rule, new| !events(rule, ChangeKind::Changed, priced("€249"), priced(new)).is_empty();
-            assert!(fires(&rule, "€200") && !fires(&rule, "€200.01"));
-
-            rule.channel.webhook = Some("https://hook.example/".into());
-            assert!(!fires(&rule, "€200") && fires(&rule, "€199.99"));
-        }
-    }
-
-    #[test]
-    fn a_limit_fires_when_it_is_crossed_in_its_own_currency() {
-        let rule = Rule { price_below: Limit::from_price(&"200 EUR".parse().unwrap()), ..Rule::default() };
-        let fires = |old, new| events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceBelow];
-        assert!(fires("€249", "€199.99") && fires("€200", "€199") && fires("", "€1") && fires("$100", "€100"));
-        assert!(!fires("€249", "€200") && !fires("€199", "€150") && !fires("€249", "$100") && !fires("€249", ""));
-        assert_eq!(events(&rule, ChangeKind::New, json!({}), priced("€5")), [Event::PriceBelow]);
-        let elsewhere = Rule { site: Some("other".into()), ..rule.clone() };
-        assert_eq!(events(&elsewhere, ChangeKind::New, json!({}), priced("€5")), []);
-    }
-
-    #[test]
-    fn a_fall_is_measured_exactly() {
-        let fires = |least, old, new| {
-            let rule = Rule { price_fell: Some(least), ..Rule::default() };
-            events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceFell]
-        };
-        assert!(fires(1000, "€0.70", "€0.63") && fires(0, "€1000", "€999.99"));
-        assert!(!fires(1000, "€100", "€90.01") && !fires(1000, "€100", "$1") && !fires(0, "€1000", "€1000.01"));
-        assert!(!fires(1, "€1000", "€999.99"));
-    }
-
-    #[test]
-    fn the_stock_fires_when_it_turns() {
-        let rule = Rule { events: vec![Event::BackInStock, Event::OutOfStock], ..Rule::default() };
-        let of = |kind, old: u8, new: u8| events(&rule, kind, json!({"stock": old}), json!({"stock": new}));
-        assert_eq!(of(ChangeKind::Changed, 0, 3), [Event::BackInStock]);
-        assert_eq!(of(ChangeKind::Changed, 3, 0), [Event::OutOfStock]);
-        assert_eq!(of(ChangeKind::Back, 3, 3), [Event::BackInStock]);
-        for (kind, old, new) in [(ChangeKind::Changed, 3, 2), (ChangeKind::Back, 0, 0), (ChangeKind::New, 0, 0)] {
-            assert_eq!(of(kind, old, new), [], "{kind:?} {old} {new}");
-        }
-    }
-
-    #[test]
-    fn a_stock_that_vanishes_is_a_return_only_if_the_words_of_the_page_have_told_it() {
-        let rule = Rule { events: vec![Event::BackInStock], ..Rule::default() };
-        for (source, expected) in [("page", &[Event::BackInStock][..]), ("json-ld", &[]), ("selector", &[])] {
-            let sold_out = json!({"availability": "out_of_stock", (Item::SOURCES): {"availability": source}});
-            assert_eq!(events(&rule, ChangeKind::Changed, sold_out, priced("€5")), expected, "{source}");
-        }
     }
 
     #[test]

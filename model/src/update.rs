@@ -1,6 +1,7 @@
 //! Decides how messages and price lists change some items, and which alerts that raises.
 
 mod list_rows;
+mod offer_alerts;
 mod removal;
 
 use std::{
@@ -9,9 +10,9 @@ use std::{
     time::Duration,
 };
 
-pub use self::{list_rows::ListOptions, removal::Removal};
+pub use self::{list_rows::ListOptions, offer_alerts::OfferDetails, removal::Removal};
 use crate::{
-    alert::{Channel, Event, Examined, Limit, Rule, Rules, Scope, Watch},
+    alert::{Channel, Event, Examined, Rule, Rules, Watch},
     change::{
         Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
@@ -20,9 +21,6 @@ use crate::{
     item::Item,
     text,
 };
-
-/// Puts a reached target before the largest fall, whose rank is −20,001.
-const TARGET_RANK: i64 = -100_000;
 
 /// Some items, and what has happened to them. The store reads the inputs, and writes the results.
 pub struct Update<'a> {
@@ -81,35 +79,21 @@ pub struct Raised {
     pub events: Vec<Event>,
     /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
     pub new_on: Option<String>,
-    /// The tracked product. Its alert waits for the other checks of its shop, so that a sale is one message.
-    pub product: Option<String>,
-    /// The tracked product whose chosen variant [limits the events](crate::watchlist::Product::drop_other_variants).
-    pub variant_of: Option<String>,
-    /// See [`Rule::target_limit`].
-    pub target: Option<Limit>,
-    /// The change of a tracked product's offer, which is reported in place of that of the item.
-    pub offer_change: Option<Box<Change>>,
+    /// What an alert about an offer or a tracked product needs in addition.
+    pub offer: OfferDetails,
 }
 
 impl Raised {
     /// Returns the alert of a rule about a change.
     pub(crate) fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
-        let follows_variant = rule.scope == Scope::Product && events.iter().any(|it| Event::PER_VARIANT.contains(it));
         Self {
             change_id: change.id,
             channel: rule.alert_channel(),
-            rank: if events.contains(&Event::Target) {
-                change.rank().saturating_add(TARGET_RANK)
-            } else {
-                change.rank()
-            },
             digest: rule.digest,
-            events,
+            rank: offer_alerts::rank(change, &events),
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
-            product: (rule.is_product_alert() && rule.is_for_people()).then(|| change.site.clone()),
-            variant_of: follows_variant.then(|| change.site.clone()),
-            target: rule.target_limit(),
-            offer_change: None,
+            offer: OfferDetails::new(rule, change, &events),
+            events,
         }
     }
 }
@@ -280,10 +264,7 @@ impl<'a> Update<'a> {
                 let events: Vec<_> = rule.events(&examined).filter(|event| !rule.decides_per_product(*event)).collect();
                 if !events.is_empty() && rule.chooses(item, &text) {
                     let mut alert = Raised::new(&rule, &change, events);
-                    // An alert that waits with that of its product becomes one alert with it.
-                    if rule.is_for_people() && self.rules.product_alert(&change.site).is_some() {
-                        alert.product = Some(change.site.clone());
-                    }
+                    alert.offer.join_product_alert(&rule, self.rules, &change.site);
                     self.alerts.push(alert);
                 }
             }

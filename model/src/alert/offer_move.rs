@@ -73,10 +73,8 @@ impl OfferMove {
             Event::AnyFall => is_wanted && prices.is_new_fall(),
             Event::BackInStock => is_wanted && self.is_back_in_stock(rule),
             Event::OutOfStock => is_wanted && self.has_sold_out(),
-            Event::New => is_wanted && self.kind == ChangeKind::New,
-            Event::Gone => is_wanted && self.kind == ChangeKind::Gone,
-            // These are about an item's other fields, and about other offers.
-            Event::Changed | Event::Above | Event::Below | Event::Cheaper => false,
+            // These events need more than an offer's price and stock. `Examined` decides them.
+            Event::New | Event::Gone | Event::Changed | Event::Above | Event::Below | Event::Cheaper => false,
         }
     }
 

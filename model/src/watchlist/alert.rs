@@ -27,7 +27,7 @@ impl Product {
         let is_other =
             |change: &Change| change.item_id != *variant && !is_same_title(&self.summary.title, &change.values.title);
 
-        for alert in alerts.iter_mut().filter(|alert| alert.variant_of.as_deref() == Some(name)) {
+        for alert in alerts.iter_mut().filter(|alert| alert.offer.variant_of.as_deref() == Some(name)) {
             if changes.iter().find(|change| change.id == alert.change_id).is_some_and(is_other) {
                 alert.events.retain(|event| !Event::PER_VARIANT.contains(event));
             }
@@ -123,8 +123,9 @@ impl Product {
             let change = offer_change.get_or_insert_with(|| cause.clone());
             change.values.old_at_ms = cause.values.old_at_ms.max(last_good_at_ms.filter(|at_ms| *at_ms < cause.at_ms));
         }
-        let alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
-        Some(Raised { offer_change: offer_change.map(Box::new), ..alert })
+        let mut alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
+        alert.offer.change = offer_change.map(Box::new);
+        Some(alert)
     }
 
     /// Lets the verdict decide about the move to the next `step`. The usual price is that which the mail will name.

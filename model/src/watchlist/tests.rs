@@ -148,7 +148,7 @@ impl Tracked {
         };
         self.now_ms += DAY_MS;
         let alerts = self.product.check(&check);
-        self.offer_change = alerts.last().and_then(|alert| alert.offer_change.clone());
+        self.offer_change = alerts.last().and_then(|alert| alert.offer.change.clone());
         alerts.into_iter().flat_map(|alert| alert.events).collect()
     }
 

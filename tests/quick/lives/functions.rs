@@ -205,7 +205,7 @@ impl World {
 
     fn send(&mut self, alerts: Vec<Raised>) {
         for alert in alerts {
-            let change = alert.offer_change.as_deref().or(self.changes.iter().rfind(|it| it.id == alert.change_id));
+            let change = alert.offer.change.as_deref().or(self.changes.iter().rfind(|it| it.id == alert.change_id));
             self.record.add_alert(&alert.channel.rule, &json!({"events": alert.events, "change": change}));
         }
     }

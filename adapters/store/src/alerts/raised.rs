@@ -64,7 +64,7 @@ pub(crate) async fn drop_other_variants(
     alerts: &mut Vec<Raised>,
     changes: &[Change],
 ) -> Result<(), DatabaseError> {
-    let names: BTreeSet<String> = alerts.iter().filter_map(|alert| alert.variant_of.clone()).collect();
+    let names: BTreeSet<String> = alerts.iter().filter_map(|alert| alert.offer.variant_of.clone()).collect();
     for name in names {
         if let Some(product) = tracked::read(&mut write.session, &name).await? {
             product.drop_other_variants(&name, alerts, changes);
@@ -87,7 +87,7 @@ pub(crate) async fn drop_repeats(
         let Some(change) = changes.get(place).filter(|change| change.values.old_price.is_some()) else { continue };
 
         let earlier = earlier_changes(write, change).await?;
-        new_low::drop_repeats(&mut alert.events, alert.target.as_ref(), change, earlier.iter());
+        new_low::drop_repeats(&mut alert.events, alert.offer.target.as_ref(), change, earlier.iter());
     }
     alerts.retain(|alert| !alert.events.is_empty());
     Ok(())
@@ -124,7 +124,7 @@ pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> 
         for mut new in rows(write, std::slice::from_ref(alert)).await? {
             let waiting = write.session.run(WAITING, &[&new.channel_hash, &new.change_id]).await?;
             if let Some(WaitingAlert { item_id, events }) = waiting.all()?.pop() {
-                let is_same_item = alert.offer_change.as_ref().is_none_or(|change| change.item_id == item_id);
+                let is_same_item = alert.offer.change.as_ref().is_none_or(|change| change.item_id == item_id);
                 if is_same_item && alert.channel.webhook.is_none() {
                     merge(write, &new, row::parse(&events)?, &alert.events).await?;
                     continue;
@@ -210,10 +210,10 @@ async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAler
                 channel: channel.clone(),
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,
-                held_for: first_run.or(alert.product.as_deref()).unwrap_or_default(),
+                held_for: first_run.or(alert.offer.product.as_deref()).unwrap_or_default(),
                 due_at_ms: value::after(write.now_ms, alert.digest),
                 rank: alert.rank,
-                offer_change: alert.offer_change.as_ref().map(value::json).transpose()?,
+                offer_change: alert.offer.change.as_ref().map(value::json).transpose()?,
             });
         }
     }

@@ -1,0 +1,47 @@
+//! Watches: the rules for the price and the stock of one item.
+
+use serde::Deserialize;
+
+use super::{Channel, Event, Limit, Rule};
+use crate::item::Money;
+
+/// An alert for one item, which a user has set on its page.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Watch {
+    /// Id of the item.
+    pub item_id: String,
+    /// Mail address, or URL of a [`Destination`]; empty for the usual recipients. An item has one watch for each.
+    pub recipient: String,
+    /// Reports a price that falls below this one.
+    pub price_below: Option<Money>,
+    /// Reports that the item can be bought again.
+    pub back_in_stock: bool,
+}
+
+impl Watch {
+    /// Returns whether its recipient is a URL, which is a secret.
+    pub fn has_url(&self) -> bool {
+        self.recipient.contains("://")
+    }
+
+    /// Returns where its alerts go.
+    pub fn channel(&self) -> Channel {
+        let own = Some(self.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
+        if self.has_url() {
+            Channel { notify: own, ..Channel::default() }
+        } else {
+            Channel { to: own, ..Channel::default() }
+        }
+    }
+}
+
+impl From<&Watch> for Rule {
+    fn from(watch: &Watch) -> Self {
+        Self {
+            channel: watch.channel(),
+            price_below: watch.price_below.as_ref().and_then(Limit::from_price),
+            events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
+            ..Self::default()
+        }
+    }
+}
