@@ -1,0 +1,233 @@
+//! Decides whether an alert about an offer only repeats the price or the return to stock that a person knows.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::News;
+use crate::{
+    alert::{CLEAR_DIFFERENCE, Event},
+    change::{Change, ChangeKind, ChangedValues},
+    item::Money,
+    stock::Stock,
+};
+
+/// A return to stock is told once in this time. A last piece goes into baskets and out again several times a day.
+const RETURN_TOLD_FOR_MS: i64 = 24 * 3_600_000;
+
+/// The events that say "you can buy it for this price". Only they can repeat other news about an offer.
+const OFFER_EVENTS: [Event; 5] =
+    [Event::Target, Event::AnyFall, Event::PriceFell, Event::PriceBelow, Event::BackInStock];
+
+/// How an item can be bought after a change. An item that names no stock counts as in stock.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct OfferNews {
+    price: Option<Money>,
+    stock: Stock,
+    /// Whether the change has brought this stock.
+    is_return: bool,
+    /// Whether the change was reported as a reached target.
+    is_target: bool,
+    /// Whether the item was known before, and all events of the alert are [`OFFER_EVENTS`].
+    #[serde(skip)]
+    may_repeat: bool,
+    /// The price before this change, and before each change of [`News::add_history`].
+    #[serde(skip)]
+    earlier: Vec<EarlierPrice>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct EarlierPrice {
+    price: Money,
+    /// Id of the change that has replaced this price.
+    until_id: i64,
+}
+
+impl OfferNews {
+    /// Returns the offer after a change; none if the item cannot be bought.
+    pub(super) fn new(change: &Change, events: &[Event]) -> Option<Self> {
+        let Change { kind, values, .. } = change;
+        let stock = stock_after(values);
+        if *kind == ChangeKind::Gone || stock == Stock::OutOfStock {
+            return None;
+        }
+        Some(Self {
+            price: values.price.clone(),
+            stock,
+            is_return: *kind == ChangeKind::Back || has_stock_moved(values),
+            is_target: events.contains(&Event::Target) || events.contains(&Event::PriceBelow),
+            may_repeat: *kind != ChangeKind::New && may_repeat(events),
+            earlier: Vec::from_iter(EarlierPrice::before(change)),
+        })
+    }
+
+    /// Adds the prices before some earlier changes of the item.
+    pub(super) fn add_history(&mut self, changes: &[Change]) {
+        self.earlier.extend(changes.iter().filter_map(EarlierPrice::before));
+    }
+}
+
+impl News {
+    /// Adds the item's own change to the news of a tracked product. If the cheapest variant has come back, the product's
+    /// price falls, but the news is a return to stock.
+    pub fn add_cause(&mut self, cause: &Change) {
+        let is_same_item = self.item_id.as_ref() == Some(&cause.item_id);
+        // Some shops mark a variant that is sold out, and others take it off the page.
+        let was_unavailable = cause.values.old_stock == Some(Stock::OutOfStock) || cause.kind == ChangeKind::Back;
+        let has_returned = is_same_item && was_unavailable;
+
+        if let Some(offer) = self.offer.as_mut().filter(|offer| has_returned && !offer.is_return) {
+            offer.is_return = true;
+            // The price before belonged to another variant.
+            offer.earlier.clear();
+        }
+    }
+
+    /// Returns whether this news only repeats `told`: the price is no lower, and has not been clearly higher since. The
+    /// result may turn false with [`News::add_history`].
+    ///
+    /// After €54.99 was told, €56 → €54.99 repeats that, but €70 → €54.99 and €56 → €54 do not.
+    pub(super) fn repeats_offer(&self, told: &Self) -> bool {
+        let Some((offer, told_offer)) = self.offer.as_ref().zip(told.offer.as_ref()) else { return false };
+        let is_later_news = self.is_about_same_thing(told) && self.change_id > told.change_id;
+        if !offer.may_repeat || !is_later_news || offer.stock != told_offer.stock {
+            return false;
+        }
+
+        // A target that is reached for the first time is news at any price. If the user changes the target, the store
+        // forgets the earlier news.
+        if offer.is_target && !told_offer.is_target {
+            return false;
+        }
+
+        // A return to stock repeats only another recent return.
+        let is_recent = (0..RETURN_TOLD_FOR_MS).contains(&self.at_ms.saturating_sub(told.at_ms));
+        if offer.is_return && !(told_offer.is_return && is_recent) {
+            return false;
+        }
+
+        let Some((price, told_price)) = offer.price.as_ref().zip(told_offer.price.as_ref()) else {
+            // A price that has come or gone is news.
+            return offer.price == told_offer.price;
+        };
+        let is_lower = price.micros() < told_price.micros();
+        let is_near = |price: &Money| price.change_from(told_price).is_some_and(|rise| rise < CLEAR_DIFFERENCE);
+        let mut since_told = offer.earlier.iter().filter(|earlier| earlier.until_id > told.change_id);
+        !is_lower && is_near(price) && since_told.all(|earlier| is_near(&earlier.price))
+    }
+}
+
+impl EarlierPrice {
+    fn before(change: &Change) -> Option<Self> {
+        // A page may show the list price while the product is sold out.
+        if change.values.old_stock == Some(Stock::OutOfStock) {
+            return None;
+        }
+        Some(Self { price: change.values.old_price.clone()?, until_id: change.id })
+    }
+}
+
+/// Returns whether an alert with these events may be left out because it repeats other news.
+pub fn may_repeat(events: &[Event]) -> bool {
+    events.iter().all(|event| OFFER_EVENTS.contains(event))
+}
+
+/// Returns whether a change has moved the price or the stock.
+pub(super) fn has_moved(values: &ChangedValues) -> bool {
+    values.prices().is_some() || has_stock_moved(values)
+}
+
+/// Returns the offer after a change, as the outcome of its [`News`].
+pub(super) fn outcome(change: &Change) -> Value {
+    let price = change.values.price.as_ref().map(|price| (price.micros(), &price.currency));
+    let stock = stock_after(&change.values);
+    if change.kind == ChangeKind::New { json!({"new": price}) } else { json!({"offer": price, "stock": stock}) }
+}
+
+fn stock_after(values: &ChangedValues) -> Stock {
+    values.implied_stock().unwrap_or(Stock::InStock)
+}
+
+fn has_stock_moved(values: &ChangedValues) -> bool {
+    stock_after(values) != values.old_stock.unwrap_or(Stock::InStock)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::alert::told::{share, tests::falling_change};
+
+    /// Returns the places of the pages that a person hears of. The pages are some hours apart, and `!` marks one that is sold
+    /// out. Each fall and each return raises `event`.
+    fn heard(pages: &str, hours: i64, event: Event) -> Vec<i64> {
+        let stock = |page: &str| Some(if page.starts_with('!') { Stock::OutOfStock } else { Stock::InStock });
+        let price = |page: &str| format!("€{}", page.trim_start_matches('!')).parse().ok();
+
+        let mut history = Vec::new();
+        let mut all = Vec::new();
+        for (id, (old, new)) in (1..).zip(pages.split(' ').zip(pages.split(' ').skip(1))) {
+            let values = ChangedValues {
+                old_price: price(old),
+                price: price(new),
+                old_stock: stock(old),
+                stock: stock(new),
+                ..ChangedValues::default()
+            };
+            let at_ms = id * hours * 3_600_000;
+            let kind = ChangeKind::Changed;
+            let change = Change { id, kind, item_id: "a".into(), site: "s".into(), at_ms, stored_at_ms: 0, values };
+            if change.rank() < 0 {
+                let mut news = News::new(&change, &[event]);
+                news.add_history(&history);
+                all.push(news);
+            }
+            history.insert(0, change);
+        }
+        share(&all, &[vec![]])[0].news.iter().map(|place| all[*place].change_id).collect()
+    }
+
+    #[test]
+    fn a_price_is_told_again_only_after_it_was_5_percent_higher() {
+        assert_eq!(heard("100 98 100 98 102.80 99 98 97 101.85 97", 1, Event::AnyFall), [1, 7, 9]);
+        assert_eq!(heard("100 89 120 91 89.50", 1, Event::Target), [1, 3, 4]);
+    }
+
+    #[test]
+    fn a_return_to_stock_is_told_once_a_day_unless_it_is_cheaper() {
+        let flapping = "!79 79 !79 79 !79 79 !79 78";
+        assert_eq!(heard(flapping, 1, Event::BackInStock), [1, 7]);
+        assert_eq!(heard(flapping, 12, Event::BackInStock), [1, 3, 5, 7]);
+    }
+
+    #[test]
+    fn a_cheap_variant_that_comes_and_goes_is_told_once_a_day() {
+        let returns_at = |hour: i64, kind: ChangeKind| {
+            let at_ms = hour * 3_600_000;
+            let mut change = falling_change(hour, "product", "€199", [at_ms - 1, at_ms]);
+            let mut news = News::new(&change, &[Event::AnyFall]);
+            change.kind = kind;
+            change.values.old_stock = (kind == ChangeKind::Changed).then_some(Stock::OutOfStock);
+            news.add_cause(&change);
+            news
+        };
+        for kind in [ChangeKind::Changed, ChangeKind::Back] {
+            let news = [1, 3, 5, 26].map(|hour| returns_at(hour, kind));
+            assert_eq!(share(&news, &[vec![]])[0].news, [0, 3], "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn a_variant_that_was_only_dearer_in_between_has_not_returned() {
+        let news = [1, 3].map(|id| {
+            let change = falling_change(id, "product", "€199", [id - 1, id]);
+            let mut news = News::new(&change, &[Event::AnyFall]);
+            news.add_cause(&change);
+            news
+        });
+        assert_eq!(share(&news, &[vec![]])[0].news, [0, 1]);
+    }
+
+    #[test]
+    fn a_change_that_is_reported_for_another_reason_repeats_nothing() {
+        assert_eq!(heard("100 98 100 98", 1, Event::Changed), [1, 3]);
+    }
+}
