@@ -84,9 +84,11 @@ mod sites {
 
 /// Alerts on their way into the outbox, and the watches of items.
 mod alerts {
+    pub(crate) mod after_check;
     pub(crate) mod bundle;
+    pub(crate) mod offers;
     pub(crate) mod raised;
-    pub(crate) mod told;
+    mod told;
     pub(crate) mod watches;
 }
 

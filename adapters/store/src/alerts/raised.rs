@@ -5,25 +5,18 @@
 
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
-use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::{Channel, Event, new_low, told},
-    change::{Change, ChangeQuery},
-    item::weight::Weight,
+    alert::{Channel, Event, told},
     update::Raised,
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::changes::history::{self, First};
 use crate::mails::channels;
 use crate::query::row;
 use crate::query::value::{self, batch_row};
-use crate::sites::{runs, tracked};
+use crate::sites::runs;
 use crate::write::Write;
-
-/// Earlier changes of an item that are read to tell a new low or a repeat.
-const HISTORY_MAX: u32 = 200;
 
 const INSERT: &str = "
     INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank, offer_change)
@@ -32,15 +25,8 @@ const INSERT: &str = "
         CAST(value ->> 6 AS BIGINT) AS rank, value ->> 7 AS offer_change
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
-const WAITING: &str = "
-    SELECT COALESCE((SELECT item_id FROM changes WHERE id = alerts.change_id), '') AS item_id, events FROM alerts
-    WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
-
-const MERGE: &str = "
-    UPDATE alerts SET offer_change = NULLIF($3, ''), rank = $4, events = $5 WHERE channel_hash = $1 AND change_id = $2";
-
 batch_row! {
-    struct NewAlert<'a> for INSERT {
+    pub(super) struct NewAlert<'a> for INSERT {
         channel: String,
         channel_hash: String,
         change_id: i64,
@@ -52,56 +38,6 @@ batch_row! {
     }
 }
 
-#[derive(Deserialize)]
-struct WaitingAlert {
-    item_id: String,
-    events: String,
-}
-
-/// Removes the events about variants that their tracked products do not follow.
-pub(crate) async fn drop_other_variants(
-    write: &mut Write,
-    alerts: &mut Vec<Raised>,
-    changes: &[Change],
-) -> Result<(), DatabaseError> {
-    let names: BTreeSet<String> = alerts.iter().filter_map(|alert| alert.offer.variant_of.clone()).collect();
-    for name in names {
-        if let Some(product) = tracked::read(&mut write.session, &name).await? {
-            product.drop_other_variants(&name, alerts, changes);
-        }
-    }
-    Ok(())
-}
-
-/// Removes the events `target` and `any_fall` that the history of their item rules out. Their `changes` must be stored.
-pub(crate) async fn drop_repeats(
-    write: &mut Write,
-    alerts: &mut Vec<Raised>,
-    changes: &[Change],
-) -> Result<(), DatabaseError> {
-    for alert in &mut *alerts {
-        if !new_low::may_repeat(&alert.events) {
-            continue;
-        }
-        let place = changes.partition_point(|change| change.id < alert.change_id);
-        let Some(change) = changes.get(place).filter(|change| change.values.old_price.is_some()) else { continue };
-
-        let earlier = earlier_changes(write, change).await?;
-        new_low::drop_repeats(&mut alert.events, alert.offer.target.as_ref(), change, earlier.iter());
-    }
-    alerts.retain(|alert| !alert.events.is_empty());
-    Ok(())
-}
-
-/// Returns the changes of an item before this one, the latest first.
-pub(super) async fn earlier_changes(write: &mut Write, change: &Change) -> Result<Vec<Change>, DatabaseError> {
-    let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
-    let last_id = change.id - 1;
-    let earlier =
-        history::between(&mut write.session, &query, 0, last_id, First::Latest, HISTORY_MAX, Weight::PAGE_MAX);
-    Ok(earlier.await?.rows)
-}
-
 /// Stores alerts, once for each of their receivers. Some are held: those of tracked products, and those about new
 /// items in a first run.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
@@ -109,52 +45,11 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
         return Ok(());
     }
     let rows = rows(write, alerts).await?;
-    write.session.run(INSERT, &[&value::rows(&rows)?]).await.map(drop)
+    insert_rows(write, &rows).await
 }
 
-/// Works like [`insert`] for the alerts of a product's check. Another alert may still wait for the same change and receiver:
-/// a rule raises `price_fell` with the change, and `target` only at the end of the check.
-///
-/// A person gets one line about an item. A webhook gets both alerts, as it does if the first has left already. The table holds
-/// one alert for each hash and change, so the second alert waits under another hash.
-pub(crate) async fn insert_after_check(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
-    // The earlier alerts of the check move along, so that they keep their order.
-    let mut moved_hashes = BTreeSet::new();
-    for alert in alerts.iter().rev() {
-        for mut new in rows(write, std::slice::from_ref(alert)).await? {
-            let waiting = write.session.run(WAITING, &[&new.channel_hash, &new.change_id]).await?;
-            if let Some(WaitingAlert { item_id, events }) = waiting.all()?.pop() {
-                let is_same_item = alert.offer.change.as_ref().is_none_or(|change| change.item_id == item_id);
-                if is_same_item && alert.channel.webhook.is_none() {
-                    merge(write, &new, row::parse(&events)?, &alert.events).await?;
-                    continue;
-                }
-                moved_hashes.insert(new.channel_hash.clone());
-            }
-
-            if moved_hashes.contains(&new.channel_hash) {
-                new.channel_hash = short_hash(&new.channel_hash);
-            }
-            write.session.run(INSERT, &[&value::rows(&[new])?]).await?;
-        }
-    }
-    Ok(())
-}
-
-/// Makes one alert of a `new` one and one that waits with `events`. All events count: a reached target is news even if
-/// the fall is not.
-async fn merge(
-    write: &mut Write,
-    new: &NewAlert<'_>,
-    mut events: Vec<Event>,
-    new_events: &[Event],
-) -> Result<(), DatabaseError> {
-    events.retain(|event| !new_events.contains(event));
-    events.extend(new_events);
-
-    let events = value::json(&events)?;
-    let offer_change = new.offer_change.as_deref();
-    write.session.run(MERGE, &[&new.channel_hash, &new.change_id, &offer_change, &new.rank, &events]).await.map(drop)
+pub(super) async fn insert_rows(write: &mut Write, rows: &[NewAlert<'_>]) -> Result<(), DatabaseError> {
+    write.session.run(INSERT, &[&value::rows(rows)?]).await.map(drop)
 }
 
 pub(super) fn short_hash(text: &str) -> String {
@@ -162,7 +57,7 @@ pub(super) fn short_hash(text: &str) -> String {
 }
 
 /// Returns a row for each alert and receiver.
-async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
+pub(super) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
     let sites: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.new_on.as_deref()).collect();
     let mut in_first_run = BTreeSet::new();
     for site in sites {

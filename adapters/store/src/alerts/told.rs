@@ -12,7 +12,8 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::alerts::raised::{earlier_changes, short_hash};
+use crate::alerts::raised::short_hash;
+use crate::changes::history;
 use crate::query::value::{self, batch_row};
 use crate::write::Write;
 
@@ -35,12 +36,6 @@ const INSERT: &str = "
 const FORGET: &str = "
     DELETE FROM told_news WHERE (subject, receiver, change_id) IN (
         SELECT subject, receiver, change_id FROM told_news WHERE told_at_ms < $1 ORDER BY told_at_ms LIMIT 5000)";
-
-const ITEMS: &str = "
-    SELECT id, url, title FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
-
-const FORGET_SUBJECTS: &str = "
-    DELETE FROM told_news WHERE subject = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 batch_row! {
     struct NewRow<'a> for INSERT {
@@ -111,19 +106,6 @@ pub(super) async fn tell(
     Ok(mails)
 }
 
-/// Forgets the news about some items, so that reaching a changed target is no repeat.
-pub(crate) async fn forget(write: &mut Write, item_ids: &[&str]) -> Result<(), DatabaseError> {
-    #[derive(Deserialize)]
-    struct ItemRow {
-        id: String,
-        url: String,
-        title: String,
-    }
-    let items: Vec<ItemRow> = write.session.run(ITEMS, &[&value::keys(item_ids.iter())?]).await?.all()?;
-    let subjects = value::keys(items.iter().map(|item| short_hash(&told::subject(&item.id, &item.url, &item.title))))?;
-    write.session.run(FORGET_SUBJECTS, &[&subjects]).await.map(drop)
-}
-
 /// Adds the item's history to each of the `news` that seems to repeat another. Few do, so most need no statement.
 async fn add_histories(
     write: &mut Write,
@@ -141,11 +123,11 @@ async fn add_histories(
 }
 
 async fn add_history(write: &mut Write, news: &mut News, change: &Change) -> Result<(), DatabaseError> {
-    let mut page = earlier_changes(write, change).await?;
+    let mut page = history::before(&mut write.session, change).await?;
     news.add_history(&page);
     for _ in 1..HISTORY_PAGES_MAX {
         let Some(earliest) = page.last().filter(|_| news.needs_more_history()) else { break };
-        page = earlier_changes(write, earliest).await?;
+        page = history::before(&mut write.session, earliest).await?;
         news.add_history(&page);
     }
     Ok(())

@@ -3,7 +3,7 @@
 use symphony_model::{alert::Watch, records::Token};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::alerts::told;
+use crate::alerts::offers;
 use crate::query::value;
 use crate::store::Store;
 
@@ -39,7 +39,7 @@ impl Store {
         let watches: Vec<Watch> = write.session.run(OF_ITEMS, &[&value::keys([item_id].iter())?]).await?.all()?;
         let replaced = watches.iter().find(|other| other.recipient == *recipient);
         if replaced.is_some_and(|replaced| replaced.price_below != *price_below) {
-            told::forget(&mut write, &[item_id]).await?;
+            offers::forget_news(&mut write, &[item_id]).await?;
         }
         write.finish(SET, &[item_id, recipient, &value::json(price_below)?, back_in_stock]).await.map(drop)
     }

@@ -19,6 +19,9 @@ use crate::write::Write;
 /// Most changes of each kind that are read for a mail.
 pub(crate) const EXAMPLES_MAX: u32 = 500;
 
+/// Most changes that [`before`] returns.
+const EARLIER_MAX: u32 = 200;
+
 /// Ids that are skipped after a restore, beside one for each millisecond since the latest change. The lost history has had
 /// fewer, so its ids are not used again.
 const RESTORE_GAP: i64 = 1_000_000;
@@ -111,6 +114,14 @@ pub(crate) async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
 /// Returns when a change was stored; none if there is no such change.
 pub(crate) async fn stored_at_ms(session: &mut Session, id: i64) -> Result<Option<i64>, DatabaseError> {
     session.run("SELECT stored_at_ms FROM changes WHERE id = $1", &[&id]).await?.value()
+}
+
+/// Returns a page of the changes of an item before this one, the latest first.
+pub(crate) async fn before(session: &mut Session, change: &Change) -> Result<Vec<Change>, DatabaseError> {
+    let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
+    let last_id = change.id - 1;
+    let page = between(session, &query, 0, last_id, First::Latest, EARLIER_MAX, Weight::PAGE_MAX).await?;
+    Ok(page.rows)
 }
 
 /// Stores changes whose ids follow the one that [`lock`] has returned.

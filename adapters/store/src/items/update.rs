@@ -8,6 +8,7 @@ use symphony_model::{alert::Rules, change::ItemState, item::weight::Weight, reco
 use symphony_protocols::{sql::DatabaseError, task};
 use tokio::sync::oneshot;
 
+use crate::alerts::offers;
 use crate::alerts::raised;
 use crate::alerts::watches;
 use crate::changes::history;
@@ -127,8 +128,7 @@ pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), Da
         let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
         moves::add(write, moves).await?;
-        Box::pin(raised::drop_other_variants(write, &mut alerts, &changes)).await?;
-        raised::drop_repeats(write, &mut alerts, &changes).await?;
+        offers::drop_false_events(write, &mut alerts, &changes).await?;
         raised::insert(write, &alerts).await
     };
     join(preparing, writing).await.1

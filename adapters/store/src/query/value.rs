@@ -72,9 +72,9 @@ parameters! {
 /// Declares a struct that is one of the [`rows`] of a batch. It travels as an array of its fields, because PostgreSQL
 /// takes a quarter longer for objects. Its statements give each element the name of its field.
 macro_rules! batch_row {
-    ($(#[$doc:meta])* struct $name:ident<'a> for $($statement:ident),+ { $($field:ident: $type:ty,)+ }) => {
+    ($(#[$doc:meta])* $visibility:vis struct $name:ident<'a> for $($statement:ident),+ { $($field:ident: $type:ty,)+ }) => {
         $(#[$doc])*
-        struct $name<'a> { $($field: $type,)+ }
+        $visibility struct $name<'a> { $($visibility $field: $type,)+ }
 
         impl serde::Serialize for $name<'_> {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -3,8 +3,8 @@
 use symphony_model::watchlist::{Check, ProductAlert};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::alerts::raised;
-use crate::alerts::told;
+use crate::alerts::after_check;
+use crate::alerts::offers;
 use crate::items::update;
 use crate::query::value;
 use crate::sites::tracked;
@@ -50,9 +50,9 @@ impl ProductRun<'_> {
             rule,
         });
         if before.target().is_some() && product.target() != before.target() {
-            told::forget(write, &items.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await?;
+            offers::forget_news(write, &items.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await?;
         }
-        raised::insert_after_check(write, &alerts).await?;
+        after_check::insert(write, &alerts).await?;
         if before.arrives_with(self.result) {
             same_product::move_watches(write, &before, &product, &items).await?;
         }
