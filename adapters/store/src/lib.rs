@@ -142,13 +142,13 @@ mod watchlist {
     mod check;
     pub(crate) mod edit;
     mod health;
-    pub(crate) mod held;
     pub(crate) mod list;
     mod overdue;
     mod pictures;
+    mod rounds;
     mod row;
     pub(crate) mod run;
-    mod same_product;
+    pub(crate) mod same_product;
     mod unsent;
 }
 
@@ -184,6 +184,8 @@ mod credentials;
 
 mod dead_letters;
 
+mod deferred;
+
 mod retention;
 mod rollback;
 mod run_messages;
@@ -203,6 +205,7 @@ pub use self::{
     alerts::bundle::Bundle,
     credentials::{CredentialKind, ProgramToken},
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
+    deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
     fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,
@@ -228,7 +231,6 @@ pub use self::{
     },
     watchlist::{
         edit::ProductEdit,
-        held::Held,
         list::{ProductLabel, ProductSet, ProductTexts},
         run::{ProductRun, Products},
     },

@@ -95,7 +95,7 @@ async fn close_summaries(database: &Database, token: &Token) {
 pub(super) async fn release(store: &symphony_store::Store, token: &Token) {
     let word = &|_, _: &_, _: &_| unreachable!("no product is tracked");
     let products = symphony_store::Products { sites: &[].into(), rules: &Rules::default(), word };
-    store.release(token, &store.held().await.unwrap(), &products).await.unwrap();
+    store.release(token, &store.deferred().await.unwrap(), &products).await.unwrap();
 }
 
 async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {

@@ -131,7 +131,7 @@ impl Tracked {
     async fn release(&self) {
         let Self { store, token, rules, .. } = self;
         let sites = &self.sites();
-        store.release(token, &store.held().await.unwrap(), &Products { sites, rules, word: &word }).await.unwrap();
+        store.release(token, &store.deferred().await.unwrap(), &Products { sites, rules, word: &word }).await.unwrap();
     }
 
     async fn view(&self, set: ProductSet<'_>) -> Option<ProductView> {
@@ -281,7 +281,7 @@ async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
 
     tracked.release().await;
     assert_eq!(mails(database, token).await, ["Unreadable"]);
-    assert!(tracked.store.held().await.unwrap().is_empty());
+    assert!(tracked.store.deferred().await.unwrap().is_empty());
 }
 
 async fn reaching_a_changed_target_is_no_repeat(url: String) {

@@ -24,7 +24,7 @@ const FORGET_SCRAPERS: &str = "
     DELETE FROM definition_sources WHERE digest = '' AND id LIKE 'scraper-%'
     AND NOT EXISTS (SELECT 1 FROM definition_keys WHERE key = 'source:' || definition_sources.id)";
 
-/// These give the runs, the held alerts and the product of the site `$1` the name `$2`. Items and changes follow in steps.
+/// These give the runs, the deferred alerts and the product of the site `$1` the name `$2`. Items and changes follow in steps.
 const RENAME: [&str; 7] = [
     "DELETE FROM sites WHERE name = $2 AND name <> $1",
     "UPDATE sites SET name = $2 WHERE name = $1",
@@ -35,7 +35,7 @@ const RENAME: [&str; 7] = [
     "UPDATE product_pictures SET name = $2 WHERE name = $1",
 ];
 
-/// No run of a removed site ends, so its summary and its held alerts wait no longer.
+/// No run of a removed site ends, so its summary and its deferred alerts wait no longer.
 const HURRY_SUMMARY: &str = "UPDATE sites SET digest_due_at_ms = 0 WHERE name = $1 AND digest_due_at_ms IS NOT NULL";
 
 const DELETE_PICTURE: &str = "DELETE FROM product_pictures WHERE name = $1";

@@ -58,7 +58,7 @@ impl ProductRun<'_> {
         }
         if product.note_possible_sale(&before.summary, write.now_ms) {
             product.ask_about_sale(write.now_ms);
-            same_product::hold_question(write, self.site).await?;
+            same_product::defer_question(write, self.site).await?;
         }
         let has_notices = self.report_health(write, &mut product, &before.summary).await?;
 

@@ -27,14 +27,14 @@ const MOVE_WATCHES: &str = "
     WHERE item_id = $1 AND recipient NOT IN (SELECT recipient FROM watches WHERE item_id = $2)";
 
 /// Since when each question has waited for the round of its shop, by the id of its product's site.
-pub(super) type Questions = BTreeMap<String, i64>;
+pub(crate) type Questions = BTreeMap<String, i64>;
 
-pub(super) async fn questions(session: &mut Session) -> Result<Questions, DatabaseError> {
+pub(crate) async fn questions(session: &mut Session) -> Result<Questions, DatabaseError> {
     Ok(preferences::read(session, QUESTIONS).await?.unwrap_or_default())
 }
 
-/// Lets the question of a product wait.
-pub(super) async fn hold_question(write: &mut Write, site: &TrackedSite) -> Result<(), DatabaseError> {
+/// Lets the question of a product wait for the round of its shop.
+pub(super) async fn defer_question(write: &mut Write, site: &TrackedSite) -> Result<(), DatabaseError> {
     let mut questions = questions(&mut write.session).await?;
     questions.entry(site.id.clone()).or_insert(write.now_ms);
     preferences::set(write, QUESTIONS, &questions).await

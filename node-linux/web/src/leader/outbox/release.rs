@@ -10,7 +10,7 @@ use crate::WebState;
 
 /// Makes the alerts due whose first run or round has ended, and puts the questions of such a round into the outbox.
 pub(super) async fn release_waiting(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
-    let waiting = web.database.held().await?;
+    let waiting = web.database.deferred().await?;
     if waiting.is_empty() {
         return Ok(());
     }
