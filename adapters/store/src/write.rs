@@ -1,7 +1,8 @@
 //! Transactions that write, each under the fencing token of the leader it is made for.
 //!
-//! Triggers of the schema refuse every change of data in a transaction without the current token. A write that forgot
-//! its token would therefore fail.
+//! The fence is one row, with the token of the leader that may write. A transaction begins by locking that row, and ends
+//! at once if the row has another token. Triggers of the schema refuse every change of data in a transaction without the
+//! current token, so code that skips [`Write::begin`] cannot write either.
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -12,26 +13,26 @@ use crate::confirmed::{AddedChanges, ConfirmedChanges};
 use crate::query::session::{Parameters, Session};
 use crate::store::Store;
 
-/// A transaction with the current token. Promotions wait until it ends.
+/// A transaction with the current token. The promotion of a new leader waits until the transaction ends.
 pub(crate) struct Write {
     pub(crate) session: Session,
-    /// Milliseconds since the Unix epoch, by the database's clock.
+    /// The start of the transaction, in milliseconds since the Unix epoch, by the database's clock.
     pub(crate) now_ms: i64,
+    /// The term of the token.
     pub(crate) term: u64,
     /// The changes that this transaction has added.
     pub(crate) added: Option<AddedChanges>,
+    /// Remembers `added` after the commit, so that the process notices if the database loses these changes.
     confirmed: ConfirmedChanges,
 }
 
 impl Write {
     /// Adds the token to the transaction of a session, or returns [`DatabaseError::Fenced`].
     pub(crate) async fn begin(store: &Store, mut session: Session, token: &Token) -> Result<Self, DatabaseError> {
-        match session.run(session.dialect.take_token, &[&token.term, &token.holder]).await?.value()? {
-            Some(now_ms) => {
-                Ok(Self { session, now_ms, term: token.term, added: None, confirmed: store.confirmed.clone() })
-            }
-            None => Err(fenced(session).await?),
-        }
+        let taken = session.run(session.dialect.take_token, &[&token.term, &token.holder]).await?;
+        // The statement returns the time if the fence has this token, and otherwise no row.
+        let Some(now_ms) = taken.value()? else { return Err(fenced(session).await?) };
+        Ok(Self { session, now_ms, term: token.term, added: None, confirmed: store.confirmed.clone() })
     }
 
     pub(crate) async fn commit(self) -> Result<(), DatabaseError> {
@@ -39,7 +40,7 @@ impl Write {
         self.end(statement).await
     }
 
-    /// Commits a transaction that has written many pages.
+    /// Commits a transaction that has run the dialect's `raise_memory`, and restores the usual settings.
     pub(crate) async fn commit_long(self) -> Result<(), DatabaseError> {
         let statement = self.session.dialect.commit_long;
         self.end(statement).await
@@ -70,13 +71,14 @@ impl Store {
         leader(&mut self.session().await?).await
     }
 
-    /// Begins a transaction without a token.
+    /// Begins a transaction without a token, and wakes the periodic tasks that [rest](Store::rest).
     pub(crate) async fn transaction(&self) -> Result<Session, DatabaseError> {
         self.end_rest();
         self.quiet_transaction().await
     }
 
-    /// Begins a transaction that gives no task new work, so that the store may [rest](Store::rest).
+    /// Begins a transaction without a token, and lets the periodic tasks [rest](Store::rest). Use it only for writes that
+    /// give them no work.
     pub(crate) async fn quiet_transaction(&self) -> Result<Session, DatabaseError> {
         self.database.refuse_if_commits_wait().await?;
         Ok(Session { connection: self.database.transaction().await?, dialect: self.dialect })
@@ -87,7 +89,8 @@ impl Store {
         Box::pin(async { Write::begin(self, self.transaction().await?, token).await })
     }
 
-    /// Begins a transaction for the leader that holds the fence.
+    /// Begins a transaction for whichever leader holds the fence. Use it for facts that hold under any leader, such as a
+    /// sent mail.
     pub(crate) async fn write_for_current_leader(&self) -> Result<Write, DatabaseError> {
         let leader = self.leader().await?.ok_or(DatabaseError::Fenced(None))?;
         self.write(&leader.token).await
@@ -106,15 +109,17 @@ pub(crate) async fn leader(session: &mut Session) -> Result<Option<Leader>, Data
     Ok(row.map(|LeaderRow { term, holder, url }| Leader { token: Token { term, holder }, url }))
 }
 
-/// Rolls the transaction back, and returns an error that names the current leader.
+/// Rolls the transaction back, and returns [`DatabaseError::Fenced`] with the current leader. The outer error is a failure
+/// of these two steps.
 pub(crate) async fn fenced(mut session: Session) -> Result<DatabaseError, DatabaseError> {
     let leader = leader(&mut session).await?;
     session.connection.end("ROLLBACK").await?;
     Ok(DatabaseError::Fenced(leader))
 }
 
-/// Returns the query of a statement that deletes the rows `IN` a query, which follows on lines of its own. Running it
-/// first saves a write transaction while there is nothing to delete.
+/// Returns the `SELECT …` of a statement `DELETE … IN (SELECT …)`, in which a line break follows `IN (`.
+///
+/// Running that query first saves a write transaction while there is nothing to delete.
 pub(crate) fn query_of(delete: &'static str) -> Result<&'static str, DatabaseError> {
     let query = delete.split_once("IN (\n").and_then(|(_, query)| query.strip_suffix(')'));
     query

@@ -1,4 +1,6 @@
 //! Promotion: a new leader raises the fence to its term, and every older leader is refused from then on.
+//!
+//! The fence also names the cluster that owns the database, because the terms of two clusters cannot be compared.
 
 use serde::Deserialize;
 use symphony_model::{
@@ -17,18 +19,22 @@ use crate::write::{self, Write};
 /// The lock that `symphony serve` holds on a database in PostgreSQL while it runs.
 pub const SERVE_LOCK: &str = "symphony.serve";
 
-/// What `symphony serve` writes into the fence. Its cluster always has the same name and the same first member.
+/// The [owner](Owner::cluster) that `symphony serve` writes into the fence. The cluster of `serve` always has the same name
+/// and the same first member.
 const SERVE_OWNER: &str = "serve/fb69b604";
 
-/// Returns a row if no other process holds the lock `$1`, and holds it until the transaction ends.
+/// Returns a row if no other process holds the lock `$1`, and takes the lock until the transaction ends.
 const TRY_LOCK: &str = "SELECT 1::bigint WHERE pg_try_advisory_xact_lock(hashtextextended($1, 0))";
 
 /// Terms from here on come from a recovery that took its term from the date, in microseconds since 1970.
 const DATED_TERM_MIN: Term = Term(1_000_000_000_000_000);
 
-/// Raises the fence for the cluster `$4`, which may take it from the cluster `$5`. PostgreSQL waits here for transactions
-/// that hold the row, and then compares with the term that they left. On SQLite, the triggers would refuse even the
-/// attempt to insert a lower term, so NOT EXISTS avoids it.
+/// Writes the term `$1`, the holder `$2` and the URL `$3` into the fence, for the cluster `$4`. Changes no row if the fence
+/// has a later term, another holder in this term, or an owner other than `$4` and its predecessor `$5`.
+///
+/// The term is compared twice. PostgreSQL waits for transactions that hold the row, and then checks the last WHERE against
+/// the term that they left. On SQLite, the triggers would refuse even the attempt to insert a lower term, so NOT EXISTS
+/// avoids that attempt.
 const RAISE: &str = "
     INSERT INTO fence (resource, term, holder, url, raised_at_ms, cluster)
     SELECT 'leader', $1, $2, $3, CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT), $4
@@ -37,6 +43,13 @@ const RAISE: &str = "
         raised_at_ms = excluded.raised_at_ms, cluster = excluded.cluster
     WHERE (fence.term < excluded.term OR (fence.term = excluded.term AND fence.holder = excluded.holder))
     AND COALESCE(fence.cluster, excluded.cluster) IN (excluded.cluster, $5)";
+
+/// What a promotion does about idle transactions that hold the fence, such as those of a frozen leader.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum IdleWriters {
+    Await,
+    Evict,
+}
 
 impl Store {
     /// Raises the fence to the token of a new leader. From then on, older leaders cannot write.
@@ -48,13 +61,13 @@ impl Store {
     /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
     /// [`DatabaseError::Foreign`] if the database belongs to another cluster.
     pub async fn promote(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
-        self.raise_fence(leader, Some(mail), false).await
+        self.raise_fence(leader, Some(mail), IdleWriters::Await).await
     }
 
     /// Does what [`Self::promote`] does, but does not wait for a frozen leader: on PostgreSQL, it ends idle transactions
     /// of Symphony that hold the fence.
     pub async fn take_over(&self, leader: &Leader, mail: impl Into<Option<MailText>>) -> Result<(), DatabaseError> {
-        self.raise_fence(leader, mail.into(), true).await
+        self.raise_fence(leader, mail.into(), IdleWriters::Evict).await
     }
 
     /// Returns the name of the cluster that the database belongs to.
@@ -75,51 +88,66 @@ impl Store {
         self.read(select, &[&self.own_cluster()]).await?.first()
     }
 
+    /// Returns this cluster as the fence [names](Owner::cluster) it.
     fn own_cluster(&self) -> String {
         format!("{}/{:08x}", self.cluster, self.origin)
     }
 
-    /// Returns whether the owner is a `symphony serve` that has stopped. The demonstration never takes its database.
+    /// Returns whether the owner is a `symphony serve` that has stopped, so that this cluster may take over its database.
+    ///
+    /// Only PostgreSQL has the lock that shows this. The demonstration `dev` never takes over the database of a `serve`.
     async fn succeeds_serve(&self, session: &mut Session, owner: Option<&Owner>) -> Result<bool, DatabaseError> {
-        if self.is_sqlite() || self.cluster == "dev" || owner.is_none_or(|owner| owner.cluster != SERVE_OWNER) {
+        let is_owned_by_serve = owner.is_some_and(|owner| owner.cluster == SERVE_OWNER);
+        if !is_owned_by_serve || self.is_sqlite() || self.cluster == "dev" {
             return Ok(false);
         }
-        Ok(!session.run(TRY_LOCK, &[&SERVE_LOCK]).await?.is_empty())
+        let locked = session.run(TRY_LOCK, &[&SERVE_LOCK]).await?;
+        Ok(!locked.is_empty())
     }
 
     async fn raise_fence(
         &self,
         Leader { token, url }: &Leader,
         mail: Option<MailText>,
-        evicts: bool,
+        idle_writers: IdleWriters,
     ) -> Result<(), DatabaseError> {
         let mut session = self.transaction().await?;
         let own = self.own_cluster();
-        let predecessor = other_cluster(&mut session, &own).await?;
-        let succeeds_serve = self.succeeds_serve(&mut session, predecessor.as_ref()).await?;
+
+        // Decide whether this cluster may have the database.
+        let other_owner = other_cluster(&mut session, &own).await?;
+        let succeeds_serve = self.succeeds_serve(&mut session, other_owner.as_ref()).await?;
         let yields = |owner: &Owner| {
-            succeeds_serve && owner.cluster == SERVE_OWNER || owner.yields_to(&self.cluster, Term(token.term))
+            (succeeds_serve && owner.cluster == SERVE_OWNER) || owner.yields_to(&self.cluster, Term(token.term))
         };
-        let may_own = predecessor.as_ref().is_none_or(yields);
-        let waiter = Waiter::new(self, &mut session, evicts && may_own).await?;
-        // A promotion that will be refused must not hold the leader's writes up.
+        let may_own = other_owner.as_ref().is_none_or(yields);
+
+        // Wait for the writes in progress, and keep new ones out. A promotion that will be refused skips this, because it
+        // must not delay the writes of the rightful leader.
+        let evicts = may_own && idle_writers == IdleWriters::Evict;
+        let waiter = Waiter::new(self, &mut session, evicts).await?;
         if let Some(stop_writes) = self.dialect.stop_writes
             && may_own
             && may_raise(&mut session, token).await?
         {
             waiter.clearing_the_way(session.run(stop_writes, &[])).await?;
         }
-        let predecessor = predecessor.filter(yields).map_or_else(|| own.clone(), |owner| owner.cluster);
+
+        // The statement checks term and owner itself, because another promotion may have come first.
+        let predecessor = other_owner.filter(yields).map_or_else(|| own.clone(), |owner| owner.cluster);
         let raise = session.run(RAISE, &[&token.term, &token.holder, url, &own, &predecessor]);
-        if waiter.clearing_the_way(raise).await?.changed() != 1 {
+        let is_raised = waiter.clearing_the_way(raise).await?.changed() == 1;
+        if !is_raised {
             return Err(match other_cluster(&mut session, &own).await? {
                 Some(owner) if !yields(&owner) => DatabaseError::Foreign(owner.cluster),
                 _ => write::fenced(session).await?,
             });
         }
+
         let mut write = Write::begin(self, session, token).await?;
         if let Some(mail) = mail {
-            outbox::insert(&mut write, &mail.with_key(format!("leader-{}", token.term)), &Envelope::default()).await?;
+            let mail = mail.with_key(format!("leader-{}", token.term));
+            outbox::insert(&mut write, &mail, &Envelope::default()).await?;
         }
         write.commit().await
     }
@@ -134,19 +162,29 @@ async fn may_raise(session: &mut Session, token: &Token) -> Result<bool, Databas
 /// The cluster that holds the fence.
 #[derive(Deserialize)]
 struct Owner {
-    /// Its name, a slash, and the hash of its first members. Earlier versions wrote only the name.
+    /// The cluster's name, a slash, and its origin: the hash of its first members. Earlier versions wrote only the name.
     cluster: String,
     term: u64,
 }
 
 impl Owner {
-    /// Returns whether a leader with another hash may take the database over.
+    /// Returns whether a cluster with this `name` and another origin may take the database over in `term`.
+    ///
+    /// Only a recovery of the owner may: it has the same name, and a term from a later recovery.
     fn yields_to(&self, name: &str, term: Term) -> bool {
-        let has_name = self.cluster.rsplit_once('/').is_some_and(|(own, _)| own == name);
-        // Two dated recoveries may fall into the same billion. No elections make up for the time between them.
-        let held = Term(self.term);
-        let is_later = term.recoveries() > held.recoveries() || held >= DATED_TERM_MIN && term > held;
-        self.cluster == name || has_name && is_later
+        // An earlier version has written no origin, so the name decides.
+        if self.cluster == name {
+            return true;
+        }
+        let has_same_name = self.cluster.rsplit_once('/').is_some_and(|(owner_name, _)| owner_name == name);
+
+        // A recovery moves the term to the next billion. Two recoveries that take their terms from the date may fall into
+        // the same billion. Any higher term then comes from the later one, because no cluster holds an election each
+        // microsecond.
+        let fence_term = Term(self.term);
+        let is_later_billion = term.recoveries() > fence_term.recoveries();
+        let is_later_date = fence_term >= DATED_TERM_MIN && term > fence_term;
+        has_same_name && (is_later_billion || is_later_date)
     }
 }
 
