@@ -1,4 +1,9 @@
-//! Stores the items that come from the queue, or by HTTP.
+//! Stores the items that come from the queue, or by HTTP. One transaction takes a batch of messages through these steps:
+//!
+//! 1. [`inbox`] stores the ids of the messages, and recognises those that were received before.
+//! 2. [`Steps`] reads the stored items, a few at a time.
+//! 3. The model's [`Update`] applies the messages, which gives changes and alerts.
+//! 4. [`update::save`] writes items, changes and alerts.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -23,14 +28,29 @@ use crate::write::Write;
 
 /// A message that may change its item.
 struct Pending {
-    /// Its place in the batch.
+    /// The index of the message in its batch.
     place: usize,
     kind: MessageKind,
     message: Message,
 }
 
-/// For the messages that were applied, by their places: the time of the newer state, if the message was dropped for one.
+/// An entry for each applied message, by its place. If the message was outdated, the entry has the time of the newer state.
 type NewerTimes = BTreeMap<usize, Option<i64>>;
+
+/// The part of a message that its receipt needs.
+struct Sent {
+    id: String,
+    scraped_at_ms: i64,
+}
+
+/// What has become of the messages of a batch.
+#[derive(Default)]
+struct BatchResult {
+    receipts: Vec<Receipt>,
+    /// The values of [`Received::newer_at_ms`] that have changed, by the ids of their messages. The inbox keeps them, so
+    /// that a repeated message gets the same receipt.
+    inbox_times: BTreeMap<String, Option<i64>>,
+}
 
 impl Store {
     /// Works like [`Store::store_batch`] for messages that are parsed already, and returns only their outcomes.
@@ -44,7 +64,8 @@ impl Store {
         for incoming in messages {
             batch.push(incoming.clone(), &BTreeMap::new(), Weight::default())?;
         }
-        Ok(self.store_batch(token, batch, rules).await?.into_iter().map(|receipt| receipt.outcome).collect())
+        let receipts = self.store_batch(token, batch, rules).await?;
+        Ok(receipts.into_iter().map(|receipt| receipt.outcome).collect())
     }
 
     /// Stores a batch of items, their changes and the alerts of `rules` in one transaction. Returns a receipt for each
@@ -57,30 +78,24 @@ impl Store {
     ) -> Result<Vec<Receipt>, DatabaseError> {
         let mut write = self.write(token).await?;
         let received = inbox::receive(&mut write, &messages).await?;
-        let sent: Vec<_> = messages.iter().map(|message| (message.id.clone(), message.scraped_at_ms)).collect();
 
-        let pending = messages.into_iter().zip(&received).enumerate();
-        let pending: Vec<_> = pending
-            .filter_map(|(place, (message, received))| Some(Pending { place, kind: received.kind?, message }))
-            .collect();
+        let mut sent = Vec::with_capacity(messages.len());
+        let mut pending = Vec::new();
+        for (place, (message, received)) in messages.into_iter().zip(&received).enumerate() {
+            sent.push(Sent { id: message.id.clone(), scraped_at_ms: message.scraped_at_ms });
+            // A message without a kind is an exact repetition or a conflict, and changes nothing.
+            if let Some(kind) = received.kind {
+                pending.push(Pending { place, kind, message });
+            }
+        }
         warn_of_wrong_times(&pending, write.now_ms);
         let newer_times = Box::pin(apply_in_steps(&mut write, pending, rules)).await?;
 
-        let mut noted = BTreeMap::new();
-        let mut receipts = Vec::new();
-        for (place, ((id, at_ms), received)) in sent.into_iter().zip(received).enumerate() {
-            let Received { outcome, kind, newer_at_ms: before } = received;
-            let before = noted.get(&id).copied().filter(|_| outcome == Outcome::Duplicate).unwrap_or(before);
-            let newer_at_ms = newer_times.get(&place).copied().unwrap_or(before);
-            // A repetition with another time can bring a dropped item in, but does not undo one that was stored.
-            if newer_at_ms != before && (kind == Some(MessageKind::New) || newer_at_ms.is_none()) {
-                noted.insert(id.clone(), newer_at_ms);
-            }
-            receipts.push(Receipt::new(id, outcome, at_ms, newer_at_ms));
-        }
-        inbox::note_outdated(&mut write, &noted).await?;
+        let BatchResult { receipts, inbox_times } = BatchResult::new(sent, received, &newer_times);
+        inbox::note_outdated(&mut write, &inbox_times).await?;
         write.commit().await?;
 
+        // A stored item shows that an earlier failure of the disk is over.
         if receipts.iter().any(|receipt| receipt.outcome == Outcome::Stored && !receipt.outdated) {
             self.database.note_new_data();
         }
@@ -98,76 +113,116 @@ impl Store {
     }
 }
 
+impl Pending {
+    fn into_arrival(self) -> Result<Arrival, DatabaseError> {
+        let reading = self.message.reading;
+        Ok(Arrival { item: self.message.into_item()?, kind: self.kind, reading })
+    }
+}
+
+impl BatchResult {
+    /// Makes a receipt for each message. `sent` and `received` are in the order of the batch.
+    fn new(sent: Vec<Sent>, received: Vec<Received>, newer_times: &NewerTimes) -> Self {
+        let mut result = Self::default();
+        for (place, (Sent { id, scraped_at_ms }, received)) in sent.into_iter().zip(received).enumerate() {
+            // The first copy of a duplicate may be in this very batch. The inbox does not have its time yet.
+            let in_batch = result.inbox_times.get(&id).copied().filter(|_| received.outcome == Outcome::Duplicate);
+            let known_ms = in_batch.unwrap_or(received.newer_at_ms);
+            // A message that was not applied gets the answer that its first copy has got.
+            let newer_at_ms = newer_times.get(&place).copied().unwrap_or(known_ms);
+
+            // A repetition with another time can bring a dropped item in, but does not undo one that was stored.
+            let may_replace_known = received.kind == Some(MessageKind::New) || newer_at_ms.is_none();
+            if newer_at_ms != known_ms && may_replace_known {
+                result.inbox_times.insert(id.clone(), newer_at_ms);
+            }
+            result.receipts.push(Receipt::new(id, received.outcome, scraped_at_ms, newer_at_ms));
+        }
+        result
+    }
+}
+
 /// Applies the messages a few at a time, so that neither they nor their stored items exceed [`Weight::STEP_MAX`].
 async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules) -> Result<NewerTimes, DatabaseError> {
-    // The messages about one item may fall into several steps.
-    let mut left = VecDeque::new();
-    for mut of_item in by_item(pending).into_values() {
-        order::sort(&mut of_item, |it| it.message.scraped_at_ms, write.now_ms);
-        left.extend(of_item);
+    // The messages about one item may fall into several steps, so they are sorted by their times first.
+    let mut remaining = VecDeque::new();
+    for mut of_item in group_by_item(pending).into_values() {
+        order::sort(&mut of_item, |pending| pending.message.scraped_at_ms, write.now_ms);
+        remaining.extend(of_item);
     }
 
+    // The outer loop limits the weight of the messages, and the inner loop the weight of their stored items.
     let mut newer_times = NewerTimes::new();
-    while !left.is_empty() {
-        let mut weight = Weight::default();
-        let fitting = left.iter().take_while(|it| {
-            weight += it.message.weight;
-            !weight.exceeds(Weight::STEP_MAX)
-        });
-        let len = fitting.count().max(1);
-        let mut taken = by_item(left.drain(..len));
+    while !remaining.is_empty() {
+        let len = count_fitting(&remaining);
+        let mut taken = group_by_item(remaining.drain(..len));
 
         let mut steps = Steps::new(taken.keys().cloned());
         while let Some(Step { ids, update }) = steps.next(write, rules).await? {
-            let of_items = ids.iter().filter_map(|id| taken.remove(id)).collect();
-            newer_times.extend(apply(write, update, of_items).await?);
+            let groups = ids.iter().filter_map(|id| taken.remove(id)).collect();
+            newer_times.extend(apply(write, update, groups).await?);
         }
     }
     Ok(newer_times)
 }
 
-fn by_item(pending: impl IntoIterator<Item = Pending>) -> BTreeMap<String, Vec<Pending>> {
-    let mut by_item: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for it in pending {
-        by_item.entry(it.message.key()).or_default().push(it);
-    }
-    by_item
+/// Returns how many of the first messages fit into one step. A message that is too heavy has a step of its own.
+fn count_fitting(messages: &VecDeque<Pending>) -> usize {
+    let mut weight = Weight::default();
+    let fitting = messages.iter().take_while(|pending| {
+        weight += pending.message.weight;
+        !weight.exceeds(Weight::STEP_MAX)
+    });
+    fitting.count().max(1)
 }
 
-/// Applies the messages about each item of an update, and saves it.
+fn group_by_item(messages: impl IntoIterator<Item = Pending>) -> BTreeMap<String, Vec<Pending>> {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for pending in messages {
+        groups.entry(pending.message.key()).or_default().push(pending);
+    }
+    groups
+}
+
+/// Applies messages to an update, and saves the update. Each of the `groups` has the messages about one item.
 async fn apply(
     write: &mut Write,
     mut update: Update<'_>,
-    of_items: Vec<Vec<Pending>>,
+    groups: Vec<Vec<Pending>>,
 ) -> Result<NewerTimes, DatabaseError> {
-    let places: Vec<_> = of_items.iter().flatten().map(|it| it.place).collect();
-    let arrival =
-        |Pending { kind, message, .. }| Ok(Arrival { kind, reading: message.reading, item: message.into_item()? });
-    let arrivals = of_items.into_iter().map(|of_item| of_item.into_iter().map(arrival).collect());
-    let arrivals: Vec<Vec<Arrival>> = arrivals.collect::<Result<_, DatabaseError>>()?;
+    let places: Vec<_> = groups.iter().flatten().map(|pending| pending.place).collect();
+    let mut arrivals: Vec<Vec<Arrival>> = Vec::with_capacity(groups.len());
+    for group in groups {
+        let of_item: Result<Vec<Arrival>, DatabaseError> = group.into_iter().map(Pending::into_arrival).collect();
+        arrivals.push(of_item?);
+    }
 
+    // An offer is compared with those of other shops for the same product. Other items find none.
     let coming: Vec<_> = arrivals.iter().flatten().map(|Arrival { item, .. }| item).collect();
     update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
+
+    // A site may have been renamed or removed while its messages were in the queue.
     let sites: Vec<_> = coming.iter().map(|item| (&*item.site, item.scraped_at_ms)).collect();
     let names = names::for_messages(write, &sites).await?;
     update.follow_renames(&names);
 
     let mut newer_times = Vec::new();
-    for mut messages in arrivals {
-        // The inbox has the hash of the message as it was sent.
-        messages.iter_mut().for_each(|Arrival { item, .. }| item.site = names.present(&item.site).to_owned());
-        let is_late = messages.iter().all(|Arrival { item, .. }| names.is_late(&item.site, item.scraped_at_ms));
-        newer_times.extend(if is_late {
-            update.apply_late_messages(messages)
-        } else {
-            update.apply_messages(messages)
-        });
+    for mut of_item in arrivals {
+        // The site gets its present name only now, because the inbox needs the hash of the message as it was sent.
+        for Arrival { item, .. } in &mut of_item {
+            item.site = names.present(&item.site).to_owned();
+        }
+
+        let is_site_removed = of_item.iter().all(|Arrival { item, .. }| names.is_late(&item.site, item.scraped_at_ms));
+        let times = if is_site_removed { update.apply_late_messages(of_item) } else { update.apply_messages(of_item) };
+        newer_times.extend(times);
     }
+
     update::save(write, update).await?;
     Ok(places.into_iter().zip(newer_times).collect())
 }
 
-/// Logs the new message that is furthest in the future, and the first with a time in seconds, if there are such.
+/// Logs the new message that is furthest in the future, and the first with a time in seconds, if there are any.
 fn warn_of_wrong_times(pending: &[Pending], now_ms: i64) {
     let new = || pending.iter().filter(|it| it.kind == MessageKind::New).map(|it| &it.message);
     if let Some(Message { item_id, site, scraped_at_ms, .. }) = new().max_by_key(|message| message.scraped_at_ms)

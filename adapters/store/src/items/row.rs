@@ -146,7 +146,16 @@ pub(crate) async fn read(write: &mut Write, ids: &str, max: Weight) -> Result<Fi
 }
 
 /// The [`value::rows`] of the items that have changed, by their statements.
-pub(crate) struct Batches([Option<String>; 4]);
+pub(crate) struct Batches {
+    /// Items without a row.
+    new: Option<String>,
+    /// Items with other content and other [keys](hash_of_keys).
+    whole: Option<String>,
+    /// Items with other content and the same keys.
+    values: Option<String>,
+    /// Items of which only the notes have changed.
+    noted: Option<String>,
+}
 
 impl Batches {
     pub(crate) fn new(states: &BTreeMap<String, ItemState>, export_times: &[String]) -> Result<Self, DatabaseError> {
@@ -163,12 +172,12 @@ impl Batches {
             }
         }
         let json = |rows: Vec<_>| (!rows.is_empty()).then(|| value::rows(&rows)).transpose();
-        Ok(Self([json(new)?, json(whole)?, json(values)?, json(noted)?]))
+        Ok(Self { new: json(new)?, whole: json(whole)?, values: json(values)?, noted: json(noted)? })
     }
 
-    /// Writes them. An item whose content has changed was stored just now.
+    /// Writes the rows. An item whose content has changed gets the time of the transaction as its `stored_at_ms`.
     pub(crate) async fn write(self, write: &mut Write) -> Result<(), DatabaseError> {
-        let Self([new, whole, values, noted]) = self;
+        let Self { new, whole, values, noted } = self;
         let insert = WRITE_ALL.split("ON CONFLICT").next().unwrap_or(WRITE_ALL);
         for (statement, rows) in [(insert, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
             if let Some(rows) = rows {
@@ -182,6 +191,7 @@ impl Batches {
     }
 }
 
+/// Returns a hash of the indexed columns that [`WRITE_VALUES`] leaves out.
 fn hash_of_keys(site: &str, others: [Option<&String>; 3], gone_at_ms: Option<i64>) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one((site, others, gone_at_ms))
 }

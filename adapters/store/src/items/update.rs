@@ -19,7 +19,8 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
-/// Returns as many items that an earlier release has written as one transaction may update.
+/// Returns up to 500 items that an earlier release has written. Such a release moves `stored_at_ms`, but not the times of
+/// the derived columns and of the notes.
 const BEHIND: &str = "
     SELECT id, summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms AS has_old_notes,
         (SELECT MAX(id) FROM changes WHERE item_id = items.id) AS change_id
@@ -29,6 +30,7 @@ const BEHIND: &str = "
 struct BehindRow {
     id: String,
     has_old_notes: bool,
+    /// The item's latest change.
     change_id: Option<i64>,
 }
 
@@ -40,14 +42,16 @@ impl Store {
         if rows.is_empty() {
             return Ok(0);
         }
+
         let rules = Rules::default();
         let mut write = self.write(token).await?;
         let mut steps = Steps::new(rows.iter().map(|row| row.id.clone()));
         while let Some(Step { mut update, .. }) = steps.next(&mut write, &rules).await? {
             let outdated: Vec<_> =
                 rows.iter().filter(|row| row.has_old_notes && update.states.contains_key(&row.id)).collect();
-            let latest: Vec<_> = outdated.iter().filter_map(|row| row.change_id).collect();
-            let latest = history::with_ids(&mut write, &latest, Weight::UNLIMITED).await?.rows;
+            let latest_ids: Vec<_> = outdated.iter().filter_map(|row| row.change_id).collect();
+            let latest = history::with_ids(&mut write, &latest_ids, Weight::UNLIMITED).await?.rows;
+
             update.catch_up(outdated.iter().map(|row| row.id.as_str()), &latest);
             save(&mut write, update).await?;
         }
@@ -57,14 +61,15 @@ impl Store {
 
 /// Items that a transaction changes a few at a time, because their stored states may be large.
 pub(crate) struct Steps {
+    /// The ids of the items that no step has had yet.
     ids: VecDeque<String>,
-    /// Items that the next step asks for.
+    /// How many items the next step asks for. The first step asks for all, and each later one by the sizes just seen.
     len: usize,
 }
 
 /// Some items of [`Steps`]. Save the update before the next step.
 pub(crate) struct Step<'a> {
-    /// Also those of items that are not stored.
+    /// The ids of these items, including the items that are not stored yet.
     pub(crate) ids: Vec<String>,
     pub(crate) update: Update<'a>,
 }
@@ -84,16 +89,19 @@ impl Steps {
             return Ok(None);
         }
         let last_id = history::lock(write).await?;
-        let mut ids: Vec<_> = self.ids.drain(..self.len.min(self.ids.len())).collect();
+
+        let len = self.len.min(self.ids.len());
+        let mut ids: Vec<_> = self.ids.drain(..len).collect();
         let found = row::read(write, &value::keys(ids.iter())?, Weight::STEP_MAX).await?;
         self.len = found.len_next;
         if found.is_cut {
-            // An item that was not read may be stored all the same.
+            // The query has stopped at the weight limit, so a missing row does not show that an item is new. Those ids wait
+            // for a later step.
             let is_read = |id: &String| found.rows.iter().any(|state| state.item.id == value::text(id));
             self.ids.extend(ids.extract_if(.., |id| !is_read(id)));
         }
 
-        let update = with_watches(write, &value::keys(ids.iter())?, found.rows, rules, last_id).await?;
+        let update = begin_update(write, &value::keys(ids.iter())?, found.rows, rules, last_id).await?;
         Ok(Some(Step { ids, update }))
     }
 }
@@ -102,16 +110,18 @@ impl Steps {
 pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -> Result<Update<'a>, DatabaseError> {
     let last_id = history::lock(write).await?;
     let states = row::read(write, &ids, Weight::UNLIMITED).await?.rows;
-    with_watches(write, &ids, states, rules, last_id).await
+    begin_update(write, &ids, states, rules, last_id).await
 }
 
-async fn with_watches<'a>(
+/// Reads the watches of the items, and begins their update. `last_id` is the id of the latest change.
+async fn begin_update<'a>(
     write: &mut Write,
     ids: &str,
     states: Vec<ItemState>,
     rules: &'a Rules,
     last_id: i64,
 ) -> Result<Update<'a>, DatabaseError> {
+    // Only an item that is stored can have a watch.
     let watches =
         if states.is_empty() { Vec::new() } else { write.session.run(watches::OF_ITEMS, &[&ids]).await?.all()? };
     Ok(Update::new(states, &watches, rules, last_id, write.now_ms))
@@ -120,16 +130,27 @@ async fn with_watches<'a>(
 /// Writes the items, their changes and their alerts.
 pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
     let Update { states, changes, mut alerts, moves, list, .. } = update;
-    let (sender, batches) = oneshot::channel();
-    // While the database works, another thread prepares the items, and frees their memory.
-    let preparing = task::blocking(move || drop(sender.send(row::Batches::new(&states, &list.export_times))));
+
+    // While the database stores the changes, another thread turns the items into JSON, and frees their memory.
+    let (sender, receiver) = oneshot::channel();
+    let preparing = task::blocking(move || {
+        let batches = row::Batches::new(&states, &list.export_times);
+        // Nobody receives them if the writing has failed.
+        drop(sender.send(batches));
+    });
+
     let writing = async {
         history::insert(write, &changes).await?;
-        let batches = batches.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
+
+        let batches = receiver.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
         moves::add(write, moves).await?;
+
         offers::drop_false_events(write, &mut alerts, &changes).await?;
         raised::insert(write, &alerts).await
     };
-    join(preparing, writing).await.1
+
+    // A failure of the thread drops the sender, so `writing` reports that too.
+    let (_, written) = join(preparing, writing).await;
+    written
 }
