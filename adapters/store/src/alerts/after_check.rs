@@ -10,6 +10,7 @@ use crate::alerts::raised::{self, NewAlert, short_hash};
 use crate::query::{row, value};
 use crate::write::Write;
 
+/// Returns and locks the alert that waits for the receiver `$1` and the change `$2`, if there is one.
 const WAITING: &str = "
     SELECT COALESCE((SELECT item_id FROM changes WHERE id = alerts.change_id), '') AS item_id, events FROM alerts
     WHERE channel_hash = $1 AND change_id = $2 FOR UPDATE";
@@ -23,20 +24,25 @@ struct WaitingAlert {
     events: String,
 }
 
-/// Works like [`raised::insert`] for the alerts of a product's check. Another alert may still wait for the same change and receiver:
-/// a rule raises `price_fell` with the change, and `target` only at the end of the check.
+/// Works like [`raised::insert`] for the alerts of a product's check, which come the oldest first.
 ///
-/// A person gets one line about an item. A webhook gets both alerts, as it does if the first has left already. The table holds
-/// one alert for each hash and change, so the second alert waits under another hash.
+/// Another alert may still wait for the same change and receiver: a rule raises `price_fell` with the change, and `target`
+/// only at the end of the check. The table holds one alert for each hash and change, so the two must be reconciled:
+///
+/// - A person gets one line about an item, so two alerts about the same item are merged.
+/// - A webhook gets both alerts, as it does if the first has been sent already. A person gets both if they are about two
+///   variants. The second alert then waits under another hash: the hash of the receiver's hash.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
-    // The earlier alerts of the check move along, so that they keep their order.
+    // When an alert moves to the other hash, the earlier alerts of the check move along, so that they keep their order.
+    // That is why the loop runs backwards.
     let mut moved_hashes = BTreeSet::new();
     for alert in alerts.iter().rev() {
         for mut new in raised::rows(write, std::slice::from_ref(alert)).await? {
             let waiting = write.session.run(WAITING, &[&new.channel_hash, &new.change_id]).await?;
             if let Some(WaitingAlert { item_id, events }) = waiting.all()?.pop() {
                 let is_same_item = alert.offer.change.as_ref().is_none_or(|change| change.item_id == item_id);
-                if is_same_item && alert.channel.webhook.is_none() {
+                let is_for_people = alert.channel.webhook.is_none();
+                if is_same_item && is_for_people {
                     merge(write, &new, row::parse(&events)?, &alert.events).await?;
                     continue;
                 }
@@ -52,8 +58,8 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
     Ok(())
 }
 
-/// Makes one alert of a `new` one and one that waits with `events`. All events count: a reached target is news even if
-/// the fall is not.
+/// Merges a `new` alert into the alert that waits with `events`. The events of both are kept: a reached target is news even
+/// if the fall is not.
 async fn merge(
     write: &mut Write,
     new: &NewAlert<'_>,

@@ -1,4 +1,10 @@
-//! Combines the waiting alerts of each channel into one mail or request in the outbox.
+//! Combines the alerts that wait for the same recipients into one row of the outbox. There are three kinds of bundle:
+//!
+//! | bundle | alerts | compared with what the recipients know |
+//! |---|---|---|
+//! | request to a webhook | the oldest 100, in their order | no |
+//! | mail or message | all, if they are at most 100, or 1,000 with limits for numbers | yes, in [`told`] |
+//! | long mail or message | up to 250,000 are counted, and the best are listed | no |
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -24,17 +30,19 @@ use crate::write::Write;
 /// Most alerts that one mail stands for. They are deleted in one transaction.
 const MAIL_ALERTS_MAX: u32 = 250_000;
 
-/// Most channels and alerts in one transaction. A long one would delay a new leader.
-const STEP_CHANNELS_MAX: usize = 50;
+/// Most bundles and alerts in one transaction. A long transaction would delay a new leader.
+const STEP_BUNDLES_MAX: usize = 50;
 const STEP_ALERTS_MAX: u64 = 1_000;
 
-/// Most alerts of a channel that share their statements with those of other channels.
-const FEW: usize = Bundle::WEBHOOK_ALERTS_MAX as usize;
+/// Most alerts of a bundle that are read one by one. One statement reads them for all bundles of a transaction.
+const READ_ALERTS_MAX: usize = Bundle::WEBHOOK_ALERTS_MAX as usize;
 
-/// Most alerts about limits that are compared with what a person knows. All sensors of a table may wobble with each upload.
+/// The same for a mail about limits for numbers. All sensors of a table may wobble with each upload, and a long mail would
+/// report them each time.
 const LIMIT_ALERTS_MAX: usize = 1_000;
 
-/// The inner query lets the clock be read once, so that the index is used.
+/// Returns the hashes that have an alert that is due and not deferred. The inner query lets the clock be read once, so that
+/// the index is used.
 const DUE_CHANNELS: &str = "
     SELECT DISTINCT channel_hash FROM alerts
     WHERE held_for = '' AND due_at_ms <= (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT))
@@ -44,7 +52,13 @@ const DELETE: &str = "
     DELETE FROM alerts WHERE (channel_hash, change_id) IN (
         SELECT value ->> 0, CAST(value ->> 1 AS BIGINT) FROM jsonb_array_elements($1::jsonb))";
 
-/// Counts the changes of the first `$2` alerts of the channel `$1` by their kinds, and returns the best `$3` of each kind.
+/// Makes the alert for the hash `$1` and the change `$2` due now.
+const HURRY: &str = "UPDATE alerts SET due_at_ms = 0 WHERE channel_hash = $1 AND change_id = $2";
+
+/// Deletes the alerts of a long mail: those for the hash `$1`, up to the change `$2`.
+const DELETE_UP_TO: &str = "DELETE FROM alerts WHERE channel_hash = $1 AND held_for = '' AND change_id <= $2";
+
+/// Counts the changes of the first `$2` alerts for the hash `$1` by their kinds, and returns the best `$3` of each kind.
 const EXAMPLES: &str = "
     SELECT id, kind, offer_change, total, last FROM (
         SELECT id, kind, offer_change, COUNT(*) OVER (PARTITION BY kind) AS total, MAX(id) OVER () AS last,
@@ -61,6 +75,7 @@ struct AlertRow {
     channel: String,
     change_id: i64,
     events: String,
+    /// The change of a tracked product, which is reported in place of the item's change.
     offer_change: Option<Change>,
 }
 
@@ -69,11 +84,13 @@ struct ExampleRow {
     id: i64,
     kind: ChangeKind,
     offer_change: Option<Change>,
+    /// Number of the changes of this kind.
     total: u64,
+    /// The highest id among all counted changes.
     last: i64,
 }
 
-/// The waiting alerts of a channel.
+/// The alerts that become one row of the outbox.
 #[derive(Debug)]
 pub enum Bundle {
     /// For a mail or a service: all are counted, and the best are read.
@@ -88,7 +105,7 @@ impl Bundle {
 }
 
 impl Store {
-    /// Returns the hashes of the channels that have an alert that is due.
+    /// Returns the hashes of the recipients for whom an alert is due.
     pub async fn due_channels(&self) -> Result<Vec<String>, DatabaseError> {
         self.read(DUE_CHANNELS, &[]).await?.column()
     }
@@ -103,9 +120,11 @@ impl Store {
         self.bundle_alerts_for(token, channel_hashes, &[], word).await
     }
 
-    /// Moves the waiting alerts of the first channels into rows of `mails`, which `word` writes. People get only what they have
-    /// not been told; `usual` has the addresses of the usual recipients. Returns for each of these channels the channel and the
-    /// number of its alerts, unless it has none. Call it again for the other channels.
+    /// Replaces the waiting alerts for the first of some hashes by rows of `mails`. Call it again for the remaining hashes.
+    ///
+    /// `word` writes the text of a row. People get only what they have not been told; `usual` has the addresses of the usual
+    /// recipients. Returns an entry for each hash that is done: the recipients and the number of their alerts, or none if no
+    /// alert has waited.
     pub async fn bundle_alerts_for(
         &self,
         token: &Token,
@@ -124,142 +143,174 @@ impl Store {
         word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
     ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
         let mut write = self.write(token).await?;
-        let step = Waiting::read(&mut write, channel_hashes).await?;
-        let mut bundled = Vec::new();
+        let groups = WaitingAlerts::read(&mut write, channel_hashes).await?;
+
+        let mut done = Vec::new();
         let mut taken = Vec::new();
-        let mut alerts = 0;
-        for waiting in step {
+        let mut alert_count = 0;
+        for waiting in groups {
             let Some(mut waiting) = waiting else {
-                bundled.push(None);
+                done.push(None);
                 continue;
             };
             let changes = waiting.fitting_changes(&mut write).await?;
-            let (bundles, count) = waiting.bundles(&mut write, changes, usual).await?;
+            let Bundled { bundles, count } = waiting.bundle(&mut write, changes, usual).await?;
             taken.extend(waiting.taken());
-            for (place, (channel, bundle)) in bundles.into_iter().enumerate() {
-                let key = if place == 0 { waiting.key.clone() } else { format!("{}-{place}", waiting.key) };
+
+            for (index, AddressedBundle { channel, bundle }) in bundles.into_iter().enumerate() {
+                let key = if index == 0 { waiting.key.clone() } else { format!("{}-{index}", waiting.key) };
                 let (text, envelope) = word(&channel, bundle);
                 outbox::insert(&mut write, &text.with_key(key), &envelope).await?;
             }
-            bundled.push(Some((waiting.channel, count)));
-            alerts += count;
-            if alerts >= STEP_ALERTS_MAX {
+
+            done.push(Some((waiting.channel, count)));
+            alert_count += count;
+            if alert_count >= STEP_ALERTS_MAX {
                 break;
             }
         }
-        write.finish(DELETE, &[&value::rows(&taken)?]).await.map(|_| bundled)
+        write.finish(DELETE, &[&value::rows(&taken)?]).await.map(|_| done)
     }
 }
 
-/// The oldest waiting alerts of a channel.
-struct Waiting<'a> {
-    hash: &'a str,
-    channel: Channel,
-    /// The key of their mail.
-    key: String,
-    /// Up to [`FEW`] or [`LIMIT_ALERTS_MAX`], and fewer if their changes are large. They are in the order of their changes.
-    alerts: Vec<AlertRow>,
-    /// The id of the change after these, if more alerts wait.
-    next: Option<i64>,
+/// What the alerts for one hash have become.
+struct Bundled {
+    /// Usually one. Several if the recipients know different changes, and none if they all know all.
+    bundles: Vec<AddressedBundle>,
+    /// Number of the alerts, including those that are left out.
+    count: u64,
 }
 
-impl<'a> Waiting<'a> {
-    /// Reads and locks the alerts of as many of the first channels as one transaction may bundle.
+struct AddressedBundle {
+    channel: Channel,
+    bundle: Bundle,
+}
+
+/// The oldest waiting alerts for one hash.
+struct WaitingAlerts<'a> {
+    hash: &'a str,
+    channel: Channel,
+    /// The key of their mail in the outbox.
+    key: String,
+    /// Up to [`READ_ALERTS_MAX`] or [`LIMIT_ALERTS_MAX`], and fewer if their changes are large. They are in the order of their
+    /// changes.
+    alerts: Vec<AlertRow>,
+    /// The change of the alert after these, if more alerts wait.
+    next_change_id: Option<i64>,
+}
+
+impl<'a> WaitingAlerts<'a> {
+    /// Reads and locks the alerts for as many of the first hashes as one transaction may bundle. A hash without alerts gives
+    /// none.
     async fn read(write: &mut Write, hashes: &'a [String]) -> Result<Vec<Option<Self>>, DatabaseError> {
-        let hashes = hashes.iter().take(STEP_CHANNELS_MAX);
+        let hashes = hashes.iter().take(STEP_BUNDLES_MAX);
         let select = write.session.dialect.waiting_alerts;
-        let rows = write.session.run(select, &[&value::keys(hashes.clone())?, &(FEW + 1)]).await?;
+
+        // The row after the limit shows that more alerts wait.
+        let rows = write.session.run(select, &[&value::keys(hashes.clone())?, &(READ_ALERTS_MAX + 1)]).await?;
         let mut by_hash: HashMap<String, Vec<_>> = HashMap::new();
         for alert in rows.all::<AlertRow>()? {
             by_hash.entry(alert.channel_hash.clone()).or_default().push(alert);
         }
-        let mut step = Vec::new();
-        let mut count = 0;
+
+        let mut groups = Vec::new();
+        let mut alert_count = 0;
         for hash in hashes {
             let mut alerts = by_hash.remove(hash).unwrap_or_default();
-            let Some(AlertRow { change_id: first, .. }) = alerts.first() else {
-                step.push(None);
+            let Some(AlertRow { change_id: first_id, .. }) = alerts.first() else {
+                groups.push(None);
                 continue;
             };
-            // The time tells this alert from one of a database that was restored or replaced.
-            let key = format!("alert-{hash}-{first}-{}", write.now_ms);
+            // The time keeps the key unique after the database was restored or replaced.
+            let key = format!("alert-{hash}-{first_id}-{}", write.now_ms);
+
             let mut channel = merged_channel(&alerts)?;
-            let mut len_max = FEW;
-            if alerts.len() > FEW && channel.webhook.is_none() && !channel.limits.is_empty() {
+            let mut len_max = READ_ALERTS_MAX;
+            let is_mail_about_limits = channel.webhook.is_none() && !channel.limits.is_empty();
+            if alerts.len() > len_max && is_mail_about_limits {
                 len_max = LIMIT_ALERTS_MAX;
-                alerts =
-                    write.session.run(select, &[&value::keys([hash].into_iter())?, &(len_max + 1)]).await?.all()?;
+                let only_this = value::keys([hash].into_iter())?;
+                alerts = write.session.run(select, &[&only_this, &(len_max + 1)]).await?.all()?;
                 channel = merged_channel(&alerts)?;
             }
 
-            let next = alerts.get(len_max).map(|alert| alert.change_id);
+            let next_change_id = alerts.get(len_max).map(|alert| alert.change_id);
             alerts.truncate(len_max);
-            count += alerts.len() as u64;
-            step.push(Some(Self { hash, channel, key, alerts, next }));
-            if count >= STEP_ALERTS_MAX {
+            alert_count += alerts.len() as u64;
+            groups.push(Some(Self { hash, channel, key, alerts, next_change_id }));
+            if alert_count >= STEP_ALERTS_MAX {
                 break;
             }
         }
-        Ok(step)
+        Ok(groups)
     }
 
+    /// Returns whether more alerts wait for people than were read. A webhook gets a further request instead.
     fn is_long_mail(&self) -> bool {
-        self.next.is_some() && self.channel.webhook.is_none()
+        self.next_change_id.is_some() && self.channel.webhook.is_none()
     }
 
-    /// Returns the keys of the alerts of the bundle; none for a long mail, which finds its own.
+    /// Returns hash and change of each alert of the bundle, for [`DELETE`]. A [long mail](long_mail) deletes its alerts itself.
     fn taken(&self) -> impl Iterator<Item = (&'a str, i64)> {
         self.alerts.iter().filter(|_| !self.is_long_mail()).map(|alert| (self.hash, alert.change_id))
     }
 
-    /// Returns the changes of the alerts that are [taken](Self::taken). Alerts whose changes do not fit count as further ones.
+    /// Returns the changes of the alerts that are [taken](Self::taken), by their ids.
+    ///
+    /// If the changes are too large for memory, the later alerts count as not read. That makes a mail a long one.
     async fn fitting_changes(&mut self, write: &mut Write) -> Result<HashMap<i64, Change>, DatabaseError> {
         let ids: Vec<_> = self.taken().map(|(_, id)| id).collect();
         let FirstRows { mut rows, is_cut, .. } = history::with_ids(write, &ids, Weight::PAGE_MAX).await?;
+
         if let Some(last) = rows.last().filter(|_| is_cut) {
-            let left = self.alerts.split_off(self.alerts.partition_point(|alert| alert.change_id <= last.id));
-            self.next = left.first().map(|alert| alert.change_id);
+            let fitting_len = self.alerts.partition_point(|alert| alert.change_id <= last.id);
+            self.next_change_id = self.alerts.get(fitting_len).map(|alert| alert.change_id);
+            self.alerts.truncate(fitting_len);
         }
         if self.is_long_mail() {
+            // A long mail reads its own examples.
             rows.clear();
         }
         Ok(rows.into_iter().map(|change| (change.id, change)).collect())
     }
 
-    /// Returns the bundles with their recipients, and the number of the alerts. `changes` has those that are
-    /// [taken](Self::taken).
-    async fn bundles(
+    /// Turns the alerts into bundles. `changes` are the [fitting changes](Self::fitting_changes).
+    async fn bundle(
         &self,
         write: &mut Write,
         mut changes: HashMap<i64, Change>,
         usual: &[String],
-    ) -> Result<(Vec<(Channel, Bundle)>, u64), DatabaseError> {
-        if let Some(next) = self.next {
+    ) -> Result<Bundled, DatabaseError> {
+        if let Some(next_change_id) = self.next_change_id {
             if self.is_long_mail() {
-                let (bundle, count) = long_mail(write, self.hash, next).await?;
-                return Ok((vec![(self.channel.clone(), bundle)], count));
+                return long_mail(write, self.hash, &self.channel, next_change_id).await;
             }
-            // The rest of a digest follows at once.
-            let hurry = "UPDATE alerts SET due_at_ms = 0 WHERE channel_hash = $1 AND change_id = $2";
-            write.session.run(hurry, &[&self.hash, &next]).await?;
+            // A webhook gets the rest of its digest at once, although those alerts may not be due yet.
+            write.session.run(HURRY, &[&self.hash, &next_change_id]).await?;
         }
-        let alerts = self.alerts.iter().filter_map(|alert| {
-            let change = alert.offer_change.clone().or_else(|| changes.remove(&alert.change_id))?;
-            Some((change, &alert.events))
-        });
-        let alerts = alerts.map(|(change, events)| Ok(Alert { events: row::parse(events)?, change }));
-        let alerts: Vec<_> = alerts.collect::<Result<_, DatabaseError>>()?;
-        let bundles = if self.channel.webhook.is_some() {
-            vec![(self.channel.clone(), Bundle::Webhook(alerts))]
+
+        let mut alerts = Vec::new();
+        for waiting in &self.alerts {
+            // If an alert has a change of its own, the item's change stays in `changes`, as its cause.
+            let change = waiting.offer_change.clone().or_else(|| changes.remove(&waiting.change_id));
+            if let Some(change) = change {
+                alerts.push(Alert { events: row::parse(&waiting.events)?, change });
+            }
+        }
+
+        let mut bundles = Vec::new();
+        if self.channel.webhook.is_some() {
+            bundles.push(AddressedBundle { channel: self.channel.clone(), bundle: Bundle::Webhook(alerts) });
         } else {
-            let mails = told::tell(write, &self.channel, usual, &alerts, &changes).await?;
-            mails.into_iter().map(|(channel, changes)| (channel, Bundle::Mail(changes))).collect()
-        };
-        Ok((bundles, self.alerts.len() as u64))
+            for mail in told::tell(write, &self.channel, usual, &alerts, &changes).await? {
+                bundles.push(AddressedBundle { channel: mail.channel, bundle: Bundle::Mail(mail.changes) });
+            }
+        }
+        Ok(Bundled { bundles, count: self.alerts.len() as u64 })
     }
 }
 
-/// Returns the channel of the first alert, with the rules of the others.
+/// Returns the recipients of the first alert, with the rules of all alerts.
 fn merged_channel(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
     let Some(first) = alerts.first() else { return Ok(Channel::default()) };
     let mut channel: Channel = row::parse(&first.channel)?;
@@ -269,16 +320,25 @@ fn merged_channel(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
     Ok(channel)
 }
 
-/// Counts and deletes the waiting alerts of a channel, and reads the best changes of each kind. The change `known` has
-/// one of them. Such a mail stands for over [`FEW`] alerts, and is not compared with what its recipients know already.
-async fn long_mail(write: &mut Write, channel_hash: &str, known: i64) -> Result<(Bundle, u64), DatabaseError> {
-    let rows: Vec<ExampleRow> =
-        write.session.run(EXAMPLES, &[&channel_hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;
+/// Counts and deletes the waiting alerts for a hash, and reads the best changes of each kind as examples.
+///
+/// `known_change_id` is the change of one of these alerts. If none of their changes is stored any more, the alerts up to
+/// that one are deleted.
+async fn long_mail(
+    write: &mut Write,
+    hash: &str,
+    channel: &Channel,
+    known_change_id: i64,
+) -> Result<Bundled, DatabaseError> {
+    let rows: Vec<ExampleRow> = write.session.run(EXAMPLES, &[&hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;
+
     let ids: Vec<_> = rows.iter().filter(|row| row.offer_change.is_none()).map(|row| row.id).collect();
-    let mut first = history::with_ids(write, &ids, Weight::PAGE_MAX).await?.rows;
-    first.extend(rows.iter().filter_map(|row| row.offer_change.clone()));
-    let summary = ChangeSummary { counts: rows.iter().map(|row| (row.kind, row.total)).collect(), first };
-    let delete = "DELETE FROM alerts WHERE channel_hash = $1 AND held_for = '' AND change_id <= $2";
-    let last = rows.last().map_or(known, |row| row.last);
-    Ok((Bundle::Mail(summary), write.session.run(delete, &[&channel_hash, &last]).await?.changed()))
+    let mut examples = history::with_ids(write, &ids, Weight::PAGE_MAX).await?.rows;
+    examples.extend(rows.iter().filter_map(|row| row.offer_change.clone()));
+    let counts = rows.iter().map(|row| (row.kind, row.total)).collect();
+    let bundle = Bundle::Mail(ChangeSummary { counts, first: examples });
+
+    let last_id = rows.last().map_or(known_change_id, |row| row.last);
+    let count = write.session.run(DELETE_UP_TO, &[&hash, &last_id]).await?.changed();
+    Ok(Bundled { bundles: vec![AddressedBundle { channel: channel.clone(), bundle }], count })
 }

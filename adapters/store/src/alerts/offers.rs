@@ -67,8 +67,9 @@ async fn drop_repeats(write: &mut Write, alerts: &mut Vec<Raised>, changes: &[Ch
         if !new_low::may_repeat(&alert.events) {
             continue;
         }
-        let place = changes.partition_point(|change| change.id < alert.change_id);
-        let Some(change) = changes.get(place).filter(|change| change.values.old_price.is_some()) else { continue };
+        let index = changes.partition_point(|change| change.id < alert.change_id);
+        // A first price cannot repeat anything.
+        let Some(change) = changes.get(index).filter(|change| change.values.old_price.is_some()) else { continue };
 
         let earlier = history::before(&mut write.session, change).await?;
         new_low::drop_repeats(&mut alert.events, alert.offer.target.as_ref(), change, earlier.iter());

@@ -1,13 +1,13 @@
-//! The first stage of the outbox. An alert is written with its change, and later moves into a row of `mails`.
+//! The first stage of the outbox: an alert is written to the table `alerts`, in the transaction of its change.
 //!
-//! Both steps are transactions under the fence, so no alert is lost and none is created twice. The second step bundles
-//! the alerts of a channel, so that a burst of changes causes few mails.
+//! Later, `bundle` replaces all alerts for the same recipients by one row of `mails`, so that a burst of changes causes few
+//! mails. Both steps are transactions under the fence, so no alert is lost and none is created twice.
 
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::{Channel, Event, told},
+    alert::{Channel, Event, UsualChannel, told},
     update::Raised,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -18,6 +18,7 @@ use crate::query::value::{self, batch_row};
 use crate::sites::runs;
 use crate::write::Write;
 
+/// The table holds one alert for each receiver and change. Of several, the first stays.
 const INSERT: &str = "
     INSERT INTO alerts (channel, channel_hash, change_id, events, held_for, due_at_ms, rank, offer_change)
     SELECT value ->> 0 AS channel, value ->> 1 AS channel_hash, CAST(value ->> 2 AS BIGINT) AS change_id,
@@ -26,6 +27,7 @@ const INSERT: &str = "
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
 batch_row! {
+    /// A row of `alerts`. `held_for` names the site for which the alert is deferred, and is empty otherwise.
     pub(super) struct NewAlert<'a> for INSERT {
         channel: String,
         channel_hash: String,
@@ -38,8 +40,22 @@ batch_row! {
     }
 }
 
-/// Stores alerts, once for each of their receivers. Some are held: those of tracked products, and those about new
-/// items in a first run.
+/// One of those who get an alert: some mail addresses, a webhook, or a destination of a notification service.
+struct StoredReceiver {
+    json: String,
+    /// Alerts with the same hash are bundled.
+    hash: String,
+}
+
+/// The primary key of `alerts`.
+#[derive(PartialEq, Eq, Hash)]
+struct RowKey {
+    hash: String,
+    change_id: i64,
+}
+
+/// Stores alerts, once for each of their receivers. Alerts about new items in a site's first run are deferred, and so are
+/// the alerts of tracked products.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
     if alerts.is_empty() {
         return Ok(());
@@ -52,47 +68,33 @@ pub(super) async fn insert_rows(write: &mut Write, rows: &[NewAlert<'_>]) -> Res
     write.session.run(INSERT, &[&value::rows(rows)?]).await.map(drop)
 }
 
+/// Returns the first 12 bytes of the SHA-256, in hexadecimal.
 pub(super) fn short_hash(text: &str) -> String {
     hex::encode(Sha256::digest(text).get(..12).unwrap_or_default())
 }
 
 /// Returns a row for each alert and receiver.
 pub(super) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
-    let sites: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.new_on.as_deref()).collect();
-    let mut in_first_run = BTreeSet::new();
-    for site in sites {
-        if runs::read(&mut write.session, site).await?.is_some_and(|runs| runs.has_first_run()) {
-            in_first_run.insert(site);
-        }
-    }
-
+    let in_first_run = sites_in_first_run(write, alerts).await?;
     let usual = channels::read(&mut write.session).await?;
+
     let mut rows: Vec<NewAlert<'_>> = Vec::new();
-    let mut receivers = HashMap::new();
-    // The places of the rows that name a limit, by their hashes and changes.
-    let mut limit_rows: HashMap<(String, i64), usize> = HashMap::new();
-    // Of the alerts about one change, a person gets the first. Only that of their own rule can name a rival or a limit, and
-    // one about another field must not be taken for a repeated price.
-    let names_limit = |alert: &Raised| !alert.channel.limits.is_empty() && alert.channel.webhook.is_none();
-    let mut ordered: Vec<_> = alerts.iter().collect();
-    ordered.sort_by_key(|alert| {
-        let has_details = alert.channel.rival.is_some() || !told::may_repeat(&alert.events);
-        (!names_limit(alert), !has_details)
-    });
-    for alert in ordered {
-        let receivers = match receivers.entry((value::json(&alert.channel)?, alert.digest)) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(place) => {
-                let split = alert.channel.split(usual.iter().filter(|it| it.alerts), alert.digest);
-                let with_hash =
-                    |channel: &Channel| Ok((value::json(channel)?, short_hash(&value::json(&channel.bundled_by())?)));
-                place.insert(split.iter().map(with_hash).collect::<Result<Vec<_>, DatabaseError>>()?)
-            }
+    // All alerts of a rule have the same receivers, so these are derived once.
+    let mut known_receivers = HashMap::new();
+    // The indexes in `rows` of the rows that name a limit for a number.
+    let mut limit_rows: HashMap<RowKey, usize> = HashMap::new();
+
+    for alert in most_detailed_first(alerts) {
+        let receivers = match known_receivers.entry((value::json(&alert.channel)?, alert.digest)) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(stored_receivers(alert, &usual)?),
         };
         let first_run = alert.new_on.as_deref().filter(|site| in_first_run.contains(site));
-        for (channel, hash) in receivers {
-            let key = (hash.clone(), alert.change_id);
-            if let Some(row) = limit_rows.get(&key).and_then(|place| rows.get_mut(*place)) {
+        let deferred_for = first_run.or(alert.offer.product.as_deref());
+
+        for receiver in receivers {
+            let key = RowKey { hash: receiver.hash.clone(), change_id: alert.change_id };
+            if let Some(row) = limit_rows.get(&key).and_then(|index| rows.get_mut(*index)) {
                 row.add_reasons(alert)?;
                 continue;
             }
@@ -101,11 +103,11 @@ pub(super) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<
             }
 
             rows.push(NewAlert {
-                channel_hash: hash.clone(),
-                channel: channel.clone(),
+                channel_hash: receiver.hash.clone(),
+                channel: receiver.json.clone(),
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,
-                held_for: first_run.or(alert.offer.product.as_deref()).unwrap_or_default(),
+                held_for: deferred_for.unwrap_or_default(),
                 due_at_ms: value::after(write.now_ms, alert.digest),
                 rank: alert.rank,
                 offer_change: alert.offer.change.as_ref().map(value::json).transpose()?,
@@ -115,9 +117,53 @@ pub(super) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<
     Ok(rows)
 }
 
+/// Returns those sites of the alerts about new items that have their first run.
+async fn sites_in_first_run<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<BTreeSet<&'a str>, DatabaseError> {
+    let sites: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.new_on.as_deref()).collect();
+    let mut in_first_run = BTreeSet::new();
+    for site in sites {
+        if runs::read(&mut write.session, site).await?.is_some_and(|runs| runs.has_first_run()) {
+            in_first_run.insert(site);
+        }
+    }
+    Ok(in_first_run)
+}
+
+/// Orders the alerts for [`INSERT`]. If several rules report one change to one person, only the first alert is stored.
+///
+/// Alerts that name a limit come first, because only the rule's own row has that limit. Then come those that name a rival,
+/// for the same reason, and those that must not be left out as a repeated price.
+fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
+    let mut ordered: Vec<_> = alerts.iter().collect();
+    ordered.sort_by_key(|alert| {
+        let has_details = alert.channel.rival.is_some() || !told::may_repeat(&alert.events);
+        // False sorts before true.
+        (!names_limit(alert), !has_details)
+    });
+    ordered
+}
+
+/// Returns whether an alert is for people, and its rule has a limit for a number.
+fn names_limit(alert: &Raised) -> bool {
+    !alert.channel.limits.is_empty() && alert.channel.webhook.is_none()
+}
+
+/// Returns the receivers of an alert. `usual` are the channels of the Settings page.
+fn stored_receivers(alert: &Raised, usual: &[UsualChannel]) -> Result<Vec<StoredReceiver>, DatabaseError> {
+    let mut receivers = Vec::new();
+    for receiver in alert.channel.split(usual.iter().filter(|it| it.alerts), alert.digest) {
+        let json = value::json(&receiver)?;
+        let hash = short_hash(&value::json(&receiver.bundled_by())?);
+        receivers.push(StoredReceiver { json, hash });
+    }
+    Ok(receivers)
+}
+
 impl NewAlert<'_> {
-    /// Adds the events, limits and rival of another rule's alert about the same change. Otherwise that alert would be left
-    /// out together with a number that only wobbles.
+    /// Adds the events, limits and rival of another rule's alert about the same change.
+    ///
+    /// The row of a limit is left out later if its number only wobbles. Without the other rule's events, the other alert
+    /// would be lost with it.
     fn add_reasons(&mut self, other: &Raised) -> Result<(), DatabaseError> {
         let mut events: Vec<Event> = row::parse(&self.events)?;
         events.retain(|event| !other.events.contains(event));

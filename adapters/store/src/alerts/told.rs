@@ -1,4 +1,6 @@
 //! Remembers what each person has been told, and leaves that out of later mails and messages.
+//!
+//! The table `told_news` has a row for each receiver and reported change. Subject and receiver are stored as hashes.
 
 use std::collections::HashMap;
 
@@ -20,7 +22,8 @@ use crate::write::Write;
 /// Time for which news are remembered. It covers a site that is read once a month.
 const KEPT_MS: i64 = 35 * 24 * 3_600_000;
 
-/// Most pages of an item's history that are read to find its number's last excursion. Without one, a crossing is news.
+/// Most pages of an item's history that are read to tell whether a number only wobbles around its limit. If these pages
+/// leave that open, the crossing is reported.
 const HISTORY_PAGES_MAX: usize = 50;
 
 const SELECT: &str = "
@@ -33,6 +36,7 @@ const INSERT: &str = "
         CAST(value ->> 4 AS BIGINT) AS told_at_ms
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (subject, receiver, change_id) DO NOTHING";
 
+/// Deletes up to 5,000 of the news that were told before `$1`.
 const FORGET: &str = "
     DELETE FROM told_news WHERE (subject, receiver, change_id) IN (
         SELECT subject, receiver, change_id FROM told_news WHERE told_at_ms < $1 ORDER BY told_at_ms LIMIT 5000)";
@@ -53,31 +57,33 @@ struct ToldRow {
     news: News,
 }
 
-/// Returns the mails or messages about some alerts, and notes them as told. That is one for the whole channel, unless some of
-/// its receivers know some of the changes. `causes` has the stored change of each alert that reports another one.
+/// One mail or message, and who gets it.
+pub(super) struct UntoldChanges {
+    pub(super) channel: Channel,
+    pub(super) changes: ChangeSummary,
+}
+
+/// Returns the mails or messages about some alerts, and notes the alerts as told.
+///
+/// Usually, all receivers get the same mail. If some of them know a change already, each group gets a mail with the changes
+/// that it lacks. `usual` has the addresses of the usual recipients. `causes` has the item's own change for each alert that
+/// reports the change of a tracked product instead.
 pub(super) async fn tell(
     write: &mut Write,
     channel: &Channel,
     usual: &[String],
     alerts: &[Alert],
     causes: &HashMap<i64, Change>,
-) -> Result<Vec<(Channel, ChangeSummary)>, DatabaseError> {
+) -> Result<Vec<UntoldChanges>, DatabaseError> {
     let receivers: Vec<_> = channel.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
-    let mut news: Vec<_> = alerts.iter().map(|alert| News::new(&alert.change, &alert.events)).collect();
-    for (news, alert) in news.iter_mut().zip(alerts) {
-        news.add_limits(&alert.change, &channel.limits);
-        if let Some(cause) = causes.get(&news.change_id) {
-            news.add_cause(cause);
-        }
-    }
+    let mut news: Vec<_> = alerts.iter().map(|alert| news_of(alert, channel, causes)).collect();
 
     let subjects = value::keys(news.iter().map(|news| short_hash(&news.subject)))?;
     let rows: Vec<ToldRow> = write.session.run(SELECT, &[&subjects]).await?.all()?;
     add_histories(write, &mut news, alerts, &rows).await?;
 
-    let told_to =
-        |receiver: &String| rows.iter().filter(|row| row.receiver == *receiver).map(|row| &row.news).collect();
-    let shares = told::share(&news, &receivers.iter().map(told_to).collect::<Vec<_>>());
+    let told_by_receiver: Vec<_> = receivers.iter().map(|receiver| told_to(receiver, &rows)).collect();
+    let shares = told::share(&news, &told_by_receiver);
 
     let mut new_rows = Vec::new();
     let mut mails = Vec::new();
@@ -94,11 +100,13 @@ pub(super) async fn tell(
             }
         }
 
+        // The mail names its addresses if it goes to only some of them.
         let mut own_channel = channel.clone();
         if share.receivers.len() < receivers.len() {
             own_channel.to = pick(channel.addresses(usual), &share.receivers).cloned().collect();
         }
-        mails.push((own_channel, pick(alerts, &share.news).map(|alert| alert.change.clone()).collect()));
+        let changes = pick(alerts, &share.news).map(|alert| alert.change.clone()).collect();
+        mails.push(UntoldChanges { channel: own_channel, changes });
     }
 
     write.session.run(FORGET, &[&write.now_ms.saturating_sub(KEPT_MS)]).await?;
@@ -106,7 +114,22 @@ pub(super) async fn tell(
     Ok(mails)
 }
 
-/// Adds the item's history to each of the `news` that seems to repeat another. Few do, so most need no statement.
+fn news_of(alert: &Alert, channel: &Channel, causes: &HashMap<i64, Change>) -> News {
+    let mut news = News::new(&alert.change, &alert.events);
+    news.add_limits(&alert.change, &channel.limits);
+    if let Some(cause) = causes.get(&news.change_id) {
+        news.add_cause(cause);
+    }
+    news
+}
+
+/// Returns the news that the receiver with this hash has had.
+fn told_to<'a>(receiver: &str, rows: &'a [ToldRow]) -> Vec<&'a News> {
+    rows.iter().filter(|row| row.receiver == receiver).map(|row| &row.news).collect()
+}
+
+/// Adds the item's history to each of the `news` that seems to repeat told news, or other news of this bundle. Few do, so
+/// most need no statement.
 async fn add_histories(
     write: &mut Write,
     news: &mut [News],
@@ -122,6 +145,7 @@ async fn add_histories(
     Ok(())
 }
 
+/// Reads the item's changes before `change` page by page, until `news` has enough of them.
 async fn add_history(write: &mut Write, news: &mut News, change: &Change) -> Result<(), DatabaseError> {
     let mut page = history::before(&mut write.session, change).await?;
     news.add_history(&page);
@@ -133,6 +157,7 @@ async fn add_history(write: &mut Write, news: &mut News, change: &Change) -> Res
     Ok(())
 }
 
+/// Returns the elements at some indexes.
 fn pick<'a, T>(all: &'a [T], places: &[usize]) -> impl Iterator<Item = &'a T> {
     places.iter().filter_map(|place| all.get(*place))
 }
