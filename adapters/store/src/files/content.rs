@@ -1,4 +1,4 @@
-//! Stored files. Each content is stored once, and the ledger lists every path and version that had it.
+//! Stored files. Each content is stored once, under its SHA-256. The ledger lists every path and version that had it.
 
 use sha2::{Digest, Sha256};
 use symphony_model::{
@@ -22,7 +22,11 @@ const INSERT: &str = "
     INSERT INTO files (sha256, path, size, content_type, modified_at_ms, stored_at_ms, term, content)
     VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (sha256) DO NOTHING";
 
+/// Adds a part to a content that is too large for one statement.
 const APPEND: &str = "UPDATE files SET content = CAST(content || $2 AS BYTEA) WHERE sha256 = $1";
+
+/// Notes that a known content has arrived again. Retention counts the age of a file from its last arrival.
+const RENEW: &str = "UPDATE files SET stored_at_ms = $2, term = $3 WHERE sha256 = $1";
 
 const BY_HASH: &str = "
     SELECT sha256, path, size, content_type, modified_at_ms, stored_at_ms, term FROM files WHERE sha256 = $1";
@@ -36,7 +40,7 @@ const BY_VERSION: &str = "
 enum Mailing {
     Never,
     Always(MailText),
-    /// The mail after a quiet day, and otherwise a line in the shared mail.
+    /// This mail if no other new file has come for a day. Otherwise, a line in the daily mail that new files share.
     Daily(MailText),
 }
 
@@ -48,7 +52,8 @@ impl Store {
         file: &NewFile,
         mail: Option<MailText>,
     ) -> Result<Outcome, DatabaseError> {
-        self.store_content(token, file, mail.map_or(Mailing::Never, Mailing::Always)).await
+        let mailing = mail.map_or(Mailing::Never, Mailing::Always);
+        self.store_content(token, file, mailing).await
     }
 
     /// Works like [`Store::store_file`], but adds `mail` only after a day without such a file. Otherwise the file waits for
@@ -77,7 +82,7 @@ impl Store {
         self.read(BY_VERSION, &[&file.path, &file.size, &file.modified_at_ms]).await?.first()
     }
 
-    /// Returns up to `len` bytes of a file from `offset` on. Returns none after its end, or if there is no such file.
+    /// Returns up to `len` bytes of a file from `offset` on. Returns no bytes after its end, or if there is no such file.
     pub async fn file_content(&self, sha256: &str, offset: u64, len: u32) -> Result<Vec<u8>, DatabaseError> {
         // `substr` counts from 1, and PostgreSQL counts in 32 bits.
         let Ok(from) = i32::try_from(offset.saturating_add(1)) else { return Ok(Vec::new()) };
@@ -93,15 +98,18 @@ impl Store {
         if sha256 != file.sha256 {
             return Err(DatabaseError::Invalid(format!("the content's SHA-256 is {sha256}, not {}", file.sha256)));
         }
+
         let mut write = self.write(token).await?;
         let outcome = insert(&mut write, file).await?;
         if outcome == Outcome::Stored {
             announce(&mut write, file, mailing).await?;
         }
         ledger::insert(&mut write, file).await?;
-        // A file that was given up has been stored after all.
+        // If an earlier attempt has given this path up, that is no problem any more.
         write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await?;
+
         if outcome == Outcome::Stored {
+            // A stored content shows that an earlier failure of the disk is over.
             self.database.note_new_data();
         }
         self.new_file.notify_one();
@@ -109,20 +117,22 @@ impl Store {
     }
 }
 
+/// Stores a content, unless the database has it.
 async fn insert(write: &mut Write, file: &NewFile) -> Result<Outcome, DatabaseError> {
     let NewFile { path, modified_at_ms, content_type, sha256, content } = file;
     let Write { session, now_ms, term, .. } = write;
-    // Search first, so that a known content is not sent again. ON CONFLICT is for two writers that both found nothing.
-    // The age of a file counts from the last time that it was received.
-    let renew = "UPDATE files SET stored_at_ms = $2, term = $3 WHERE sha256 = $1";
-    if session.run(renew, &[sha256, now_ms, term]).await?.changed() > 0 {
+
+    // This comes first, so that a known content is not sent to the database again.
+    if session.run(RENEW, &[sha256, now_ms, term]).await?.changed() > 0 {
         return Ok(Outcome::Duplicate);
     }
+
     let part_len = session.dialect.content_part_len;
     let (first, rest) = content.split_at(content.len().min(part_len));
     let inserted =
         session.run(INSERT, &[sha256, path, &content.len(), content_type, modified_at_ms, now_ms, term, &first]);
     if inserted.await?.changed() == 0 {
+        // Another transaction has stored the same content since the search.
         return Ok(Outcome::Duplicate);
     }
     for part in rest.chunks(part_len) {
@@ -131,6 +141,7 @@ async fn insert(write: &mut Write, file: &NewFile) -> Result<Outcome, DatabaseEr
     Ok(Outcome::Stored)
 }
 
+/// Adds the mail about a new content to the outbox, or notes the file for the daily mail.
 async fn announce(write: &mut Write, file: &NewFile, mailing: Mailing) -> Result<(), DatabaseError> {
     let mail = match mailing {
         Mailing::Never => return Ok(()),
@@ -140,9 +151,11 @@ async fn announce(write: &mut Write, file: &NewFile, mailing: Mailing) -> Result
             FileMail::Shared => return Ok(()),
         },
     };
-    outbox::insert(write, &mail.with_key(format!("file-{}", file.sha256)), &Envelope::default()).await.map(drop)
+    let mail = mail.with_key(format!("file-{}", file.sha256));
+    outbox::insert(write, &mail, &Envelope::default()).await.map(drop)
 }
 
+/// Hashes a content without blocking the runtime for long.
 async fn sha256(content: &[u8]) -> String {
     let mut hasher = Sha256::new();
     for chunk in content.chunks(HASH_CHUNK_LEN) {

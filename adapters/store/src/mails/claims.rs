@@ -1,4 +1,9 @@
-//! One process at a time claims a mail, sends it, and records the outcome. A digest is several mails that are sent as one.
+//! Gives each row of the outbox to one process, which sends it and records the outcome.
+//!
+//! A claim reserves a row until the time `claimed_until_ms`. If the process dies, the claim runs out, and another process
+//! sends the row. That time also identifies the claim, so a process whose claim was taken over cannot record a failure.
+//!
+//! A digest is several mails that are sent as one. Their column `digest` has the id of the first.
 
 use std::time::Duration;
 
@@ -12,8 +17,9 @@ use symphony_protocols::sql::DatabaseError;
 use crate::query::value::{self, Values};
 use crate::store::Store;
 
-/// Claims up to `$3` mails from the time `$1` until `$2`. Without MATERIALIZED, the planner may select the rows several
-/// times and exceed the limit.
+/// Claims up to `$3` mails. As in all claims, `$1` is the present time, and `$2` the end of the claim.
+///
+/// Without MATERIALIZED, the planner may select the rows several times and exceed the limit.
 const CLAIM: &str = "
     WITH due AS MATERIALIZED (
         SELECT id FROM mails WHERE state = 'waiting' AND due_at_ms <= $1 AND claimed_until_ms <= $1 AND digest IS NULL
@@ -21,10 +27,12 @@ const CLAIM: &str = "
     UPDATE mails SET claimed_until_ms = $2 WHERE id IN (SELECT id FROM due)
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
-/// Claims up to `$3` requests, of receivers that are not paused. A webhook has up to 8 at once, and a service one. The
-/// stored [`HttpTarget`] of a webhook is its URL.
+/// Claims up to `$3` HTTP requests, for receivers that are not paused.
 ///
-/// Two processes choose the same rows. The last line gives each to one of them.
+/// A webhook has up to 8 requests in progress, and a notification service one. So the rows of each receiver are numbered,
+/// those in progress first. Only the stored [`HttpTarget`] of a webhook begins with `http`, because it is the URL.
+///
+/// Two processes may choose the same rows. The UPDATE repeats the conditions, so that only one of them gets each row.
 const CLAIM_REQUESTS: &str = "
     WITH due AS MATERIALIZED (
         SELECT id FROM (
@@ -38,23 +46,26 @@ const CLAIM_REQUESTS: &str = "
     AND claimed_until_ms <= $1 AND due_at_ms <= $1 AND state = 'waiting'
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
+/// Pauses the receiver of the row `$1` until the time `$2`.
 const PAUSE: &str = "UPDATE mails SET paused_until_ms = $2 WHERE id = $1 AND webhook IS NOT NULL";
 
-/// Returns a mail that can be claimed now, or a request to a webhook if `$1` is 1.
+/// Returns a row that can be claimed now: an HTTP request if `$1` is 1, and otherwise a mail.
 const ANY_DUE: &str = "
     SELECT id FROM mails, (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms) AS clock
     WHERE state = 'waiting' AND due_at_ms <= now_ms AND claimed_until_ms <= now_ms AND (webhook IS NOT NULL) = ($1 = 1)
     AND NOT EXISTS (SELECT 1 FROM mails AS other WHERE other.paused_until_ms > now_ms AND other.webhook = mails.webhook)
     LIMIT 1";
 
-/// The outer query repeats the condition on the claim, because another process may have claimed the digest meanwhile.
+/// Claims the mails of a digest that was made earlier, and is not sent yet. The outer query repeats the condition on the
+/// claim, because another process may have claimed the digest meanwhile.
 const CLAIM_OLD_DIGEST: &str = "
     UPDATE mails SET claimed_until_ms = $2 WHERE state = 'waiting' AND claimed_until_ms <= $1 AND digest = (
         SELECT digest FROM mails WHERE state = 'waiting' AND claimed_until_ms <= $1 AND due_at_ms <= $1
         AND digest IS NOT NULL ORDER BY due_at_ms, id LIMIT 1)
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
-/// Makes a digest of `$4` to `$3` mails. They all go to the same recipients, and are plain text.
+/// Makes a digest of at least `$4` and at most `$3` mails, and claims it. Only plain mails to the usual recipients can be
+/// joined, and only if the server has not accepted them for any address yet.
 const CLAIM_NEW_DIGEST: &str = "
     WITH due AS MATERIALIZED (
         SELECT id FROM mails WHERE state = 'waiting' AND due_at_ms <= $1 AND claimed_until_ms <= $1 AND digest IS NULL
@@ -64,17 +75,33 @@ const CLAIM_NEW_DIGEST: &str = "
     WHERE id IN (SELECT id FROM due) AND (SELECT COUNT(*) FROM due) >= $4
     RETURNING id, key, subject, body, attempts, digest, claimed_until_ms";
 
-// The next statements are for the mail `$1`. `Store::record` makes them apply to the mails of the digest `$1`.
+// The next four statements are for the mail `$1`. `Store::record` can make them apply to the mails of the digest `$1`.
+
+/// Notes the addresses `$2` for which the server has accepted the mail, so that a retry skips them.
 const ACCEPTED: &str = "UPDATE mails SET accepted_for = $2 WHERE id = $1 AND state = 'waiting'";
-/// It does not check the claim: the mail was sent, whatever another process has recorded since.
+
+/// Notes a success. Unlike a failure, it needs no claim: the mail was sent, whatever another process has recorded since.
 const SENT: &str =
     "UPDATE mails SET state = 'sent', settled_at_ms = $2, last_error = NULL WHERE id = $1 AND state <> 'sent'";
+
+/// Notes a failure under the claim `$4`, and makes the mail due again at `$2`.
 const RETRY: &str = "
     UPDATE mails SET attempts = attempts + 1, due_at_ms = $2, claimed_until_ms = 0, last_error = $3
     WHERE id = $1 AND state = 'waiting' AND claimed_until_ms = $4";
+
+/// Notes a failure under the claim `$4`, and gives the mail up.
 const DEAD: &str = "
     UPDATE mails SET attempts = attempts + 1, state = 'dead', settled_at_ms = $2, last_error = $3
     WHERE id = $1 AND state = 'waiting' AND claimed_until_ms = $4";
+
+/// What an id stands for.
+#[derive(Clone, Copy)]
+enum IdOf {
+    /// One row.
+    Mail,
+    /// All rows of a digest.
+    Digest,
+}
 
 #[derive(Deserialize)]
 struct ClaimedRow {
@@ -114,18 +141,22 @@ impl Store {
         claim_for: Duration,
     ) -> Result<Vec<ClaimedMail>, DatabaseError> {
         // Most installations have no webhook, and need no write transaction for them.
-        let any = self.read(ANY_DUE, &[&true]).await?;
-        if any.is_empty() { Ok(Vec::new()) } else { self.claim(token, CLAIM_REQUESTS, limit, claim_for).await }
+        let is_request = true;
+        if self.read(ANY_DUE, &[&is_request]).await?.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.claim(token, CLAIM_REQUESTS, limit, claim_for).await
     }
 
-    /// Lets no request go to the receiver of a claimed row for some time. Call it before the row is settled.
+    /// Stops all requests to the receiver of a claimed row for some time. Call it before the row's outcome is recorded.
     pub async fn pause_receiver(&self, id: i64, pause: Duration) -> Result<(), DatabaseError> {
-        self.record(PAUSE, false, |now_ms| Values::new(&[&id, &value::after(now_ms, pause)])).await.map(drop)
+        self.record(PAUSE, IdOf::Mail, |now_ms| Values::new(&[&id, &value::after(now_ms, pause)])).await.map(drop)
     }
 
     /// Returns whether there is a mail to claim. Unlike a claim, this writes nothing.
     pub async fn has_due_mails(&self) -> Result<bool, DatabaseError> {
-        Ok(!self.read(ANY_DUE, &[&false]).await?.is_empty())
+        let is_request = false;
+        Ok(!self.read(ANY_DUE, &[&is_request]).await?.is_empty())
     }
 
     /// Makes all waiting mails due now.
@@ -147,31 +178,37 @@ impl Store {
         let mut write = self.write(token).await?;
         let now_ms = write.now_ms;
         let claim = value::after(write.now_ms, claim_for);
+
         let mut rows: Vec<ClaimedRow> = write.session.run(CLAIM_OLD_DIGEST, &[&now_ms, &claim]).await?.all()?;
         if rows.is_empty() {
             rows = write.session.run(CLAIM_NEW_DIGEST, &[&now_ms, &claim, &mails_max, &mails_min]).await?.all()?;
         }
         write.commit().await?;
-        Ok(rows.first().and_then(|row| row.digest).map(|id| ClaimedDigest { id, mails: claimed(rows), claim }))
+
+        let Some(id) = rows.first().and_then(|row| row.digest) else { return Ok(None) };
+        Ok(Some(ClaimedDigest { id, mails: claimed(rows), claim }))
     }
 
-    /// Returns how to send a mail, and the addresses for which the server has accepted it or the digest that begins
-    /// with it.
+    /// Returns how to send a mail, and the addresses for which the server has accepted it in an earlier attempt. The id of a
+    /// digest gives the same for that digest.
     pub async fn mail_envelope(&self, id: i64) -> Result<(Envelope, Vec<String>), DatabaseError> {
         let row = self.read("SELECT recipients, html, webhook, accepted_for FROM mails WHERE id = $1", &[&id]).await?;
         let EnvelopeRow { recipients, html, webhook, accepted_for } = row.first()?.unwrap_or_default();
+
         let lines = |text: Option<String>| text.iter().flat_map(|text| text.lines()).map(str::to_owned).collect();
-        Ok((Envelope { to: lines(recipients), html, webhook: webhook.map(HttpTarget::from) }, lines(accepted_for)))
+        let envelope = Envelope { to: lines(recipients), html, webhook: webhook.map(HttpTarget::from) };
+        Ok((envelope, lines(accepted_for)))
     }
 
-    /// Sets these addresses for a mail, and for all others of its digest if it was sent `as_digest`.
+    /// Notes the addresses for which the server has accepted a mail. With `as_digest`, `id` is that of a digest.
     pub async fn set_mail_accepted_for(
         &self,
         id: i64,
         as_digest: bool,
         addresses: &[String],
     ) -> Result<(), DatabaseError> {
-        self.record(ACCEPTED, as_digest, |_| Values::new(&[&id, &addresses.join("\n")])).await.map(drop)
+        let id_of = if as_digest { IdOf::Digest } else { IdOf::Mail };
+        self.record(ACCEPTED, id_of, |_| Values::new(&[&id, &addresses.join("\n")])).await.map(drop)
     }
 
     /// Records the outcome of sending a claimed mail.
@@ -180,12 +217,12 @@ impl Store {
     /// recorded. A failure is recorded only while the claim is the latest, because another process may be sending the
     /// mail. After an error, try again, or the mail is sent a second time when the claim ends.
     pub async fn settle_mail(&self, mail: &ClaimedMail, outcome: &MailOutcome) -> Result<(), DatabaseError> {
-        self.settle(mail.id, false, mail.claim, outcome).await
+        self.settle(mail.id, IdOf::Mail, mail.claim, outcome).await
     }
 
     /// Records the outcome of sending a digest. See [`Store::settle_mail`].
     pub async fn settle_digest(&self, digest: &ClaimedDigest, outcome: &MailOutcome) -> Result<(), DatabaseError> {
-        self.settle(digest.id, true, digest.claim, outcome).await
+        self.settle(digest.id, IdOf::Digest, digest.claim, outcome).await
     }
 
     /// Returns whether a mail waits for another attempt.
@@ -194,6 +231,7 @@ impl Store {
         Ok(!self.read(delayed, &[]).await?.is_empty())
     }
 
+    /// Runs [`CLAIM`] or [`CLAIM_REQUESTS`].
     async fn claim(
         &self,
         token: &Token,
@@ -208,21 +246,23 @@ impl Store {
         rows.all().map(claimed)
     }
 
-    async fn settle(&self, id: i64, is_digest: bool, claim: i64, outcome: &MailOutcome) -> Result<(), DatabaseError> {
-        let settled = match outcome {
-            MailOutcome::Sent => self.record(SENT, is_digest, |now_ms| Values::new(&[&id, &now_ms])).await?,
+    async fn settle(&self, id: i64, id_of: IdOf, claim: i64, outcome: &MailOutcome) -> Result<(), DatabaseError> {
+        let changed = match outcome {
+            MailOutcome::Sent => self.record(SENT, id_of, |now_ms| Values::new(&[&id, &now_ms])).await?,
             MailOutcome::Retry { delay, error } => {
-                self.record(RETRY, is_digest, |now_ms| {
-                    Values::new(&[&id, &value::after(now_ms, *delay), error, &claim])
-                })
-                .await?
+                self.record(RETRY, id_of, |now_ms| Values::new(&[&id, &value::after(now_ms, *delay), error, &claim]))
+                    .await?
             }
             MailOutcome::Dead { error } => {
-                self.record(DEAD, is_digest, |now_ms| Values::new(&[&id, &now_ms, error, &claim])).await?
+                self.record(DEAD, id_of, |now_ms| Values::new(&[&id, &now_ms, error, &claim])).await?
             }
         };
-        if settled == 0 {
-            let column = if is_digest { "digest" } else { "id" };
+
+        if changed == 0 {
+            let column = match id_of {
+                IdOf::Mail => "id",
+                IdOf::Digest => "digest",
+            };
             tracing::info!(
                 column,
                 id,
@@ -233,27 +273,32 @@ impl Store {
         Ok(())
     }
 
-    /// Changes a mail or the mails of a digest under the current leader, and returns how many. `values` gets the time.
+    /// Runs `update` for a mail or a digest under the current leader, and returns the number of the changed rows. `values`
+    /// makes the statement's parameters from the database's time.
     async fn record(
         &self,
         update: &'static str,
-        is_digest: bool,
+        id_of: IdOf,
         values: impl FnOnce(i64) -> Result<Values, DatabaseError>,
     ) -> Result<u64, DatabaseError> {
         let mut write = self.write_for_current_leader().await?;
-        let update = if is_digest { update.replace("WHERE id = $1", "WHERE digest = $1") } else { update.to_owned() };
+        let update = match id_of {
+            IdOf::Mail => update.to_owned(),
+            IdOf::Digest => update.replace("WHERE id = $1", "WHERE digest = $1"),
+        };
         let changed = write.session.run_composed(update, values(write.now_ms)?).await?.changed();
         write.commit().await.map(|()| changed)
     }
 }
 
+/// Returns the mails of some rows, the oldest first. RETURNING gives the rows in any order.
 fn claimed(mut rows: Vec<ClaimedRow>) -> Vec<ClaimedMail> {
     rows.sort_unstable_by_key(|row| row.id);
-    let mail = |ClaimedRow { id, key, subject, body, attempts, claimed_until_ms: claim, .. }| ClaimedMail {
-        id,
-        mail: NewMail { key, subject, body },
-        attempts,
-        claim,
+    let mail = |row: ClaimedRow| ClaimedMail {
+        id: row.id,
+        mail: NewMail { key: row.key, subject: row.subject, body: row.body },
+        attempts: row.attempts,
+        claim: row.claimed_until_ms,
     };
     rows.into_iter().map(mail).collect()
 }

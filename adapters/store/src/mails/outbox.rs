@@ -1,4 +1,6 @@
-//! Adds mails to the outbox.
+//! Adds rows to the outbox: mails, messages to notification services, and requests to webhooks.
+//!
+//! Each row has a unique key, such as `leader-7`. A repeated transaction therefore adds no second row.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,7 +16,8 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
-/// The condition for a row of `mails` that a user has asked for: an alert, or a notice with a recipient of its own.
+/// The SQL condition for a row of `mails` that a user has asked for: an alert, or a notice with a recipient of its own. It is
+/// a macro so that `concat!` can put it into a constant.
 macro_rules! is_asked_for {
     () => {
         "(key LIKE 'alert-%' OR recipients IS NOT NULL OR webhook IS NOT NULL)"
@@ -26,7 +29,7 @@ const INSERT: &str = "
     INSERT INTO mails (key, subject, body, due_at_ms, created_at_ms, term, recipients, html, webhook)
     VALUES ($1, $2, $3, $4, $4, $5, NULLIF($6, ''), NULLIF($7, ''), NULLIF($8, '')) ON CONFLICT (key) DO NOTHING";
 
-/// The rows of one notice, each with its channel.
+/// Those who get a row of one notice. Each [`Receiver`] is the end of the key of its row.
 pub(crate) type Receivers = BTreeMap<Receiver, Channel>;
 
 impl Store {
@@ -37,7 +40,7 @@ impl Store {
         write.commit().await.map(|()| outcome)
     }
 
-    /// Adds a notice to the outbox for the recipients of a channel, once for each `key`.
+    /// Adds a notice to the outbox for some recipients, once for each `key`.
     pub async fn report(&self, token: &Token, key: &str, notice: &Notice, to: &Channel) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         report(&mut write, key, notice, to).await?;
@@ -55,26 +58,32 @@ pub(crate) async fn report(write: &mut Write, key: &str, notice: &Notice, to: &C
     Ok(())
 }
 
-/// Returns the mail and the notification services by which a problem reaches a recipient.
+/// Returns the mail and the notification services by which a problem reaches the recipients `to`. `usual` are the channels
+/// of the Settings page.
 pub(crate) fn receivers(to: &Channel, usual: &[UsualChannel]) -> Receivers {
-    let channels = to.split(usual.iter().filter(|channel| channel.problems), Duration::ZERO);
-    let with_receiver = |(place, channel): (u16, Channel)| match channel.destination {
-        Some(_) => (Receiver::Destination(place), channel),
-        None => (Receiver::Mail, channel),
-    };
-    (0..=u16::MAX).zip(channels).map(with_receiver).collect()
+    let parts = to.split(usual.iter().filter(|it| it.problems), Duration::ZERO);
+
+    let mut receivers = Receivers::new();
+    for (place, part) in (0..=u16::MAX).zip(parts) {
+        let receiver = if part.destination.is_some() { Receiver::Destination(place) } else { Receiver::Mail };
+        receivers.insert(receiver, part);
+    }
+    receivers
 }
 
 /// Adds a mail to the outbox as part of a write, once for each key.
 pub(crate) async fn insert(write: &mut Write, mail: &NewMail, envelope: &Envelope) -> Result<Outcome, DatabaseError> {
     let NewMail { key, subject, body } = mail;
     value::check_key("key of the mail", key)?;
+
     // A subject is one line.
     let subject = subject.replace(char::is_control, " ");
     let to = envelope.to.join("\n");
     let html = envelope.html.as_deref();
     let webhook = envelope.webhook.clone().map(String::from);
+
     let inserted =
         write.session.run(INSERT, &[key, &subject, body, &write.now_ms, &write.term, &to, &html, &webhook.as_deref()]);
-    Ok(if inserted.await?.changed() == 0 { Outcome::Duplicate } else { Outcome::Stored })
+    let is_new = inserted.await?.changed() > 0;
+    Ok(if is_new { Outcome::Stored } else { Outcome::Duplicate })
 }
