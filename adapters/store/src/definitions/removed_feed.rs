@@ -1,7 +1,10 @@
 //! Marks the lists of a removed feed, so that the feed begins anew if it is added again.
 //!
-//! The mark is a space after the JSON of a stored list's settings. The settings then differ from those of any feed, so the
-//! leader reads the latest list again. Other releases write and read the same mark.
+//! The mark is a space after the JSON of a stored list's settings. The JSON still parses, but its text differs from that of
+//! any feed. So the leader takes the settings for changed, and reads the latest list again.
+//!
+//! Only [`mark_lists`] writes the mark, and only [`is_marked`] tests for it. It must stay a space, because other releases write
+//! and read the same mark.
 
 use symphony_protocols::sql::DatabaseError;
 

@@ -15,6 +15,7 @@ use crate::store::Store;
 /// Most rows that one query of a long list returns.
 const PAGE_ROWS: usize = 5_000;
 
+/// Returns up to `$2` entries of the ledger since the time `$1`, unless retention has deleted their content.
 const FETCHED: &str = "
     SELECT path, sha256, modified_at_ms, stored_at_ms FROM file_ledger
     WHERE stored_at_ms >= $1 AND EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256)
@@ -26,6 +27,7 @@ const INSERT: &str = "
         SELECT MAX(arrival_order) FROM file_ledger WHERE sha256 = $3 AND path = $4 AND modified_at_ms = $2))
     ON CONFLICT (feed, modified_at_ms, sha256, path) DO NOTHING";
 
+/// Returns the list that is being stored, or else the waiting list with the earliest modification time.
 const NEXT: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE id = (
@@ -40,7 +42,8 @@ const OF_FILE: &str = "
     SELECT id, settings, path, sha256, modified_at_ms, state, attempts, started_at_ms, stored_row, effect, report, doubts
     FROM price_lists WHERE sha256 = $1 ORDER BY id DESC LIMIT 10";
 
-/// Returns the latest list of the feed `$1` before the list `$2` that has been read. One with the path `$3` comes first.
+/// Returns the latest list of the feed `$1` that precedes the list `$2` and has been read. A list with the path `$3` is
+/// preferred.
 const PRECEDING: &str = "
     SELECT id FROM price_lists WHERE feed = $1 AND id < $2 AND state NOT IN ('waiting', 'accepted')
     ORDER BY path = $3 DESC, id DESC LIMIT 1";
@@ -58,7 +61,7 @@ pub struct FetchedFile {
     pub sha256: String,
     /// Modification time on the FTP server.
     pub modified_at_ms: i64,
-    /// When it was stored.
+    /// When the file was stored.
     pub stored_at_ms: i64,
 }
 
@@ -67,7 +70,7 @@ pub struct FetchedFile {
 pub struct NextList {
     /// The list.
     pub list: PriceList,
-    /// Whether it comes too late to change anything.
+    /// Whether the list comes too late to change anything.
     pub is_outdated: bool,
     /// The ids of the newer lists that are stored.
     pub newer: Vec<i64>,
@@ -79,7 +82,7 @@ impl Store {
         self.read(FETCHED, &[&since_ms, &PAGE_ROWS]).await?.all()
     }
 
-    /// Lets a file wait to be read, unless the feed has it already.
+    /// Adds a file to the queue as a list of a feed, unless the feed has that version of the file already.
     pub async fn add_price_list(
         &self,
         token: &Token,
@@ -96,7 +99,7 @@ impl Store {
         Ok(())
     }
 
-    /// Returns the list to work on. One that is begun comes first.
+    /// Returns the list to work on. A list that is partly stored comes first, and then the oldest that waits.
     pub async fn next_price_list(&self) -> Result<Option<NextList>, DatabaseError> {
         let mut session = self.session().await?;
         let Some(mut list) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
@@ -109,9 +112,9 @@ impl Store {
             list = session.run(BY_ID, &[&oldest.id]).await?.first()?.unwrap_or(list);
         }
 
-        let own = feed.iter().find(|version| version.id == list.id);
-        let is_outdated = own.is_some_and(|own| own.is_outdated(&feed));
-        let newer = own.into_iter().flat_map(|own| own.newer(&feed)).map(|other| other.id).collect();
+        let chosen = feed.iter().find(|version| version.id == list.id);
+        let is_outdated = chosen.is_some_and(|chosen| chosen.is_outdated(&feed));
+        let newer = chosen.into_iter().flat_map(|chosen| chosen.newer(&feed)).map(|other| other.id).collect();
         Ok(Some(NextList { list, is_outdated, newer }))
     }
 
@@ -122,7 +125,7 @@ impl Store {
 
     /// Returns the list that [precedes](symphony_model::feed::EarlierLists::preceding) another one.
     pub async fn preceding_list(&self, list: &PriceList) -> Result<Option<PriceList>, DatabaseError> {
-        // A whole list replaces the one before, whatever the name of its file. No file has an empty path.
+        // A whole list replaces the list before, whatever the name of its file. It prefers the empty path, which no file has.
         let preferred_path = if list.settings.changes_only { list.path.as_str() } else { "" };
         let id = self.read(PRECEDING, &[&list.settings.name, &list.id, &preferred_path]).await?.value()?;
         let Some(id) = id else { return Ok(None) };
@@ -149,7 +152,7 @@ impl Store {
         self.read(HELD_OR_REFUSED, &[]).await?.all()
     }
 
-    /// Carries out an operator's decision about a list. Returns whether its state allows that.
+    /// Carries out an operator's decision about a list. Returns whether the list's state allows the decision.
     pub async fn decide_price_list(&self, id: i64, decision: ListState) -> Result<bool, DatabaseError> {
         let mut write = self.write_for_current_leader().await?;
         let state =
@@ -183,7 +186,7 @@ impl Store {
         present::visit(self, site, "CASE WHEN derived_at_ms = stored_at_ms THEN fingerprint END", visit).await
     }
 
-    /// The same without fingerprints.
+    /// Calls `visit` with the id of each item of a site that is not gone.
     pub async fn visit_present_ids(&self, site: &str, mut visit: impl FnMut(String)) -> Result<(), DatabaseError> {
         self.visit_fingerprints(site, |id, _| visit(id)).await
     }
