@@ -1,7 +1,10 @@
-//! Stores the messages about runs. Several share a transaction, and most of its statements.
+//! Stores the messages about runs. A message tells that a run has started, which items it has found gone, or its result.
+//!
+//! Several messages share a transaction, and most of its statements.
 
 use symphony_model::{
     alert::{Notice, Rules},
+    definition::Names,
     notice::{KeyName, Presence, Subject},
     records::Token,
     run::RunMessage,
@@ -23,7 +26,7 @@ use crate::write::Write;
 
 /// A message about a run, with what its result may cause.
 pub enum RunReport<'a> {
-    /// The notice is sent if the site has broken or recovered with this result.
+    /// A message about any site. Its notice is sent if the message's result shows that the site has broken or recovered.
     Site(&'a RunMessage, Option<Box<Notice>>),
     /// The result of a tracked product's check.
     Product(ProductRun<'a>),
@@ -32,10 +35,10 @@ pub enum RunReport<'a> {
 /// The effects of some messages.
 #[derive(Default)]
 struct Effects {
-    /// Number of the items that they have marked as gone.
+    /// Number of the items that the messages have marked as gone.
     gone: u64,
-    /// Whether a summary, an alert or a notice may be due now.
-    has_news: bool,
+    /// Whether a summary, an alert or a notice may be due now, so that the leader's tasks must wake.
+    has_work_due: bool,
 }
 
 impl Store {
@@ -65,8 +68,10 @@ impl Store {
         Ok(effects.gone)
     }
 
-    /// Stores the results of runs that have found nothing new, and `schedules`, in one transaction. So a site whose result
-    /// is lost is still due. A store at [rest](Store::rest) stays so.
+    /// Stores the results of runs that have found nothing new. The leader's tasks go on [resting](Store::rest), unless a
+    /// result gives them work.
+    ///
+    /// The same transaction stores the `schedules`. So if a result is lost, its site is still due.
     pub async fn store_unchanged_runs(
         &self,
         token: &Token,
@@ -83,8 +88,9 @@ impl Store {
         };
         let stored = stored.await;
 
-        // After a failure, the check of the database's health must run.
-        if !stored.as_ref().is_ok_and(|effects| !effects.has_news) {
+        // A failure wakes the tasks too, because one of them checks the database's health.
+        let may_rest = stored.as_ref().is_ok_and(|effects| !effects.has_work_due);
+        if !may_rest {
             self.end_rest();
         }
         stored.map(|_| self.database.note_new_data())
@@ -99,6 +105,7 @@ impl RunReport<'_> {
     }
 }
 
+/// Applies the messages in their order.
 async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> Result<Effects, DatabaseError> {
     let mut sent = Vec::new();
     for RunMessage { site, started_at_ms, .. } in reports.iter().map(RunReport::message) {
@@ -107,38 +114,42 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
     }
     let sent: Vec<_> = sent.iter().map(|(site, started_at_ms)| (site.as_str(), *started_at_ms)).collect();
 
+    // A site may have been renamed or removed while its messages were in the queue.
     history::lock(write).await?;
     let names = names::for_messages(write, &sent).await?;
     let sites: Vec<_> = sent.iter().map(|(site, _)| names.present(site)).collect();
-    let mut rows = RunRows::read(write, &sites).await?;
 
+    // The sites' rows change in memory, and one statement saves them at the end. Alerts depend on the stored row of their
+    // site, so the rows are also saved before each step that may raise an alert.
+    let mut rows = RunRows::read(write, &sites).await?;
     let mut effects = Effects::default();
-    let mut unchanged = Vec::new();
+    let mut unchanged_sites = Vec::new();
+
     for (report, site) in reports.iter().zip(sites) {
-        let &RunMessage { started_at_ms, ref gone, ref result, .. } = report.message();
+        let message = report.message();
+        let started_at_ms = message.started_at_ms;
         if names.is_late(site, started_at_ms) {
+            // The site was removed after this run had started.
             continue;
         }
-        if !gone.is_empty() {
-            // Alerts depend on the site's row, here and in the check of a product.
+
+        if !message.gone.is_empty() {
             rows.save(write).await?;
-            let mut steps = Steps::new(gone.iter().cloned());
-            while let Some(Step { mut update, .. }) = steps.next(write, rules).await? {
-                update.follow_renames(&names);
-                effects.gone += update.leave(site, started_at_ms);
-                update::save(write, update).await?;
-            }
+            effects.gone += mark_gone(write, message, site, &names, rules).await?;
         }
         rows.start(site, started_at_ms);
 
+        let Some(result) = &message.result else { continue };
         let before = rows.get(site);
-        let Some(result) = result else { continue };
-        // The result is known, or a later run has ended.
-        let Some(after) = before.finished(started_at_ms, result, write.now_ms) else { continue };
+        let Some(after) = before.finished(started_at_ms, result, write.now_ms) else {
+            // This result is stored already, or a later run has ended.
+            continue;
+        };
+
         match report {
             RunReport::Product(run) if run.site.name == site => {
                 rows.save(write).await?;
-                effects.has_news |= Box::pin(run.check(write, before.result_started_at_ms)).await?;
+                effects.has_work_due |= Box::pin(run.check(write, before.result_started_at_ms)).await?;
             }
             RunReport::Site(_, Some(notice)) => {
                 let observation = Observation {
@@ -148,20 +159,42 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
                     is_notified: before.presence() == Presence::Present,
                     notice: Some(notice),
                 };
-                effects.has_news |= lifecycle::observe(write, observation).await?.is_some();
+                effects.has_work_due |= lifecycle::observe(write, observation).await?.is_some();
             }
+            // The product has another name than the caller knows, or the site has no notice to send.
             RunReport::Product(_) | RunReport::Site(..) => {}
         }
         rows.finish(site, started_at_ms, result)?;
 
         if result.changes() == 0 && before.summary_due_at_ms.is_none() {
-            unchanged.push(site);
+            unchanged_sites.push(site);
         } else {
-            unchanged.retain(|other| *other != site);
-            effects.has_news = true;
+            unchanged_sites.retain(|other| *other != site);
+            effects.has_work_due = true;
         }
     }
     rows.save(write).await?;
-    effects.has_news |= !summary::skip_empty(write, &unchanged).await?;
+
+    // Each result has made a summary due. Cancelling the empty ones here saves the leader a transaction for each.
+    let are_all_cancelled = summary::skip_empty(write, &unchanged_sites).await?;
+    effects.has_work_due |= !are_all_cancelled;
     Ok(effects)
+}
+
+/// Marks the items as gone that a message names, and returns how many have become so. `site` is the site's present name.
+async fn mark_gone(
+    write: &mut Write,
+    message: &RunMessage,
+    site: &str,
+    names: &Names,
+    rules: &Rules,
+) -> Result<u64, DatabaseError> {
+    let mut count = 0;
+    let mut steps = Steps::new(message.gone.iter().cloned());
+    while let Some(Step { mut update, .. }) = steps.next(write, rules).await? {
+        update.follow_renames(names);
+        count += update.leave(site, message.started_at_ms);
+        update::save(write, update).await?;
+    }
+    Ok(count)
 }

@@ -197,7 +197,7 @@ async fn apply(
         arrivals.push(of_item?);
     }
 
-    // An offer is compared with those of other shops for the same product. Other items find none.
+    // An offer is compared with those of other shops for the same product. An item without a product number has none.
     let coming: Vec<_> = arrivals.iter().flatten().map(|Arrival { item, .. }| item).collect();
     update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
 
