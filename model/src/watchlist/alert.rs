@@ -93,8 +93,8 @@ impl Product {
         }
 
         // The item of a renumbered variant, or of a product that has moved, has no earlier state to compare with.
-        let is_new_item =
-            cause.kind == ChangeKind::New && (self.summary.variant.is_some() || self.arrives_with(check.result));
+        let is_new_item = cause.kind == ChangeKind::New
+            && (self.summary.variant.is_some() || self.is_read_at_confirmed_address(check.result));
         let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
         let is_raised = |event: &Event| rule.scope == Scope::Product && moved.raises(*event, rule);
         let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(Event::PER_PRODUCT);

@@ -21,7 +21,7 @@ use crate::{
 
 impl Product {
     /// Returns whether the result of a run confirms that there is no page. The product's items are gone then.
-    pub fn leaves_with(&self, site: &TrackedSite, started_at_ms: i64, result: &RunResult) -> bool {
+    pub fn is_confirmed_missing_by(&self, site: &TrackedSite, started_at_ms: i64, result: &RunResult) -> bool {
         let next = result.product_failure().map(|failure| FailedCheck::new(failure, site, started_at_ms, result));
         self.summary.failing.as_ref().zip(next).is_some_and(|(failing, next)| failing.is_missing_again(&next))
     }
@@ -51,7 +51,7 @@ impl Product {
             Ok(offer) => self.succeed(offer, effect, check),
             Err(failure) => self.fail(failure, check),
         });
-        if self.arrives_with(check.result) {
+        if self.is_read_at_confirmed_address(check.result) {
             self.baseline.confirmed_address = None;
         }
         alerts

@@ -21,11 +21,16 @@ use crate::{
 };
 
 impl Product {
-    /// Returns the ids of the predecessor's items that a run has left behind, if it has accepted whichever product it found.
-    /// A product that has moved leaves the items of its old page.
-    pub fn left_behind<'a>(&self, result: &'a RunResult) -> Vec<&'a String> {
-        let has_accepted = self.baseline.settings.is_none() && result.product_failure().is_none();
-        result.unread.iter().filter(|_| has_accepted || self.arrives_with(result)).map(|item| &item.id).collect()
+    /// Returns the ids of the stored items that no longer belong to the product after a run.
+    ///
+    /// Usually an item that the run has not read stays. But if the run has accepted whichever product it found, such items
+    /// are those of the former product. If the product has moved, they are those of its old page.
+    pub fn items_to_retire<'a>(&self, result: &'a RunResult) -> Vec<&'a String> {
+        let has_accepted_any = self.baseline.settings.is_none() && result.product_failure().is_none();
+        if !has_accepted_any && !self.is_read_at_confirmed_address(result) {
+            return Vec::new();
+        }
+        result.unread.iter().map(|item| &item.id).collect()
     }
 
     /// Lets the next good check choose the variant with this label.
@@ -62,7 +67,7 @@ impl Product {
             None => self.baseline.identity = Some(seen),
         }
 
-        if !self.arrives_with(check.result) && self.is_variant_void(check, result) {
+        if !self.is_read_at_confirmed_address(check.result) && self.is_variant_void(check, result) {
             self.take_named_variant(result);
         }
         self.baseline.settings = Some(result.settings);
@@ -89,7 +94,8 @@ impl Product {
             gtin: summary.gtin.as_ref(),
         };
         let are_all_new = check.items.iter().all(|item| change(&item.id, ChangeKind::New).is_some());
-        let confirmed = || chosen.on_confirmed_page(check.items).filter(|_| self.arrives_with(check.result));
+        let confirmed =
+            || chosen.on_confirmed_page(check.items).filter(|_| self.is_read_at_confirmed_address(check.result));
         let Some(item) = chosen.successor(check.items, are_all_new).or_else(confirmed) else { return };
 
         let old_item_id = offer.item_id.clone();

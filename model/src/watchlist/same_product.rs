@@ -39,7 +39,7 @@ impl Product {
     }
 
     /// Returns whether a result is the first to read the product where the user has confirmed it.
-    pub fn arrives_with(&self, result: &RunResult) -> bool {
+    pub fn is_read_at_confirmed_address(&self, result: &RunResult) -> bool {
         let found = result.product.as_ref().filter(|found| found.failure.is_none());
         found.is_some_and(|found| self.baseline.confirmed_address == Some(found.settings.address))
     }
@@ -81,7 +81,10 @@ impl Product {
 
     /// Follows the variant that a confirmed address names, unless the user's own choice holds.
     pub(super) fn adopt_variant_of_address(&mut self, check: &Check<'_>) {
-        let Some(result) = check.result.product.as_ref().filter(|_| self.arrives_with(check.result)) else { return };
+        let Some(result) = check.result.product.as_ref().filter(|_| self.is_read_at_confirmed_address(check.result))
+        else {
+            return;
+        };
         let is_open = !self.baseline.is_variant_settled || self.offer_among(check.items).is_none();
         let named = result.named_variant.as_ref().or_else(|| Some(&named_by(&check.site.url, check.items)?.id));
         if let Some(id) = named.filter(|_| is_open) {

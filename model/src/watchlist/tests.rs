@@ -99,7 +99,7 @@ impl Tracked {
 
     fn fails(&mut self, cause: ProblemCause) -> Vec<Event> {
         let result = self.result(Some(cause));
-        if self.product.leaves_with(&self.site, self.now_ms + DAY_MS, &result) {
+        if self.product.is_confirmed_missing_by(&self.site, self.now_ms + DAY_MS, &result) {
             self.store(Vec::new());
         }
         self.check(&result)

@@ -40,7 +40,7 @@ impl ProductHead {
         let mut before = self.with_history(History::default());
         let Some(offer) = before.offer_among(check.items) else { return false };
         let adopts_variant = before.variant_to_adopt(check.site, check.result, check.items).is_some();
-        if adopts_variant || !before.left_behind(check.result).is_empty() {
+        if adopts_variant || !before.items_to_retire(check.result).is_empty() {
             return false;
         }
 
