@@ -181,7 +181,15 @@ impl Store {
         Ok(Session { connection: self.database.session().await?, dialect: self.dialect })
     }
 
-    /// Runs one statement outside a transaction.
+    /// Runs one statement that writes, outside a transaction and without a token. The triggers refuse that for all data, so
+    /// this is only for the fence and for the database's own files.
+    pub(crate) async fn write_unfenced(&self, statement: &'static str) -> Result<(), DatabaseError> {
+        let mut session = self.session().await?;
+        session.run(statement, &[]).await?;
+        Ok(())
+    }
+
+    /// Runs one query outside a transaction.
     pub(crate) fn read<'a>(
         &'a self,
         statement: &'static str,

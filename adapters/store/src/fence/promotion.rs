@@ -79,7 +79,7 @@ impl Store {
 
     /// Gives the database to the next cluster that promotes a leader. The term of the fence stays.
     pub async fn disown(&self) -> Result<(), DatabaseError> {
-        self.read("UPDATE fence SET cluster = NULL WHERE resource = 'leader'", &[]).await.map(drop)
+        self.write_unfenced("UPDATE fence SET cluster = NULL WHERE resource = 'leader'").await
     }
 
     /// Returns the token at the fence, unless the database belongs to another cluster, or to none yet.

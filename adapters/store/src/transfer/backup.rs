@@ -59,14 +59,14 @@ pub async fn prepare_restore(file: &Path) -> Result<BackupInfo, DatabaseError> {
     let store = Store::open(&url_of(file), None).await?;
     let prepared = async {
         if !info.has_data {
-            store.read(ADD_FENCE, &[]).await?;
+            store.write_unfenced(ADD_FENCE).await?;
         }
         let mut write = store.write_for_current_leader().await?;
         write.session.run(END_LOGINS, &[]).await?;
         write.finish(NOTE_RESTORE, &[]).await?;
         store.disown().await?;
         // Only the file itself is moved into place.
-        store.read("PRAGMA wal_checkpoint(TRUNCATE)", &[]).await.map(drop)
+        store.write_unfenced("PRAGMA wal_checkpoint(TRUNCATE)").await
     };
     let prepared = prepared.await;
     store.close().await;
