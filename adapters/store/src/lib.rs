@@ -4,8 +4,25 @@
 //! that has been replaced cannot write: the call returns [`DatabaseError::Fenced`], and has changed nothing. Every call
 //! may return [`DatabaseError::Unavailable`].
 //!
-//! The store decides nothing about items, alerts and lists. It reads the inputs of a function of `symphony-model`, and
-//! writes its results.
+//! What counts as a change, which alert it raises and whether a list is held are functions of `symphony-model`. The store
+//! reads their inputs, and writes their results. It makes a few decisions itself, between its statements:
+//!
+//! - `fence::promotion`: whether a cluster may take the database over.
+//! - `alerts::raised`, `alerts::after_check`: which of several alerts about one change are kept or merged.
+//! - `alerts::bundle`: how many alerts share a mail.
+//! - `lists::queue`: which list is read next.
+//! - `lists::resumption`: which items come back with a feed that is added again.
+//!
+//! An item passes these files on its way to a mail. Only offers, lists and tracked products need those in the last column.
+//!
+//! | step | files | for prices |
+//! |---|---|---|
+//! | check the token | `write` | |
+//! | store the item | `items::messages`, `items::inbox`, `items::update`, `items::row` | `items::matching`, `lists::steps` |
+//! | store its alerts | `alerts::raised` | `alerts::offers`, `alerts::after_check` |
+//! | end their wait | `deferred` | `watchlist::rounds` |
+//! | bundle them | `alerts::bundle`, `alerts::told`, `mails::outbox` | |
+//! | hand out the mail | `mails::claims` | |
 //!
 //! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. `search` and
 //! `transfer` compose their statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
