@@ -1,4 +1,10 @@
 //! The history of items: changes with their old and new values.
+//!
+//! | for | modules |
+//! |---|---|
+//! | every item | `state` applies a message, `order` tells the later of two states, `fields` finds nested values, `reading` recognises corrections |
+//! | offers | `prices` compares price and stock, `price_notes` remembers them, `offers` and `product` compare shops |
+//! | lists | `former_list` recognises their corrections |
 
 mod fields;
 mod former_list;
@@ -166,23 +172,12 @@ pub struct NumberChange {
 impl ChangedValues {
     /// Compares two states of an item. `old` is none for a new item.
     pub fn between(old: Option<&Item>, new: &Item) -> Self {
-        let mut fields = BTreeMap::new();
-        let mut before: BTreeMap<_, _> = old.into_iter().flat_map(Item::values).collect();
-        for (name, value) in new.values() {
-            let old = before.remove(name);
-            if !old.is_some_and(|old| is_same(old, value)) {
-                fields.insert(name.to_owned(), FieldChange { old: old.cloned(), new: Some(value.clone()) });
-            }
-        }
-        fields.extend(
-            before.into_iter().map(|(name, old)| (name.into(), FieldChange { old: Some(old.clone()), new: None })),
-        );
         Self {
             title: new.title.clone(),
             url: new.url.clone(),
             old_title: old.filter(|old| old.title != new.title).map(|old| old.title.clone()),
             old_url: old.filter(|old| old.url != new.url).map(|old| old.url.clone()),
-            fields,
+            fields: changed_fields(old, new),
             old_at_ms: old.map(|old| old.scraped_at_ms),
             doubts: new.doubts(),
             ..Self::price_and_stock(old, new)
@@ -193,6 +188,24 @@ impl ChangedValues {
     pub fn differ(&self) -> bool {
         self.old_title.is_some() || self.old_url.is_some() || !self.fields.is_empty()
     }
+}
+
+/// Returns the fields that differ between two states of an item, including those that only one state has.
+fn changed_fields(old: Option<&Item>, new: &Item) -> BTreeMap<String, FieldChange> {
+    let mut changed = BTreeMap::new();
+    let mut old_values: BTreeMap<_, _> = old.into_iter().flat_map(Item::values).collect();
+    for (name, value) in new.values() {
+        let old_value = old_values.remove(name);
+        if !old_value.is_some_and(|old_value| is_same(old_value, value)) {
+            changed.insert(name.to_owned(), FieldChange { old: old_value.cloned(), new: Some(value.clone()) });
+        }
+    }
+
+    // The new state lacks the fields that are left.
+    for (name, old_value) in old_values {
+        changed.insert(name.to_owned(), FieldChange { old: Some(old_value.clone()), new: None });
+    }
+    changed
 }
 
 /// Returns whether two values differ at most in how a number is written. PostgreSQL rewrites the numbers that it stores.
@@ -208,8 +221,9 @@ fn is_same(old: &Value, new: &Value) -> bool {
         }
         (Value::Object(before), Value::Object(after)) => {
             let stays = |(name, old): (&String, &Value)| after.get(name).is_some_and(|new| is_same(old, new));
-            (before.len() == after.len() && before.iter().all(stays))
-                || Money::of(old).zip(Money::of(new)).is_some_and(|(old, new)| old.is_same(&new))
+            let has_same_members = before.len() == after.len() && before.iter().all(stays);
+            // An amount of money is a text, which may be `10` or `10.00`.
+            has_same_members || Money::of(old).zip(Money::of(new)).is_some_and(|(old, new)| old.is_same(&new))
         }
         _ => false,
     }

@@ -1,4 +1,7 @@
-//! Decides how messages and price lists change some items, and which alerts that raises.
+//! Decides how messages change some items, and which alerts that raises.
+//!
+//! [`Update::receive`] applies one state to its item. If that is a change, `record` gives the change its id, and asks the
+//! rules for alerts. Only the rows of lists need `list_rows`, and only offers need `offer_alerts`.
 
 mod list_rows;
 mod offer_alerts;
@@ -14,7 +17,7 @@ pub use self::{list_rows::ListOptions, offer_alerts::OfferDetails, removal::Remo
 use crate::{
     alert::{Channel, Event, Examined, Rule, Rules, Watch},
     change::{
-        Change, ChangeKind, Dirty, ItemState, MessageKind, Offers, order,
+        Change, ChangeKind, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
     },
     definition::Names,
@@ -26,20 +29,22 @@ use crate::{
 pub struct Update<'a> {
     /// The items by their ids.
     pub states: BTreeMap<String, ItemState>,
-    /// The offers that changes are compared with.
+    /// The offers of other shops that changed prices are compared with.
     pub offers: Offers,
     /// The changes so far, in the order of their ids.
     pub changes: Vec<Change>,
-    /// The alerts about them.
+    /// The alerts about these changes.
     pub alerts: Vec<Raised>,
     /// The messages that have had the id of another site's item.
     pub moves: Vec<ItemMove>,
     /// How the rows of a list are applied. Messages from the queue leave it at its default, which has no effect.
     pub list: ListOptions,
     rules: &'a Rules,
-    /// The watches of the items, as rules.
+    /// The watches of the items as rules, by the ids of the items.
     watches: HashMap<String, Vec<Rule>>,
+    /// Id of the latest change.
     last_id: i64,
+    /// The database's time.
     now_ms: i64,
 }
 
@@ -47,9 +52,9 @@ pub struct Update<'a> {
 pub struct Arrival {
     /// The state.
     pub item: Item,
-    /// Whether it was received before.
+    /// Whether its message was received before.
     pub kind: MessageKind,
-    /// How it was read.
+    /// How the state was read from its source.
     pub reading: ItemReading,
 }
 
@@ -60,7 +65,7 @@ pub struct ItemMove {
     pub from_site: String,
     /// The site of the message.
     pub to_site: String,
-    /// The id of both.
+    /// The id that both have.
     pub item_id: String,
 }
 
@@ -69,13 +74,13 @@ pub struct ItemMove {
 pub struct Raised {
     /// Id of the change.
     pub change_id: i64,
-    /// Where it goes.
+    /// Where the alert goes.
     pub channel: Channel,
     /// See [`Rule::digest`].
     pub digest: Duration,
     /// Decides which alerts a long mail lists. See [`Change::rank`].
     pub rank: i64,
-    /// Why it is raised.
+    /// Why the alert is raised.
     pub events: Vec<Event>,
     /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
     pub new_on: Option<String>,
@@ -101,12 +106,14 @@ impl Raised {
 impl<'a> Update<'a> {
     /// Begins with stored items. Their changes get the ids after `last_id`, and are checked against rules and watches.
     pub fn new(states: Vec<ItemState>, watches: &[Watch], rules: &'a Rules, last_id: i64, now_ms: i64) -> Self {
-        let mut by_item: HashMap<_, Vec<_>> = HashMap::new();
         let states: BTreeMap<_, _> = states.into_iter().map(|state| (state.item.id.clone(), state)).collect();
+
+        let mut by_item: HashMap<_, Vec<_>> = HashMap::new();
         for watch in watches {
             let site = states.get(&watch.item_id).map_or("", |state| state.item.site.as_str());
             by_item.entry(watch.item_id.clone()).or_default().push(rules.of_watch(watch, site));
         }
+
         Self {
             states,
             offers: Offers::default(),
@@ -121,23 +128,28 @@ impl<'a> Update<'a> {
         }
     }
 
-    /// Applies the messages about one item in the order in which they were scraped. Returns for each of them, in the given
-    /// order, the time of the newer state if the message is dropped for that.
+    /// Applies the messages about one item, in the order in which they were scraped.
+    ///
+    /// Returns an entry for each message, in the given order. If the message is dropped because the item has a newer state,
+    /// the entry is the time of that state.
     pub fn apply_messages(&mut self, messages: Vec<Arrival>) -> Vec<Option<i64>> {
+        let now_ms = self.now_ms;
         let mut messages: Vec<_> = messages.into_iter().enumerate().collect();
-        order::sort(&mut messages, |(_, message)| message.item.scraped_at_ms, self.now_ms);
+        order::sort(&mut messages, |(_, message)| message.item.scraped_at_ms, now_ms);
 
         let mut newer_times = BTreeMap::new();
-        for (place, message) in messages {
+        for (index, message) in messages {
             let state = self.states.get(&message.item.id);
-            newer_times.insert(place, state.and_then(|state| state.outdates(&message.item, message.kind, self.now_ms)));
+            let newer_at_ms = state.and_then(|state| state.time_if_newer_than(&message.item, message.kind, now_ms));
+            newer_times.insert(index, newer_at_ms);
+
             self.note_move(&message.item);
             self.receive(message);
         }
         newer_times.into_values().collect()
     }
 
-    /// Applies a state of whose reading nothing is known.
+    /// Works like [`Update::receive`] for a state that says nothing about how it was read.
     pub fn apply(&mut self, item: Item, kind: MessageKind) {
         self.receive(Arrival { item, kind, reading: ItemReading::default() });
     }
@@ -152,13 +164,18 @@ impl<'a> Update<'a> {
                 Some(change)
             }
         };
-        let Some(mut change) = change.and_then(|change| reading.judge(change)) else { return };
+        let Some(change) = change else { return };
+
+        // After an upgrade of Symphony, a difference may only come from the new version's reading.
+        let Some(mut change) = reading.judge(change) else { return };
+
         self.add_list_numbers(&mut change);
         if change.corrects_price()
             && let Some(state) = self.states.get_mut(&change.item_id)
         {
             state.notes.prices.forget_old_price();
         }
+
         self.record(change);
     }
 
@@ -167,47 +184,54 @@ impl<'a> Update<'a> {
         self.leave_because(site, at_ms, |_| None)
     }
 
-    /// Works like [`Update::leave`] after another version has read the source. `cause` gets the id of each item.
+    /// Works like [`Update::leave`] after another version of Symphony has read the source. `cause` gets the id of an item,
+    /// and returns whether the new reading may be why the item is missing.
     pub fn leave_because(&mut self, site: &str, at_ms: i64, cause: impl Fn(&str) -> Option<Cause>) -> u64 {
-        let judge =
-            |change: Change| ItemReading { cause: cause(&change.item_id), ..ItemReading::default() }.judge(change);
-        let of_site = self.states.values_mut().filter(|state| state.item.site == site);
-        let changes: Vec<_> = of_site.filter_map(|state| judge(state.leave(at_ms, self.now_ms)?)).collect();
-        let count = changes.len() as u64;
-        changes.into_iter().for_each(|change| self.record(change));
-        count
+        let mut changes = Vec::new();
+        for state in self.states.values_mut().filter(|state| state.item.site == site) {
+            let Some(change) = state.leave(at_ms, self.now_ms) else { continue };
+            let reading = ItemReading { cause: cause(&change.item_id), ..ItemReading::default() };
+            changes.extend(reading.judge(change));
+        }
+        self.record_all(changes)
     }
 
-    /// Marks the items of a site as no longer tracked, without alerts. Returns how many. With a time, those that were
-    /// seen after it stay.
+    /// Marks the items of a site as no longer tracked, without alerts. Returns how many. If `at_ms` is given, the items
+    /// that were seen after that time stay.
     pub fn retire(&mut self, site: &str, at_ms: Option<i64>) -> u64 {
         let now_ms = self.now_ms;
-        let is_unseen = |state: &&mut ItemState| at_ms.is_none_or(|at_ms| state.is_unseen_since(at_ms, now_ms));
-        let of_site = self.states.values_mut().filter(|state| state.item.site == site).filter(is_unseen);
-        let changes: Vec<_> = of_site.filter_map(|state| state.retire(at_ms.unwrap_or(now_ms), now_ms)).collect();
-        let count = changes.len() as u64;
-        changes.into_iter().for_each(|change| self.record(change));
-        count
+        let mut changes = Vec::new();
+        for state in self.states.values_mut().filter(|state| state.item.site == site) {
+            if at_ms.is_none_or(|at_ms| state.is_unseen_since(at_ms, now_ms)) {
+                changes.extend(state.retire(at_ms.unwrap_or(now_ms), now_ms));
+            }
+        }
+        self.record_all(changes)
     }
 
     /// Tracks the retired items again, without alerts.
     pub fn resume(&mut self) {
-        let alerts = self.alerts.len();
         let changes: Vec<_> = self.states.values_mut().filter_map(|state| state.resume(self.now_ms)).collect();
-        changes.into_iter().for_each(|change| self.record(change));
-        self.alerts.truncate(alerts);
+
+        let earlier_alerts = self.alerts.len();
+        self.record_all(changes);
+        self.alerts.truncate(earlier_alerts);
     }
 
-    /// Applies the messages about an item of a removed site. They only complete its history. Returns the same as
-    /// [`Update::apply_messages`].
+    /// Works like [`Update::apply_messages`] for messages that were in the queue when a user removed their site. They only
+    /// complete the item's history: they raise no alert, and the item ends up retired.
     pub fn apply_late_messages(&mut self, messages: Vec<Arrival>) -> Vec<Option<i64>> {
         let id = messages.first().map(|message| message.item.id.clone());
-        let alerts = self.alerts.len();
+
+        let earlier_alerts = self.alerts.len();
         let newer_times = self.apply_messages(messages);
-        self.alerts.truncate(alerts);
+        self.alerts.truncate(earlier_alerts);
+
+        let now_ms = self.now_ms;
         let state = id.and_then(|id| self.states.get_mut(&id));
-        let change = state.and_then(|state| state.retire(self.now_ms, self.now_ms));
-        change.into_iter().for_each(|change| self.record(change));
+        if let Some(change) = state.and_then(|state| state.retire(now_ms, now_ms)) {
+            self.record(change);
+        }
         newer_times
     }
 
@@ -220,14 +244,16 @@ impl<'a> Update<'a> {
         }
     }
 
-    /// Has all items written again, because an earlier release has written them. The notes of the `outdated` ones are
-    /// renewed from their `latest` changes.
+    /// Marks all items for writing, because an earlier release has written their rows without the derived columns. The notes
+    /// of the items with the `outdated` ids are renewed from their `latest` changes.
     pub fn catch_up<'i>(&mut self, outdated: impl Iterator<Item = &'i str>, latest: &[Change]) {
         let latest: HashMap<_, _> = latest.iter().map(|change| (change.item_id.as_str(), change)).collect();
         for id in outdated {
-            self.states.get_mut(id).into_iter().for_each(|state| state.catch_up(latest.get(id).copied()));
+            if let Some(state) = self.states.get_mut(id) {
+                state.catch_up(latest.get(id).copied());
+            }
         }
-        self.states.values_mut().for_each(|state| state.dirty = state.dirty.max(Dirty::Notes));
+        self.states.values_mut().for_each(ItemState::mark_notes_dirty);
     }
 
     /// Returns the number of the changes of these kinds so far.
@@ -235,41 +261,65 @@ impl<'a> Update<'a> {
         self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
     }
 
-    /// Notes a message with the id of another site's item, unless the user has removed that site.
+    /// Notes a message with the id of another site's item.
     fn note_move(&mut self, Item { id, site, .. }: &Item) {
-        if let Some(stored) = self.states.get(id).filter(|it| it.item.site != *site && it.notes.retired_at_ms.is_none())
-        {
-            self.moves.push(ItemMove {
-                from_site: stored.item.site.clone(),
-                to_site: site.clone(),
-                item_id: id.clone(),
-            });
+        let Some(stored) = self.states.get(id) else { return };
+        // Nobody reads a retired item any more, so another site may have its id.
+        if stored.item.site != *site && stored.notes.retired_at_ms.is_none() {
+            let from_site = stored.item.site.clone();
+            self.moves.push(ItemMove { from_site, to_site: site.clone(), item_id: id.clone() });
         }
     }
 
-    /// Gives a change its id, and raises an alert for each rule that reports it.
-    fn record(&mut self, change: Change) {
+    /// Records some changes, and returns their number.
+    fn record_all(&mut self, changes: Vec<Change>) -> u64 {
+        let count = changes.len() as u64;
+        for change in changes {
+            self.record(change);
+        }
+        count
+    }
+
+    /// Gives a change its id, and raises an alert for each rule and watch that reports it.
+    fn record(&mut self, mut change: Change) {
         self.last_id += 1;
-        let mut change = Change { id: self.last_id, ..change };
+        change.id = self.last_id;
+
         if let Some(ItemState { item, .. }) = self.states.get(&change.item_id) {
             self.offers.compare(item, &mut change, self.rules);
-            if change.values.correction || (change.kind == ChangeKind::Gone && change.values.retired) {
-                return self.changes.push(change);
-            }
-            let watches = self.watches.get(&change.item_id).into_iter().flatten();
-            let reported = change.values.reading_changed.then(|| reading::without_recognised(&change));
-            let examined = LazyCell::new(|| Examined::new(reported.as_ref().unwrap_or(&change)));
-            let text = LazyCell::new(|| text::searchable(item));
-            for rule in self.rules.candidates(item, || &text).chain(watches).flat_map(Rule::by_audience) {
-                let events: Vec<_> = rule.events(&examined).filter(|event| !rule.decides_per_product(*event)).collect();
-                if !events.is_empty() && rule.chooses(item, &text) {
-                    let mut alert = Raised::new(&rule, &change, events);
-                    alert.offer.join_product_alert(&rule, self.rules, &change.site);
-                    self.alerts.push(alert);
-                }
+
+            // Nothing has happened at the source if only the reading has changed, or if a user has stopped the tracking.
+            let is_retirement = change.kind == ChangeKind::Gone && change.values.retired;
+            if !change.values.correction && !is_retirement {
+                let watches = self.watches.get(&change.item_id).map(Vec::as_slice).unwrap_or_default();
+                raise_alerts(&mut self.alerts, &change, item, self.rules, watches);
             }
         }
         self.changes.push(change);
+    }
+}
+
+/// Adds an alert for each of the `rules` and `watches` that reports a change. `item` is the state after the change.
+fn raise_alerts(alerts: &mut Vec<Raised>, change: &Change, item: &Item, rules: &Rules, watches: &[Rule]) {
+    // A field that only a new version of Symphony recognises is no event.
+    let without_recognised = change.values.reading_changed.then(|| reading::without_recognised(change));
+    let reported = without_recognised.as_ref().unwrap_or(change);
+
+    // Most items have no rule that could choose them, so these two are made on demand.
+    let examined = LazyCell::new(|| Examined::new(reported));
+    let text = LazyCell::new(|| text::searchable(item));
+
+    let candidates = rules.candidates(item, || &text).chain(watches);
+    for rule in candidates.flat_map(Rule::by_audience) {
+        // A tracked product raises some events only at the end of its check, when all its variants are stored.
+        let events: Vec<_> = rule.events(&examined).filter(|event| !rule.decides_per_product(*event)).collect();
+        if events.is_empty() || !rule.chooses(item, &text) {
+            continue;
+        }
+
+        let mut alert = Raised::new(&rule, change, events);
+        alert.offer.join_product_alert(&rule, rules, &change.site);
+        alerts.push(alert);
     }
 }
 
@@ -278,6 +328,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::change::Dirty;
 
     const NOW_MS: i64 = 1_000_000;
 

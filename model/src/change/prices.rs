@@ -58,12 +58,16 @@ impl Change {
         self.values.correction && self.values.prices().is_some()
     }
 
-    /// Returns a number by which the most important changes come first: falls of prices by their size, then returns to stock.
+    /// Returns a number that is lowest for the most important changes: falls of prices by their size, then returns to stock
+    /// or to the site. All other changes have the rank 0.
     pub fn rank(&self) -> i64 {
         let ChangedValues { stock, old_stock, .. } = self.values;
-        let has_arrived = stock == Some(Stock::InStock) && old_stock.is_some_and(|old| old != Stock::InStock);
+        let is_restocked = stock == Some(Stock::InStock) && old_stock.is_some_and(|old| old != Stock::InStock);
+        let has_returned = self.kind == ChangeKind::Back || is_restocked;
+
+        // A fall is negative. It is doubled, so that a return only decides between equal falls.
         let fall = self.values.price_change().unwrap_or_default().min(0);
-        fall.saturating_mul(2).saturating_sub((self.kind == ChangeKind::Back || has_arrived).into())
+        fall.saturating_mul(2).saturating_sub(i64::from(has_returned))
     }
 }
 

@@ -1,4 +1,7 @@
 //! The stored state of an item, and how a message changes it.
+//!
+//! Messages arrive out of order, and some arrive twice. So a message counts only if it is later than the stored content, and
+//! later than the last message that has confirmed that content. [`order`] defines "later", also for wrong clocks.
 
 use super::{Change, ChangeKind, ChangedValues, PriceNotes, order};
 use crate::{
@@ -9,32 +12,34 @@ use crate::{
 /// Whether a message was received before, which decides what it may change.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum MessageKind {
-    /// It replaces an older state of its item.
+    /// The message has an unknown id. It replaces an older state of its item.
     New,
-    /// It has an old id, but another time. The id of a message is derived from its item's content and the message
-    /// before, so a scraper that has lost its state uses old ids again. If the item has returned to an earlier state,
-    /// the message replaces the stored one. Otherwise it confirms the stored one.
+    /// The message has a known id, but another time.
+    ///
+    /// The id of a message is derived from its item's content and the message before, so a scraper that has lost its state
+    /// uses old ids again. If the item has returned to an earlier content, the message replaces the stored state. Otherwise
+    /// it confirms the stored state.
     Repeated,
 }
 
 /// Which columns of a row must be written.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dirty {
-    /// None.
+    /// No column.
     Nothing,
-    /// Those of the [`Notes`].
+    /// The columns of the [`Notes`], and those that are derived from the content.
     Notes,
-    /// All.
+    /// All columns, because the content has changed.
     All,
 }
 
 /// What is known of an item.
 pub struct ItemState {
-    /// Its latest content.
+    /// The item's latest content.
     pub item: Item,
-    /// When that was stored.
+    /// When that content was stored, by the database's clock.
     pub stored_at_ms: i64,
-    /// Number of the messages that have changed it.
+    /// Number of the messages that have changed the item.
     pub revision: i64,
     /// The results of earlier messages.
     pub notes: Notes,
@@ -73,92 +78,140 @@ impl ItemState {
         (state, change)
     }
 
-    /// Applies a message, and returns the change that it makes. Messages may arrive out of order, so an older state
-    /// never replaces a newer one.
+    /// Applies a message, and returns the change that it makes. An older state never replaces a newer one.
     pub(crate) fn apply(&mut self, item: Item, kind: MessageKind, now_ms: i64) -> Option<Change> {
         let at_ms = item.scraped_at_ms;
         let differs = self.differs_from(&item);
         if !self.accepts(at_ms, kind, differs, now_ms) {
             return None;
         }
-        let has_returned = !self.is_gone_at(at_ms, now_ms);
-        let gone_at_ms = self.notes.gone_at_ms.take_if(|_| has_returned);
-        let is_back = gone_at_ms.is_some();
-        let retired = is_back && self.notes.retired_at_ms.take() == gone_at_ms;
-        let values = ChangedValues { retired, ..self.compared_with(&item) };
+
+        // A state from before the item has left still updates its content, but does not bring the item back.
+        let stays_gone = self.stays_gone_at(at_ms, now_ms);
+        let ended_gone_at_ms = self.notes.gone_at_ms.take_if(|_| !stays_gone);
+        let is_back = ended_gone_at_ms.is_some();
+
+        let mut values = self.compared_with(&item);
+        if is_back {
+            values.retired = self.notes.retired_at_ms.take() == ended_gone_at_ms;
+        }
+
         if kind == MessageKind::Repeated && !differs {
-            // A delayed message from before must not replace this state. A time in the future counts as now.
-            self.notes.confirmed_at_ms = Some(at_ms.min(now_ms));
-            self.dirty = self.dirty.max(Dirty::Notes);
+            self.confirm(at_ms, now_ms);
         } else {
             self.notes.prices.note(&values, at_ms);
-            // A confirmation from the future would refuse states again when the clock comes near it.
-            self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > at_ms);
-            self.revision += i64::from(kind == MessageKind::New);
-            self.item = item;
-            self.stored_at_ms = now_ms;
-            self.dirty = Dirty::All;
+            self.replace(item, kind, now_ms);
         }
-        let kind = if is_back { ChangeKind::Back } else { ChangeKind::Changed };
-        (is_back || values.differ()).then(|| self.change(kind, at_ms, values, now_ms))
+
+        // A new spelling of a number, for example, is stored, but is no change.
+        if !is_back && !values.differ() {
+            return None;
+        }
+        let change_kind = if is_back { ChangeKind::Back } else { ChangeKind::Changed };
+        Some(self.change(change_kind, at_ms, values, now_ms))
     }
 
-    /// Returns the time of this state if [`ItemState::apply`] drops a message for being older.
-    pub(crate) fn outdates(&self, item: &Item, kind: MessageKind, now_ms: i64) -> Option<i64> {
-        let seen_at_ms = self.item.scraped_at_ms.max(self.notes.confirmed_at_ms.unwrap_or(i64::MIN));
+    /// Returns when the item was last seen, if [`ItemState::apply`] would drop a message for being older than that.
+    pub(crate) fn time_if_newer_than(&self, item: &Item, kind: MessageKind, now_ms: i64) -> Option<i64> {
         let at_ms = item.scraped_at_ms;
-        (at_ms < seen_at_ms && !self.accepts(at_ms, kind, self.differs_from(item), now_ms)).then_some(seen_at_ms)
+        let seen_at_ms = self.item.scraped_at_ms.max(self.notes.confirmed_at_ms.unwrap_or(i64::MIN));
+        let is_dropped = at_ms < seen_at_ms && !self.accepts(at_ms, kind, self.differs_from(item), now_ms);
+        is_dropped.then_some(seen_at_ms)
     }
 
-    /// Marks the item as gone, unless it was seen after `at_ms`.
+    /// Marks the item as gone from its site, unless it was seen after `at_ms`.
     pub(crate) fn leave(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
         if self.notes.gone_at_ms.is_some() || !self.is_unseen_since(at_ms, now_ms) {
             return None;
         }
-        Some(self.mark_gone(at_ms, false, now_ms))
-    }
-
-    /// Marks the item as no longer tracked, whenever it was seen.
-    pub(crate) fn retire(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
-        self.notes.gone_at_ms.is_none().then(|| self.mark_gone(at_ms, true, now_ms))
-    }
-
-    /// Tracks a retired item again, as it was.
-    pub(crate) fn resume(&mut self, now_ms: i64) -> Option<Change> {
-        self.notes.gone_at_ms.take_if(|gone_ms| Some(*gone_ms) == self.notes.retired_at_ms)?;
         self.notes.retired_at_ms = None;
-        self.dirty = self.dirty.max(Dirty::Notes);
+        Some(self.mark_gone(at_ms, now_ms))
+    }
+
+    /// Marks the item as no longer tracked, whenever it was seen. An item that is gone already stays as it is.
+    pub(crate) fn retire(&mut self, at_ms: i64, now_ms: i64) -> Option<Change> {
+        if self.notes.gone_at_ms.is_some() {
+            return None;
+        }
+        self.notes.retired_at_ms = Some(at_ms);
+        Some(self.mark_gone(at_ms, now_ms))
+    }
+
+    /// Tracks a retired item again, with the content that it had. An item that has left its site stays gone.
+    pub(crate) fn resume(&mut self, now_ms: i64) -> Option<Change> {
+        if !self.is_retired() {
+            return None;
+        }
+        self.notes.gone_at_ms = None;
+        self.notes.retired_at_ms = None;
+        self.mark_notes_dirty();
+
         let values = ChangedValues { retired: true, ..self.compared_with(&self.item) };
         Some(self.change(ChangeKind::Back, now_ms, values, now_ms))
     }
 
-    fn mark_gone(&mut self, at_ms: i64, retired: bool, now_ms: i64) -> Change {
-        self.notes.gone_at_ms = Some(at_ms);
-        self.notes.retired_at_ms = retired.then_some(at_ms);
+    /// Has at least the notes written.
+    pub(crate) fn mark_notes_dirty(&mut self) {
         self.dirty = self.dirty.max(Dirty::Notes);
-        let values = ChangedValues { stock: None, retired, ..self.compared_with(&self.item) };
-        self.change(ChangeKind::Gone, at_ms, values, now_ms)
     }
 
     /// Returns whether the item was last seen before `at_ms`.
     pub(crate) fn is_unseen_since(&self, at_ms: i64, now_ms: i64) -> bool {
-        !self.is_confirmed_after(at_ms, now_ms) && self.is_before(at_ms, now_ms)
+        !self.is_confirmed_after(at_ms, now_ms) && self.is_older_than(at_ms, now_ms)
     }
 
-    /// Drops the notes that an earlier release has made untrue by replacing the item. `latest` is its latest change.
+    /// Renews the notes after an earlier release has replaced the item's content without them. `latest` is the item's latest
+    /// change.
     pub(crate) fn catch_up(&mut self, latest: Option<&Change>) {
+        // An item that was scraped after it had left is back.
         self.notes.gone_at_ms = self.notes.gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
         self.notes.prices = PriceNotes::from_latest_change(&self.item, latest);
     }
 
-    /// Returns a time that counts as later than all that is known of the item: `at_ms`, if that does.
+    /// Returns a time that counts as later than all that is known of the item. That is `at_ms` if it is late enough.
     pub fn time_after(&self, at_ms: i64, now_ms: i64) -> i64 {
-        let is_later = self.is_unseen_since(at_ms, now_ms) || at_ms == self.item.scraped_at_ms;
-        if is_later && !self.is_gone_at(at_ms, now_ms) {
+        // Other content with the time of the stored one is accepted too.
+        let is_late_enough = self.is_unseen_since(at_ms, now_ms) || at_ms == self.item.scraped_at_ms;
+        if is_late_enough && !self.stays_gone_at(at_ms, now_ms) {
             return at_ms;
         }
-        let noted = [self.notes.confirmed_at_ms, self.notes.gone_at_ms];
-        noted.into_iter().flatten().fold(self.item.scraped_at_ms, i64::max).saturating_add(1)
+
+        let noted_times = [self.notes.confirmed_at_ms, self.notes.gone_at_ms].into_iter().flatten();
+        let latest_ms = noted_times.fold(self.item.scraped_at_ms, i64::max);
+        latest_ms.saturating_add(1)
+    }
+
+    /// Notes that the item still had its content at `at_ms`, so that a delayed message from before cannot replace it.
+    fn confirm(&mut self, at_ms: i64, now_ms: i64) {
+        // A time in the future counts as now.
+        self.notes.confirmed_at_ms = Some(at_ms.min(now_ms));
+        self.mark_notes_dirty();
+    }
+
+    /// Takes the content of a message.
+    fn replace(&mut self, item: Item, kind: MessageKind, now_ms: i64) {
+        // A confirmation from the future would refuse states again when the clock comes near it.
+        self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > item.scraped_at_ms);
+        if kind == MessageKind::New {
+            self.revision += 1;
+        }
+        self.item = item;
+        self.stored_at_ms = now_ms;
+        self.dirty = Dirty::All;
+    }
+
+    /// Notes that the item is gone, and returns that change. The caller has set [`Notes::retired_at_ms`].
+    fn mark_gone(&mut self, at_ms: i64, now_ms: i64) -> Change {
+        self.notes.gone_at_ms = Some(at_ms);
+        self.mark_notes_dirty();
+
+        // A gone offer keeps its last price, but has no stock.
+        let values = ChangedValues { stock: None, retired: self.is_retired(), ..self.compared_with(&self.item) };
+        self.change(ChangeKind::Gone, at_ms, values, now_ms)
+    }
+
+    fn is_retired(&self) -> bool {
+        self.notes.gone_at_ms.is_some() && self.notes.gone_at_ms == self.notes.retired_at_ms
     }
 
     fn differs_from(&self, other: &Item) -> bool {
@@ -168,30 +221,36 @@ impl ItemState {
 
     /// Returns whether a message of the time `at_ms` replaces or confirms this state.
     fn accepts(&self, at_ms: i64, kind: MessageKind, differs: bool, now_ms: i64) -> bool {
-        // Retention deletes old ids, so a message that looks new may have been stored before. It then has the same time
-        // and content as its item.
+        // A new message with the time of the stored state is accepted only with other content. Retention deletes old ids, so
+        // a message that looks new may have been stored before. It then has the same time and content as its item.
         let is_amendment = kind == MessageKind::New && differs && at_ms == self.item.scraped_at_ms;
-        !self.is_confirmed_after(at_ms, now_ms) && (is_amendment || self.is_before(at_ms, now_ms))
+        !self.is_confirmed_after(at_ms, now_ms) && (is_amendment || self.is_older_than(at_ms, now_ms))
     }
 
+    /// Returns whether a repeated message has shown the stored content after `at_ms`.
     fn is_confirmed_after(&self, at_ms: i64, now_ms: i64) -> bool {
         self.notes.confirmed_at_ms.is_some_and(|confirmed_ms| !order::is_later(at_ms, confirmed_ms, now_ms))
     }
 
-    fn is_gone_at(&self, at_ms: i64, now_ms: i64) -> bool {
+    /// Returns whether the item is gone, and a state of the time `at_ms` is too early to bring it back.
+    fn stays_gone_at(&self, at_ms: i64, now_ms: i64) -> bool {
         let Some(gone_ms) = self.notes.gone_at_ms else { return false };
+        // A time of leaving from a clock that was ahead would keep the item gone until that time has come.
         let was_clock_ahead = follows_step_back(at_ms, gone_ms, now_ms) || is_far_ahead(gone_ms, at_ms.max(now_ms));
         at_ms <= gone_ms && !was_clock_ahead
     }
 
-    fn is_before(&self, at_ms: i64, now_ms: i64) -> bool {
+    /// Returns whether the content is older than a state of the time `at_ms`.
+    fn is_older_than(&self, at_ms: i64, now_ms: i64) -> bool {
         if self.dirty == Dirty::All {
+            // The content has come with this batch, and is not stored yet.
             order::is_later(at_ms, self.item.scraped_at_ms, now_ms)
         } else {
             order::is_later_than_stored(at_ms, &self.item, self.stored_at_ms, now_ms)
         }
     }
 
+    /// Returns the differences between the content and a later state.
     fn compared_with(&self, item: &Item) -> ChangedValues {
         let mut values = ChangedValues::between(Some(&self.item), item);
         self.notes.prices.add_last_known(&mut values, &self.item, item);

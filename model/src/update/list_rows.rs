@@ -2,7 +2,7 @@
 
 use super::Update;
 use crate::{
-    change::{Change, ChangeKind, Dirty, FieldChange},
+    change::{Change, ChangeKind, FieldChange},
     item::Item,
     number::ListNumbers,
 };
@@ -10,7 +10,7 @@ use crate::{
 /// How the rows of one list are applied to their items.
 #[derive(Default)]
 pub struct ListOptions {
-    /// The fields of a list with its time of export. Their values are no part of a fingerprint.
+    /// The fields that hold the time at which the list was exported. A new value there is no change.
     pub export_times: Vec<String>,
     /// The fields that an item keeps if its row lacks them, because their columns have damaged cells.
     pub damaged_fields: Vec<String>,
@@ -21,35 +21,37 @@ pub struct ListOptions {
 }
 
 impl Update<'_> {
-    /// Returns whether a row of a price list says something new. If `fields` are given, the row first gets the other
-    /// fields of its item.
+    /// Adds to a row what its item keeps, and returns whether the row then changes the item.
+    ///
+    /// `fields` names the columns of a list that sets only some fields. The row gets the item's other fields.
     pub fn complete_row(&mut self, row: &mut Item, fields: Option<&[String]>) -> bool {
         let Some(state) = self.states.get_mut(&row.id) else { return true };
+        let ListOptions { export_times, damaged_fields, .. } = &self.list;
+
         // The leader has put the lists in order, so no clock may make a row outdated.
         row.scraped_at_ms = state.time_after(row.scraped_at_ms, self.now_ms);
+
         let stored = &state.item;
         if let Some(fields) = fields {
             complete(row, fields, stored);
         }
-        for (name, value) in self.list.damaged_fields.iter().filter_map(|name| stored.fields.get_key_value(name)) {
+        for (name, value) in damaged_fields.iter().filter_map(|name| stored.fields.get_key_value(name)) {
             row.fields.entry(name.clone()).or_insert_with(|| value.clone());
         }
 
-        let is_same_field = |(name, value)| {
-            stored.fields.get::<String>(name).is_some_and(|old| old == value || self.list.export_times.contains(name))
-        };
-        let is_same = (&stored.url, &stored.title, stored.fields.len()) == (&row.url, &row.title, row.fields.len())
-            && row.fields.iter().all(is_same_field);
-        if is_same && !self.list.export_times.is_empty() {
-            // The stored fingerprint still includes the time. With a new one, the next list skips this row.
-            state.dirty = state.dirty.max(Dirty::Notes);
+        let is_same = has_same_content(row, stored, export_times);
+        if is_same && !export_times.is_empty() {
+            // The row was not skipped, so the stored fingerprint still includes the time of export. Writing the notes renews
+            // the fingerprint, and the next list skips this row.
+            state.mark_notes_dirty();
         }
         !is_same || state.notes.gone_at_ms.is_some()
     }
 
     /// Adds to a row's change the numbers that only the columns of its list explain, such as 1250 for `"1.250"`.
     pub(super) fn add_list_numbers(&self, change: &mut Change) {
-        if self.list.rows_come_and_go && change.kind == ChangeKind::Back && !change.values.retired {
+        let has_returned = change.kind == ChangeKind::Back && !change.values.retired;
+        if self.list.rows_come_and_go && has_returned {
             self.restart_numbers(change);
         }
         change.values.numbers = self.list.numbers.of_changed(&change.values.fields, change.values.old_at_ms);
@@ -67,12 +69,24 @@ impl Update<'_> {
     }
 }
 
+/// Returns whether a row equals its stored item, apart from the values of the `ignored` fields.
+fn has_same_content(row: &Item, stored: &Item, ignored: &[String]) -> bool {
+    if row.url != stored.url || row.title != stored.title || row.fields.len() != stored.fields.len() {
+        return false;
+    }
+    row.fields
+        .iter()
+        .all(|(name, value)| stored.fields.get(name).is_some_and(|old| old == value || ignored.contains(name)))
+}
+
 /// Adds the stored values for which a row has no column.
 fn complete(row: &mut Item, columns: &[String], stored: &Item) {
     let lacks = |name: &str| !columns.iter().any(|column| column == name);
-    row.fields.extend(
-        stored.fields.iter().filter(|(name, _)| lacks(name)).map(|(name, value)| (name.clone(), value.clone())),
-    );
+    for (name, value) in &stored.fields {
+        if lacks(name) {
+            row.fields.insert(name.clone(), value.clone());
+        }
+    }
     if lacks("name") {
         row.title.clone_from(&stored.title);
     }

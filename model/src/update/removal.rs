@@ -1,7 +1,7 @@
 //! Removes an item at the request of its publisher.
 
 use super::Update;
-use crate::{change::Dirty, clock::is_ahead};
+use crate::clock::is_ahead;
 
 /// The outcome of a request to remove an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,8 +39,10 @@ impl Update<'_> {
         let change = state.leave(at_ms, now_ms);
         // A gone item still takes earlier states, and readers of the stream would see it change. A confirmed one does not.
         state.notes.confirmed_at_ms = Some(at_ms);
-        state.dirty = state.dirty.max(Dirty::Notes);
-        change.into_iter().for_each(|change| self.record(change));
+        state.mark_notes_dirty();
+        if let Some(change) = change {
+            self.record(change);
+        }
         Removal::Done
     }
 }
@@ -52,7 +54,7 @@ mod tests {
     use super::*;
     use crate::{
         alert::Rules,
-        change::{ChangeKind, ItemState, MessageKind},
+        change::{ChangeKind, Dirty, ItemState, MessageKind},
         item::Item,
     };
 
