@@ -1,4 +1,13 @@
 //! Which changes are worth an alert, and where it goes.
+//!
+//! [`Rules`] finds the few rules that may concern an item. A [`Rule`] raises an alert if it [chooses](Rule::chooses) the item,
+//! and the change is one of its [events](Rule::events).
+//!
+//! | for | modules |
+//! |---|---|
+//! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `told` leaves out what a person knows, `need` finds rules that cannot fire |
+//! | recipients | `delivery`, `destination`, `http_target` |
+//! | offers and tracked products | `price_rules`, `watch`, `offer_move`, `new_low` |
 
 mod delivery;
 pub mod destination;
@@ -33,10 +42,22 @@ pub(crate) use self::{
     price_rules::CLEAR_DIFFERENCE,
 };
 use crate::{
-    change::{Change, ChangeKind},
+    change::{Change, ChangeKind, ChangedValues},
     item::{Item, Money, nested},
     text::fold,
 };
+
+/// The events that a rule asks for by a setting of their own, in the order in which an alert names them.
+const EVENTS_WITH_SETTING: [Event; 8] = [
+    Event::PriceBelow,
+    Event::PriceFell,
+    Event::Changed,
+    Event::Cheaper,
+    Event::Target,
+    Event::PriceRose,
+    Event::Above,
+    Event::Below,
+];
 
 /// Chooses items and events, and names the recipients.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -45,7 +66,7 @@ pub struct Rule {
     pub channel: Channel,
     /// Time for which alerts are collected after the first.
     pub digest: Duration,
-    /// Name of the site.
+    /// Name of the site that the item must have; none for all sites.
     pub site: Option<String>,
     /// Words that the title or the fields must contain, [folded](fold).
     pub words: Vec<String>,
@@ -53,6 +74,14 @@ pub struct Rule {
     pub field: Option<String>,
     /// Value that this field must have, [folded](fold).
     pub value: Option<String>,
+    /// Paths of the fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
+    pub changed: Vec<String>,
+    /// Limits for [`Event::Above`] and [`Event::Below`].
+    pub limits: Vec<NumberLimit>,
+    /// The events that need no setting, such as [`Event::New`].
+    pub events: Vec<Event>,
+
+    // The remaining fields are only for offers.
     /// Limit of [`Event::PriceBelow`].
     pub price_below: Option<Limit>,
     /// Least fall for [`Event::PriceFell`], in hundredths of a percent.
@@ -63,14 +92,8 @@ pub struct Rule {
     pub price_rose: Option<i64>,
     /// Whose offers the rule follows.
     pub scope: Scope,
-    /// Paths of the fields for [`Event::Changed`]. `title` and `url` count as fields, and `*` stands for all.
-    pub changed: Vec<String>,
-    /// Limits for [`Event::Above`] and [`Event::Below`].
-    pub limits: Vec<NumberLimit>,
     /// The site for [`Event::Cheaper`].
     pub cheaper_than: Option<String>,
-    /// The other events that it reports.
-    pub events: Vec<Event>,
 }
 
 /// The name and the recipients of a rule. The database stores this as JSON.
@@ -79,17 +102,18 @@ pub struct Rule {
 pub struct Channel {
     /// Name of the rule; empty for a [`Watch`] and for the alert of a tracked product.
     pub rule: String,
-    /// Mail addresses; none for those of `mail.to`.
+    /// Mail addresses; empty for the usual recipients.
     pub to: Vec<String>,
-    /// The webhook that gets the alerts instead.
+    /// The webhook that gets the alerts instead of a mail.
     pub webhook: Option<HttpTarget>,
-    /// URLs of notification services, until the channel is [split](Channel::split).
+    /// URLs of notification services. [`Channel::split`] turns each into a `destination`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notify: Vec<String>,
-    /// The notification service that gets the alerts instead.
+    /// The notification service that gets the alerts instead of a mail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<Destination>,
-    /// For people: [`Rule::digest`] in seconds, which keeps urgent alerts from taking collected ones along.
+    /// For people: [`Rule::digest`] in seconds. Alerts with different digests are bundled apart, so an urgent alert does
+    /// not send those that are still being collected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest_s: Option<u64>,
     /// [`Rule::cheaper_than`], which the alerts name.
@@ -138,7 +162,7 @@ pub enum Event {
 /// A change that a rule reports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Alert {
-    /// Why it is reported.
+    /// Why the change is reported.
     pub events: Vec<Event>,
     /// The change.
     pub change: Change,
@@ -147,7 +171,7 @@ pub struct Alert {
 /// How a row of the outbox is sent. By default, it is a plain mail to the recipients of `mail.to`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Envelope {
-    /// Other recipients.
+    /// The mail addresses that get the mail instead.
     pub to: Vec<String>,
     /// The text as HTML.
     pub html: Option<String>,
@@ -155,7 +179,7 @@ pub struct Envelope {
     pub webhook: Option<HttpTarget>,
 }
 
-/// A change with the numbers that every rule needs, so that they are read once.
+/// A change that is ready to be checked against many rules. Its prices, if it has any, are parsed only once.
 #[derive(Debug)]
 pub struct Examined<'a> {
     change: &'a Change,
@@ -163,13 +187,15 @@ pub struct Examined<'a> {
 }
 
 impl Channel {
-    /// Returns the URL of its webhook.
+    /// Returns the URL of the webhook, if there is one.
     pub fn webhook_url(&self) -> Option<&str> {
         self.webhook.as_ref()?.webhook_url()
     }
 
-    /// Returns the part of a [split](Channel::split) channel by which alerts are bundled. People get the alerts of all rules
-    /// with the same recipients and `digest` in one mail. A webhook keeps its request for each rule.
+    /// Returns a result of [`Channel::split`] with only the fields by which alerts are bundled.
+    ///
+    /// People get the alerts of all rules with the same recipients and `digest` in one mail. A webhook gets a request for
+    /// each rule.
     #[must_use]
     pub fn bundled_by(&self) -> Self {
         match self.webhook {
@@ -178,7 +204,7 @@ impl Channel {
         }
     }
 
-    /// Adds the rule of another alert in the same bundle.
+    /// Adds the name, the limits and the rival of the rule of another alert in the same bundle.
     pub fn merge(&mut self, other: Self) {
         self.rival = self.rival.take().or(other.rival);
         for limit in other.limits {
@@ -198,26 +224,30 @@ impl<'a> Examined<'a> {
         Self { change, offer: OfferMove::from_change(change) }
     }
 
+    /// Returns whether the change is this event, by the settings of a rule.
     fn is(&self, event: Event, rule: &Rule) -> bool {
         let Change { kind, values, .. } = self.change;
-        let is_known = matches!(kind, ChangeKind::Changed | ChangeKind::Back);
         match event {
             Event::New => *kind == ChangeKind::New,
             Event::Gone => *kind == ChangeKind::Gone,
             Event::Changed => {
-                let has_changed = |name: &String| match name.as_str() {
-                    "*" => values.differ(),
-                    "title" if values.old_title.is_some() => true,
-                    "url" if values.old_url.is_some() => true,
-                    path => values.field(path).is_some(),
-                };
-                is_known && rule.changed.iter().any(has_changed)
+                // A new item has all its fields in its change, but none has changed.
+                let was_known = matches!(kind, ChangeKind::Changed | ChangeKind::Back);
+                was_known && rule.changed.iter().any(|path| has_changed(values, path))
             }
             Event::Above | Event::Below => {
                 rule.limits.iter().any(|limit| limit.event() == event && limit.is_crossed_by(values))
             }
+
+            // These are about offers, but any item that returns to its site also counts as back in stock.
             Event::Cheaper => rule.is_rival_undercut(self.change),
-            _ => self.offer.raises(event, rule),
+            Event::PriceBelow
+            | Event::PriceFell
+            | Event::PriceRose
+            | Event::Target
+            | Event::AnyFall
+            | Event::BackInStock
+            | Event::OutOfStock => self.offer.raises(event, rule),
         }
     }
 }
@@ -226,41 +256,43 @@ impl Rule {
     /// Returns the events of a change that this rule reports, if it [chooses](Rule::chooses) the item.
     pub fn events<'a>(&'a self, examined: &'a Examined<'_>) -> impl Iterator<Item = Event> + 'a {
         let is_of_site = self.site.as_ref().is_none_or(|site| *site == examined.change.site);
-        let events =
-            [Event::PriceBelow, Event::PriceFell, Event::Changed, Event::Cheaper, Event::Target, Event::PriceRose]
-                .iter()
-                .chain(&[Event::Above, Event::Below])
-                .chain(&self.events);
-        events.copied().filter(move |event| is_of_site && examined.is(*event, self))
+        let candidates = EVENTS_WITH_SETTING.into_iter().chain(self.events.iter().copied());
+        candidates.filter(move |event| is_of_site && examined.is(*event, self))
     }
 
-    /// Returns whether it has any event.
+    /// Returns whether the rule asks for any event.
     pub fn has_event(&self) -> bool {
         self.follows_prices() || !self.changed.is_empty() || !self.limits.is_empty() || !self.events.is_empty()
     }
 
-    /// Returns whether its alerts are mails or messages. See [`Rule::by_audience`].
+    /// Returns whether the rule's alerts are mails or messages, and not requests to a webhook. See [`Rule::by_audience`].
     pub(crate) fn is_for_people(&self) -> bool {
         self.channel.webhook.is_none()
     }
 
-    /// Returns the rule, or two if it has both a webhook and notification services. People are told less than programs.
+    /// Returns the rule itself, unless it has both a webhook and notification services. Then returns one rule for each of the
+    /// two, because people get fewer events than programs.
     pub(crate) fn by_audience(&self) -> impl Iterator<Item = Cow<'_, Self>> {
         let is_mixed = self.channel.webhook.is_some() && !self.channel.notify.is_empty();
-        let parts = is_mixed.then(|| {
+        let mut parts = Vec::new();
+        if is_mixed {
             let for_webhook = Channel { notify: Vec::new(), ..self.channel.clone() };
             let for_people = Channel { webhook: None, ..self.channel.clone() };
-            Vec::from([for_webhook, for_people].map(|channel| Cow::Owned(Self { channel, ..self.clone() })))
-        });
-        (!is_mixed).then_some(Cow::Borrowed(self)).into_iter().chain(parts.into_iter().flatten())
+            parts.push(Cow::Owned(Self { channel: for_webhook, ..self.clone() }));
+            parts.push(Cow::Owned(Self { channel: for_people, ..self.clone() }));
+        }
+
+        let whole = (!is_mixed).then_some(Cow::Borrowed(self));
+        whole.into_iter().chain(parts)
     }
 
-    /// Returns the channel of its alerts. For people, that of a product has no name, like that of a watch.
+    /// Returns the recipients as each alert of the rule stores them: with the settings that its wording and bundling need.
     pub fn alert_channel(&self) -> Channel {
         let mut channel =
             Channel { rival: self.cheaper_than.clone(), limits: self.limits.clone(), ..self.channel.clone() };
         if self.is_for_people() {
             channel.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
+            // A mail names no rule for the alert of a tracked product, as for that of a watch.
             if self.is_product_alert() {
                 channel.rule.clear();
             }
@@ -268,11 +300,22 @@ impl Rule {
         channel
     }
 
-    /// Returns whether an item has the words and the field of this rule. `text` is its [`crate::text::searchable`].
+    /// Returns whether an item has the words and the field of this rule. `text` is the item's [`crate::text::searchable`].
     pub fn chooses(&self, item: &Item, text: &str) -> bool {
         let has_value = |field: &Value| self.value.as_ref().is_none_or(|wanted| is_value(field, wanted));
-        self.field.as_ref().is_none_or(|path| nested::get(item, path).is_some_and(has_value))
-            && self.words.iter().all(|word| text.contains(word.as_str()))
+        let has_field = self.field.as_ref().is_none_or(|path| nested::get(item, path).is_some_and(has_value));
+        has_field && self.words.iter().all(|word| text.contains(word.as_str()))
+    }
+}
+
+/// Returns whether a change has touched one entry of [`Rule::changed`].
+fn has_changed(values: &ChangedValues, path: &str) -> bool {
+    match path {
+        "*" => values.differ(),
+        // An item may also have a field with one of these two names.
+        "title" if values.old_title.is_some() => true,
+        "url" if values.old_url.is_some() => true,
+        _ => values.field(path).is_some(),
     }
 }
 
@@ -294,7 +337,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{change::ChangedValues, text};
+    use crate::text;
 
     fn item(fields: Value) -> Item {
         let item =

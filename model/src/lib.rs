@@ -4,7 +4,8 @@
 //! hidden. The hidden ones make the decisions:
 //!
 //! - `change`: whether a state of an item is a change, and which items are one product.
-//! - `alert`: which rules report a change. `update` applies both to a batch of items.
+//! - `alert`: which rules report a change. `update` applies both to a batch of items. Each of the three keeps
+//!   prices and lists in modules of their own, and names them in its documentation.
 //! - `feed`: whether a price list is stored, held or outdated.
 //! - `number`: which number a text or a cell of a table means.
 //! - `definition`: how requests and files change sites, feeds and rules.

@@ -3,6 +3,10 @@
 //! An excursion begins when a number crosses its limit. It ends when the number is clearly back, or has stayed back for
 //! some time: [`SETTLED_MS`] if it jumps across the limit, and else [`CALM_MS`]. A missing value ends nothing. People are
 //! [told](super::told) of an excursion once.
+//!
+//! For `above 100`, the readings 101, 97, 102 are one excursion, and 101, 90, 102 are two.
+//!
+//! The item's history is read backwards from the crossing, until it shows where the excursion began.
 
 use super::NumberLimit;
 use crate::{
@@ -14,11 +18,11 @@ use crate::{
 /// of a machine may stay a degree below its limit for hours, and then cross it again.
 const CALM_MS: i64 = 12 * 3_600_000;
 
-/// The same time for a number that jumps across its limit. Its normal value may be close to the limit, as 231 V is to
+/// Replaces [`CALM_MS`] for a number that jumps across its limit. Its normal value may be close to the limit, as 231 V is to
 /// `below 220`. A shorter return is a loose contact.
 const SETTLED_MS: i64 = 3_600_000;
 
-/// A number is clearly back at this share of the limit from it: at 90 for `above 100`.
+/// A number is clearly back when its distance from the limit is this share of the limit: at 90 for `above 100`.
 const MARGIN_SHARE: f64 = 0.1;
 
 /// The least margin. Near zero, a share is smaller than the noise of a thermometer.
@@ -28,27 +32,27 @@ const MARGIN_MIN: f64 = 1.0;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Excursion {
     limit: NumberLimit,
-    /// Id of the crossing.
+    /// Id of the change that has crossed the limit.
     crossing_id: i64,
-    /// Id, time and number of the earliest known change of the excursion.
-    first_id: i64,
-    first_at_ms: i64,
-    first_number: Option<f64>,
+    /// The earliest known change of the excursion.
+    first: BeyondLimit,
     /// Whether the history has shown the end of the excursion before this one.
     is_start_known: bool,
+}
+
+/// A change with a number beyond the limit.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct BeyondLimit {
+    change_id: i64,
+    at_ms: i64,
+    number: Option<f64>,
 }
 
 impl Excursion {
     /// Begins with a change that crosses a limit.
     pub(super) fn new(limit: NumberLimit, crossing: &Change) -> Self {
-        let mut excursion = Self {
-            limit,
-            crossing_id: crossing.id,
-            first_id: crossing.id,
-            first_at_ms: crossing.at_ms,
-            first_number: None,
-            is_start_known: false,
-        };
+        let first = BeyondLimit { change_id: crossing.id, at_ms: crossing.at_ms, number: None };
+        let mut excursion = Self { limit, crossing_id: crossing.id, first, is_start_known: false };
         excursion.add_earlier(crossing);
         excursion
     }
@@ -57,42 +61,54 @@ impl Excursion {
         &self.limit
     }
 
-    /// Adds the change before those that are known.
+    /// Takes one step back in the item's history: `change` precedes all changes added so far.
     pub(super) fn add_earlier(&mut self, change: &Change) {
         if self.is_start_known {
             return;
         }
+
+        // A change of other fields, and a missing value, tell nothing.
         let Some(numbers) = change.values.number(&self.limit.field, NumberColumns::NONE) else { return };
         let Some(number) = numbers.new else { return };
 
         if self.limit.is_beyond(Some(number)) {
-            self.first_id = change.id;
-            self.first_at_ms = change.at_ms;
-            self.first_number = Some(number);
+            self.first = BeyondLimit { change_id: change.id, at_ms: change.at_ms, number: Some(number) };
         } else {
             self.is_start_known = self.is_ended_by(numbers.old, number, change.at_ms);
         }
-        // The first number of a row that has returned continues nothing.
-        self.is_start_known |= change.kind == ChangeKind::Back && numbers.old.is_none();
+
+        // In a list whose rows come and go, a row that returns has no old number. It continues no earlier excursion.
+        if change.kind == ChangeKind::Back && numbers.old.is_none() {
+            self.is_start_known = true;
+        }
     }
 
-    /// Returns whether a number that is back has ended the excursion before this one. `old` is the number before it.
+    /// Returns whether a `number` that was within the limit at `at_ms` has ended the excursion before this one. `old` is the
+    /// number before it.
     fn is_ended_by(&self, old: Option<f64>, number: f64, at_ms: i64) -> bool {
         let Some(level) = self.limit.level() else { return false };
-        let last_beyond = old.filter(|_| self.limit.is_beyond(old));
-        let mut beyond = last_beyond.into_iter().chain(self.first_number);
+        let margin = margin(level);
+
+        // The numbers beyond the limit before and after this one.
+        let old_beyond = old.filter(|_| self.limit.is_beyond(old));
+        let mut neighbours = old_beyond.into_iter().chain(self.first.number);
 
         // A flag has no values in between, so only time tells its events from its flapping.
-        let is_flag = is_zero_or_one(number) && beyond.clone().all(is_zero_or_one);
-        let is_clearly_back = !is_flag && (number - level).abs() >= margin(level);
-        let has_jumped = is_flag || beyond.any(|other| (other - number).abs() > margin(level));
+        let is_flag = is_zero_or_one(number) && neighbours.clone().all(is_zero_or_one);
+        let is_clearly_back = !is_flag && (number - level).abs() >= margin;
+        if is_clearly_back {
+            return true;
+        }
+
+        let has_jumped = is_flag || neighbours.any(|neighbour| (neighbour - number).abs() > margin);
         let needed_ms = if has_jumped { SETTLED_MS } else { CALM_MS };
-        is_clearly_back || self.first_at_ms.saturating_sub(at_ms) >= needed_ms
+        let back_for_ms = self.first.at_ms.saturating_sub(at_ms);
+        back_for_ms >= needed_ms
     }
 
     /// Returns whether the history so far shows neither that the crossing begins the excursion, nor that it continues it.
     pub(super) fn is_undecided(&self) -> bool {
-        !self.is_start_known && self.first_id == self.crossing_id
+        !self.is_start_known && self.first.change_id == self.crossing_id
     }
 
     /// Returns whether an earlier crossing of the same limit belongs to this excursion.
@@ -101,7 +117,7 @@ impl Excursion {
             return false;
         }
         // An excursion may be longer than the history that is read. Had it ended before, its new start would have been told.
-        !self.is_start_known || change_id >= self.first_id
+        !self.is_start_known || change_id >= self.first.change_id
     }
 }
 
@@ -111,7 +127,7 @@ fn is_zero_or_one(number: f64) -> bool {
 
 /// Returns the distance from a limit at which a number is clearly back.
 fn margin(level: f64) -> f64 {
-    // A ratio with the limit 0.5 is never a whole unit below that.
+    // The least margin shrinks for a small limit: a ratio with `above 0.5` can never be a whole unit below the limit.
     let least = if level == 0.0 { MARGIN_MIN } else { MARGIN_MIN.min(level.abs() / 2.0) };
     least.max(level.abs() * MARGIN_SHARE)
 }

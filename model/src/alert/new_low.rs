@@ -10,12 +10,13 @@ use crate::{change::Change, item::Money};
 const RECOVERY_PERCENT: i64 = 1;
 const RECOVERY_MIN: i64 = 20_000;
 
-/// Returns whether a price crosses the target, or is the lowest since it has.
+/// Returns whether a price has come below the target, or is the lowest since the prices did. For a target of 100, the prices
+/// 110, 95, 97, 90 meet it at 95 and at 90.
 pub(super) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
     price < target && is_lowest_since(price, target, earlier)
 }
 
-/// Returns whether a price has fallen, and is not flapping.
+/// Returns whether a price has fallen, and does not only return to a recent low. See [`RECOVERY_PERCENT`].
 pub(super) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
     let recovery = (price / 100 * RECOVERY_PERCENT).max(RECOVERY_MIN);
     !earlier.is_empty() && is_lowest_since(price, price.saturating_add(recovery), earlier)
@@ -23,12 +24,15 @@ pub(super) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
 
 /// Returns whether a price completes a fall by `least`, in hundredths of a percent.
 ///
-/// A fall is measured from the highest price since the last complete one. So 100, 96, 92, 90 is one fall by 10 %.
+/// A fall is measured from the highest price since the last complete fall. So 100, 96, 92, 90 is one fall by 10 %.
 pub(super) fn completes_fall(price: i64, least: i64, earlier: &[i64]) -> bool {
-    let Some((&first, later)) = earlier.split_last() else { return false };
-    let mut highest = first;
+    let Some((&oldest, later)) = earlier.split_last() else { return false };
+
+    // Where the last complete fall has ended is not stored, so all prices are replayed from the oldest to the new one.
+    let mut highest = oldest;
     let mut is_complete = false;
     for &next in later.iter().rev().chain([&price]) {
+        // This is `fall / highest >= least / 10,000`, without rounding or overflow.
         let fall = i128::from(highest) - i128::from(next);
         is_complete = fall > 0 && fall * 10_000 >= i128::from(highest) * i128::from(least);
         highest = if is_complete { next } else { highest.max(next) };
@@ -41,8 +45,10 @@ pub fn may_repeat(events: &[Event]) -> bool {
     events.contains(&Event::Target) || events.contains(&Event::AnyFall)
 }
 
-/// Removes `target` and `any_fall` if the item's `history` shows that they have not happened. It has the earlier changes,
-/// the latest first. `target` is [`Rule::target_limit`](super::Rule::target_limit).
+/// Removes the events `target` and `any_fall` if the item's `history` shows that the price is no new low.
+///
+/// A rule raises these events from one change, which has only the last price. `history` has the earlier changes, the latest
+/// first. `target` is [`Rule::target_limit`](super::Rule::target_limit).
 pub fn drop_repeats<'a>(
     events: &mut Vec<Event>,
     target: Option<&Limit>,
@@ -50,7 +56,8 @@ pub fn drop_repeats<'a>(
     history: impl Iterator<Item = &'a Change>,
 ) {
     let Some(price) = change.values.price.as_ref().and_then(Limit::from_price) else { return };
-    // The price before a correction was misread.
+
+    // The prices before a correction were misread, so the history ends there.
     let changes = [change].into_iter().chain(history).take_while(|change| !change.corrects_price());
     let prices = changes.filter_map(|change| change.values.old_price.as_ref());
     let earlier: Vec<_> = prices.filter(|old| old.currency == price.currency).filter_map(Money::micros).collect();
@@ -62,7 +69,7 @@ pub fn drop_repeats<'a>(
     });
 }
 
-/// Returns whether a price is below all since the last one at or above `level`.
+/// Returns whether a price is lower than each earlier price since the last one at or above `level`.
 fn is_lowest_since(price: i64, level: i64, earlier: &[i64]) -> bool {
     earlier.iter().take_while(|old| **old < level).all(|old| *old > price)
 }

@@ -24,14 +24,15 @@ pub(crate) struct OfferMove {
 /// A price, and the prices before it. Their numbers are read once for all rules.
 #[derive(Debug, Default)]
 pub(crate) struct PriceMove {
+    /// The price after the change.
     price: Option<Limit>,
     /// The earlier amounts in the currency of `price`, the latest first.
     earlier: Vec<i64>,
-    /// How many of the earlier amounts the present target has seen.
+    /// How many of the earlier amounts date from since the present target was set. Older ones cannot have reached it.
     seen_by_target: usize,
-    /// In hundredths of a percent, rounded down.
+    /// The size of the fall from the last price, in hundredths of a percent and rounded down; none if it has not fallen.
     fall: Option<i64>,
-    /// In hundredths of a percent, rounded down.
+    /// The same for a rise.
     rise: Option<i64>,
     falls: Falls,
 }
@@ -42,9 +43,9 @@ enum Falls {
     /// Each step down counts alone.
     #[default]
     Single,
-    /// See [`PriceMove::judged_by`].
+    /// The falls of a tracked product, as a person gets them. See [`PriceMove::judged_by`].
     Judged {
-        /// For how many prices in a row the product has been a deal, with the new one.
+        /// The number of the latest prices in a row that are deals, including the new price.
         deals: usize,
     },
 }
@@ -78,12 +79,14 @@ impl OfferMove {
         }
     }
 
-    /// An unknown stock is no return, unless [`implied_stock`](crate::change::ChangedValues::implied_stock) knows better.
+    /// Returns whether the offer can be bought again. A stock that becomes unknown is no return, unless
+    /// [`implied_stock`](crate::change::ChangedValues::implied_stock) knows better.
     fn is_back_in_stock(&self, rule: &Rule) -> bool {
         match (self.old_stock, self.stock) {
-            // A person who waits for the stock wants to order. A webhook keeps its released event.
+            // A person who waits for the stock wants to order. A webhook gets no event here, as in earlier releases.
             (Some(Stock::OutOfStock), Some(Stock::Preorder)) => rule.is_for_people(),
             (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
+            // An item that returns to its site can be bought, unless it says otherwise.
             (_, Some(Stock::InStock) | None) => self.kind == ChangeKind::Back && !self.is_resumed,
             (_, Some(Stock::OutOfStock | Stock::Preorder)) => false,
         }
@@ -99,18 +102,20 @@ impl PriceMove {
     pub(crate) fn new(old: Option<&Money>, new: Option<&Money>) -> Self {
         let Some(new) = new else { return Self::default() };
         let old = old.filter(|old| old.currency == new.currency);
-        let size = |direction| new.whole_change_from(old.filter(|old| new.compare(old) == Some(direction))?);
+
+        let direction = old.and_then(|old| new.compare(old));
+        let change = old.and_then(|old| new.whole_change_from(old));
         Self {
             price: Limit::from_price(new),
             earlier: Vec::from_iter(old.and_then(Money::micros)),
             seen_by_target: usize::MAX,
-            fall: size(Ordering::Less).map(i64::saturating_neg),
-            rise: size(Ordering::Greater),
+            fall: change.filter(|_| direction == Some(Ordering::Less)).map(i64::saturating_neg),
+            rise: change.filter(|_| direction == Some(Ordering::Greater)),
             falls: Falls::Single,
         }
     }
 
-    /// Takes all earlier amounts, the latest first, for the events that depend on them.
+    /// Replaces the one earlier amount by a tracked product's whole history, the latest first.
     pub(crate) fn with_history(self, earlier: Vec<i64>, seen_by_target: usize) -> Self {
         Self { earlier, seen_by_target, ..self }
     }
@@ -124,16 +129,19 @@ impl PriceMove {
         Self { falls: Falls::Judged { deals }, ..self }
     }
 
+    /// Returns whether the price is below the limit, and the last price was not.
     fn crosses(&self, limit: &Limit) -> bool {
         let was_below = self.earlier.first().is_some_and(|old| *old < limit.micros);
         !was_below && self.amount_for(limit).is_some_and(|amount| amount < limit.micros)
     }
 
+    /// Returns whether the price has come below the target, or is the lowest since it has.
     fn meets(&self, target: &Limit) -> bool {
         let seen = self.earlier.get(..self.seen_by_target).unwrap_or(&self.earlier);
         self.amount_for(target).is_some_and(|amount| new_low::meets_target(amount, target.micros, seen))
     }
 
+    /// Returns whether the price has fallen by at least `least` hundredths of a percent.
     fn has_fallen_by(&self, least: i64) -> bool {
         let Some((price, fall)) = self.price.as_ref().zip(self.fall) else { return false };
         match self.falls {
@@ -142,10 +150,12 @@ impl PriceMove {
         }
     }
 
+    /// Returns whether the price has fallen in a way that raises `any_fall`.
     fn is_new_fall(&self) -> bool {
         let Some(price) = self.price.as_ref().filter(|_| self.fall.is_some()) else { return false };
         match self.falls {
             Falls::Single => new_low::is_new_fall(price.micros, &self.earlier),
+            // A fall that makes no deal is not reported, and one that begins a deal is.
             Falls::Judged { deals: 0 } => false,
             Falls::Judged { deals: 1 } => true,
             // A deal that goes on must get clearly better: 80, 79.90 is one deal, and 80, 75 is another.
@@ -156,6 +166,7 @@ impl PriceMove {
         }
     }
 
+    /// Returns the amount of the price, if the price has the currency of the limit.
     fn amount_for(&self, limit: &Limit) -> Option<i64> {
         self.price.as_ref().filter(|price| price.currency == limit.currency).map(|price| price.micros)
     }

@@ -27,7 +27,7 @@ pub struct Limit {
 }
 
 impl Event {
-    /// The events that the check of a product decides, in the order in which its webhook has them. See [`Scope::Product`].
+    /// The events that the check of a product decides, in the order in which an alert names them. See [`Scope::Product`].
     pub const PER_PRODUCT: [Self; 4] = [Self::Target, Self::AnyFall, Self::PriceRose, Self::BackInStock];
 
     /// The events that the change of an item decides, and that a product reports only for its chosen variant, if it has one.
@@ -45,7 +45,7 @@ impl Limit {
         Money::of_micros(self.micros, self.currency.clone())
     }
 
-    /// Returns the limit below which a price is at most this one.
+    /// Returns the next higher limit, so that a price at this limit counts as below it.
     pub(crate) fn inclusive(&self) -> Self {
         Self { currency: self.currency.clone(), micros: self.micros.saturating_add(1) }
     }
@@ -57,13 +57,15 @@ impl Rule {
         self.target.as_ref().map(|target| self.limit_of_target(target))
     }
 
-    /// Returns the limit of [`Event::PriceBelow`]. The watchlist shows that of a tracked product as its target.
+    /// Returns the limit of [`Event::PriceBelow`]. For a tracked product, the watchlist shows this limit as the target, so it
+    /// is reached like one.
     pub(super) fn crossing_limit(&self) -> Option<Limit> {
         let limit = self.price_below.as_ref()?;
         Some(if self.is_product_alert() { self.limit_of_target(limit) } else { limit.clone() })
     }
 
-    /// For people, a price at the target has reached it. A webhook keeps its released event, which needs a lower price.
+    /// Returns the limit below which a price reaches `target`. For people, €200 reaches a target of €200. A webhook needs a
+    /// lower price, as in earlier releases.
     fn limit_of_target(&self, target: &Limit) -> Limit {
         if self.is_for_people() { target.inclusive() } else { target.clone() }
     }

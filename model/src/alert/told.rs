@@ -1,7 +1,12 @@
 //! Decides what a person has been told already. One memory serves all rules, watches and products.
 //!
-//! An alert is left out if it is the same event as one that was told, if it only repeats the last news about its item, or if
-//! its number only wobbles around a limit. Webhooks are not concerned.
+//! An alert is left out in three cases:
+//!
+//! 1. It is the same event as one that was told: another rule has reported its change, or another site has seen it.
+//! 2. Its number only wobbles around a limit. `excursion` decides that.
+//! 3. It only repeats the last price of its offer. `offer_news` decides that.
+//!
+//! Webhooks get all alerts.
 
 mod offer_news;
 
@@ -25,18 +30,19 @@ use crate::{
 pub struct News {
     /// Id of the change.
     pub change_id: i64,
-    /// The thing that has changed. It is the same for all sites that read its page.
+    /// The thing that has changed. See [`subject()`].
     pub subject: String,
-    /// The state after the change.
+    /// The state after the change. See [`outcome()`].
     outcome: String,
     site: String,
-    /// None in the rows of earlier releases.
+    /// Id of the item; none in the rows of earlier releases.
     #[serde(default)]
     item_id: Option<String>,
-    /// The event has happened after the first of these times, and not after the second.
+    /// When the state before the change was scraped. The event has happened after this time.
     after_ms: Option<i64>,
+    /// When the change was seen. The event has happened by this time.
     at_ms: i64,
-    /// None if the item cannot be bought, and in the rows of earlier releases.
+    /// The price and the stock; none if the item is gone or sold out, and in the rows of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     offer: Option<OfferNews>,
     /// The limits that the change has crossed.
@@ -45,17 +51,17 @@ pub struct News {
     /// The excursion beyond each of these limits.
     #[serde(skip)]
     excursions: Vec<Excursion>,
-    /// Whether crossed limits are its only events.
+    /// Whether crossed limits are the only events of the alert.
     #[serde(skip)]
     is_only_about_limits: bool,
 }
 
-/// Some receivers of a channel, and the news that none of them has had.
+/// Some of the receivers of a bundle, and the news that they lack.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Share {
-    /// Their places among all receivers.
+    /// The indexes of these receivers.
     pub receivers: Vec<usize>,
-    /// The places of the news.
+    /// The indexes of the news.
     pub news: Vec<usize>,
 }
 
@@ -78,20 +84,20 @@ impl News {
         }
     }
 
-    /// Notes which of the `limits` of its rules the change has crossed.
+    /// Notes which of the `limits` of the alert's rules the change has crossed.
     pub fn add_limits(&mut self, change: &Change, limits: &[NumberLimit]) {
         self.limits = limits.iter().filter(|limit| limit.is_crossed_by(&change.values)).cloned().collect();
         self.excursions = self.limits.iter().map(|limit| Excursion::new(limit.clone(), change)).collect();
     }
 
-    /// Returns whether the item's history decides if it repeats `told`.
+    /// Returns whether this news may repeat `told`, so that only the item's history can decide.
     pub fn needs_history(&self, told: &Self) -> bool {
         let shares_limit =
             self.is_later_news_of_item(told) && self.limits.iter().any(|limit| told.limits.contains(limit));
         self.repeats_offer(told) || (self.is_only_about_limits && shares_limit)
     }
 
-    /// Adds the item's changes before those that it has, the latest first.
+    /// Adds a page of the item's earlier changes, the latest first. Each page must precede the pages added so far.
     pub fn add_history(&mut self, changes: &[Change]) {
         if let Some(offer) = &mut self.offer {
             offer.add_history(changes);
@@ -106,16 +112,18 @@ impl News {
         self.excursions.iter().any(Excursion::is_undecided)
     }
 
-    /// Returns whether a person who has had the `told` news needs no word of this one.
+    /// Returns whether a person who has had the `told` news can do without this news.
     fn is_known_from(&self, told: &[&Self]) -> bool {
         let of_subject = || told.iter().filter(|told| self.is_about_same_thing(told));
-        let last = of_subject().max_by_key(|told| told.change_id);
-        of_subject().any(|told| told.is_same_event(self))
-            || last.is_some_and(|last| self.repeats_offer(last))
-            || self.only_wobbles(told)
+        if of_subject().any(|told| told.is_same_event(self)) || self.only_wobbles(told) {
+            return true;
+        }
+
+        let last_told = of_subject().max_by_key(|told| told.change_id);
+        last_told.is_some_and(|last_told| self.repeats_offer(last_told))
     }
 
-    /// Returns whether it has only crossed limits whose excursions are among the `told` news.
+    /// Returns whether the change has only crossed limits, and each crossing continues an excursion that was `told`.
     fn only_wobbles(&self, told: &[&Self]) -> bool {
         let is_told = |excursion: &Excursion| {
             let mut of_limit =
@@ -136,17 +144,19 @@ impl News {
         self.subject == other.subject && !is_other_item
     }
 
-    /// Returns whether two news of one subject are one change, or two sites have seen the same outcome come about in the same time.
+    /// Returns whether two news about one subject tell the same event.
     fn is_same_event(&self, other: &Self) -> bool {
-        let do_times_overlap = self.after_ms < Some(other.at_ms) && other.after_ms < Some(self.at_ms);
-        self.outcome == other.outcome
-            && (self.change_id == other.change_id || (self.site != other.site && do_times_overlap))
+        // Two sites that read one page see an event at different times. It is one event if their periods overlap: one site
+        // has seen it between 8 and 10 o'clock, and the other between 9 and 11.
+        let do_periods_overlap = self.after_ms < Some(other.at_ms) && other.after_ms < Some(self.at_ms);
+        let is_seen_twice = self.site != other.site && do_periods_overlap;
+        self.outcome == other.outcome && (self.change_id == other.change_id || is_seen_twice)
     }
 }
 
 impl Channel {
-    /// Returns the mail addresses of a [split](Channel::split) channel. `usual` are those of the usual recipients, if they are
-    /// known.
+    /// Returns the mail addresses of a result of [`Channel::split`]. `usual` has the addresses of the usual recipients, if
+    /// they are known.
     pub fn addresses<'a>(&'a self, usual: &'a [String]) -> &'a [String] {
         match &self.destination {
             Some(_) => &[],
@@ -155,8 +165,10 @@ impl Channel {
         }
     }
 
-    /// Returns a text for each of its [addresses](Channel::addresses) that all spellings share. Without addresses, the channel
-    /// is one receiver. The text of a destination has its secrets.
+    /// Returns a text that identifies each receiver: `owner@example.org` for `Owner <Owner@example.org>`.
+    ///
+    /// Without [addresses](Channel::addresses), there is one receiver: the destination, or else the unknown usual recipients.
+    /// The text of a destination contains its secrets.
     pub fn receivers(&self, usual: &[String]) -> Vec<String> {
         let without_name = |address: &String| {
             let bare = address.rsplit('<').next().unwrap_or(address);
@@ -169,13 +181,17 @@ impl Channel {
     }
 }
 
-/// Returns the [subject](News::subject) of an item's news.
+/// Returns the thing that an item's news are about: its page and title, or else its id.
+///
+/// Two sites that read the same page give its item different ids, but the same subject.
 pub fn subject(item_id: &str, url: &str, title: &str) -> String {
     let page = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     page.map_or_else(|| item_id.to_owned(), |url| page_url::key(&url) + " " + &fold(title))
 }
 
-/// Returns who gets which `news`. `told` has for each receiver the news that it has had. A receiver who has had all is left out.
+/// Returns who gets which `news`. `told` has for each receiver the news that it has had.
+///
+/// Receivers who lack the same news share a mail. A receiver who lacks none is left out.
 pub fn share(news: &[News], told: &[Vec<&News>]) -> Vec<Share> {
     let mut shares: Vec<Share> = Vec::new();
     for (receiver, told) in told.iter().enumerate() {
@@ -183,6 +199,7 @@ pub fn share(news: &[News], told: &[Vec<&News>]) -> Vec<Share> {
         let mut fresh = Vec::new();
         for (place, news) in news.iter().enumerate() {
             if !news.is_known_from(&known) {
+                // Later news of this bundle may repeat this one.
                 known.push(news);
                 fresh.push(place);
             }

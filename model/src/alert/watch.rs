@@ -10,7 +10,7 @@ use crate::item::Money;
 pub struct Watch {
     /// Id of the item.
     pub item_id: String,
-    /// Mail address, or URL of a [`Destination`]; empty for the usual recipients. An item has one watch for each.
+    /// Mail address, or URL of a [`Destination`](super::Destination); empty for the usual recipients. An item has one watch for each recipient.
     pub recipient: String,
     /// Reports a price that falls below this one.
     pub price_below: Option<Money>,
@@ -19,12 +19,12 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// Returns whether its recipient is a URL, which is a secret.
+    /// Returns whether the recipient is the URL of a notification service. Such a URL is a secret.
     pub fn has_url(&self) -> bool {
         self.recipient.contains("://")
     }
 
-    /// Returns where its alerts go.
+    /// Returns where the alerts of the watch go.
     pub fn channel(&self) -> Channel {
         let own = Some(self.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
         if self.has_url() {
