@@ -2,10 +2,12 @@
 //!
 //! Alerts and questions wait for that, so that a sale is one message. So do unchanged results, to share a commit.
 
-use super::SiteSchedule;
+use std::collections::{BTreeSet, HashSet};
+
+use super::{Schedule, SiteSchedule};
 
 /// A check that is due within this time belongs to the present round.
-pub(super) const GAP_MS: i64 = 5_000;
+const GAP_MS: i64 = 5_000;
 
 /// Longest wait for a round. At a public host's pace, that is enough for 1,800 products.
 const WAIT_MAX_MS: i64 = 30 * 60_000;
@@ -53,6 +55,31 @@ pub fn goes_on(members: &[RoundMember<'_>], since_ms: i64, now_ms: i64) -> bool 
         return false;
     }
     members.iter().any(|member| member.is_awaited(since_ms, now_ms))
+}
+
+impl Schedule {
+    /// Returns whether the round goes on in which the checks of the `ended` sites have ended, the first at `since_ms`.
+    pub fn round_goes_on(&self, ended: &BTreeSet<&String>, since_ms: i64, now_ms: i64) -> bool {
+        let hosts_of = |site: &String| self.sites.get(site).into_iter().flat_map(|wanted| &wanted.hosts);
+        let hosts: HashSet<_> = ended.iter().copied().flat_map(hosts_of).collect();
+        // The sites that are due later cannot belong to the round.
+        let due = self.queue.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + GAP_MS);
+        let beside = due.map(|(_, site)| site).filter(|site| hosts_of(site).any(|host| hosts.contains(host)));
+
+        let member = |site: &String| {
+            let schedule = self.schedules.get(site)?;
+            let arrived_at_ms = if ended.contains(site) { now_ms } else { i64::MIN };
+            let result = schedule.ended_run_ms.map(|started_at_ms| ResultTimes { started_at_ms, arrived_at_ms });
+            Some(RoundMember {
+                schedule,
+                wanted_at_ms: self.sites.get(site)?.wanted_at_ms,
+                started_at_ms: None,
+                result,
+            })
+        };
+        let members: Vec<_> = ended.iter().copied().chain(beside).filter_map(member).collect();
+        goes_on(&members, since_ms, now_ms)
+    }
 }
 
 impl RoundMember<'_> {
