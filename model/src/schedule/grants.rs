@@ -5,18 +5,19 @@ use std::collections::HashSet;
 use super::{Schedule, ScheduledSite, Scraper};
 use crate::work::{Grant, Orders, Poll, Running};
 
-/// A scraper leaves a run to one that has at least this many runs fewer.
+/// A run waits for another scraper that has a free slot and at least this many runs fewer.
 const IMBALANCE: usize = 4;
 
-/// It does so until the run is this late.
+/// A run stops waiting for such a scraper when it is this late.
 const BALANCE_WAIT_MS: i64 = 2_000;
 
 impl Schedule {
-    /// Fills the slots of a scraper with the runs that have been due longest.
+    /// Fills the slots of a scraper with the runs that have been due longest, and tells it when there may be more.
     pub(super) fn hand_out(&mut self, poll: &Poll, orders: &mut Orders, now_ms: i64) {
         let runs = self.scrapers.values().filter(|it| it.alive_until_ms > now_ms).flat_map(|it| &it.running);
-        let in_progress: HashSet<_> = runs.clone().map(|run| &run.site).collect();
-        let mut taken: HashSet<_> = runs.flat_map(|run| &run.hosts).collect();
+        let running_sites: HashSet<_> = runs.clone().map(|run| &run.site).collect();
+        let mut taken_hosts: HashSet<_> = runs.flat_map(|run| &run.hosts).collect();
+
         let mut started = Vec::new();
         let mut large_slots = poll.large_slots;
         let mut next_at_ms = i64::MAX;
@@ -25,61 +26,106 @@ impl Schedule {
                 next_at_ms = next_at_ms.min(*due_at_ms);
                 break;
             }
-            let Some(wanted) = self.sites.get(id).filter(|_| !in_progress.contains(id)) else { continue };
+            // A site stays in the queue during its run.
+            let Some(scheduled) = self.sites.get(id).filter(|_| !running_sites.contains(id)) else { continue };
+
+            // A site that cannot start for one of these reasons does not delay the other sites of its hosts.
             let is_large = self.schedules.get(id).is_some_and(|schedule| schedule.is_large);
-            let is_free = wanted.hosts.iter().all(|host| !taken.contains(host));
-            if !is_free || (is_large && large_slots == 0) || self.able(wanted, now_ms).next().is_none() {
+            let lacks_slot = is_large && large_slots == 0;
+            let is_host_taken = scheduled.hosts.iter().any(|host| taken_hosts.contains(host));
+            if is_host_taken || lacks_slot || self.eligible_scrapers(scheduled, now_ms).next().is_none() {
                 continue;
             }
-            // A host waits for its site that has been due longest, whichever scraper will take that.
-            taken.extend(&wanted.hosts);
-            if let Some(until_ms) =
-                wanted.hosts.iter().filter_map(|host| self.rests.get(host)).max().filter(|ms| **ms > now_ms)
-            {
-                next_at_ms = next_at_ms.min(*until_ms);
-            } else if self.goes_to(wanted, *due_at_ms, &poll.scraper, poll.running.len() + started.len(), now_ms) {
+
+            // From here on, the hosts are reserved for this site, even if it waits for a rest or for another scraper.
+            taken_hosts.extend(&scheduled.hosts);
+
+            let rest_until_ms = scheduled.hosts.iter().filter_map(|host| self.rests.get(host).copied()).max();
+            if let Some(until_ms) = rest_until_ms.filter(|until_ms| *until_ms > now_ms) {
+                next_at_ms = next_at_ms.min(until_ms);
+                continue;
+            }
+
+            let run_count = poll.running.len() + started.len();
+            if self.goes_to(scheduled, *due_at_ms, &poll.scraper, run_count, now_ms) {
                 large_slots -= usize::from(is_large);
-                let ScheduledSite { site, version, wanted_at_ms, hosts, .. } = wanted.clone();
-                started.push(Running { site: id.clone(), hosts, version: Some(version), ..Running::default() });
-                orders.start.push(Grant {
-                    site,
-                    version,
-                    wanted_at_ms,
-                    is_large,
-                    settings: None,
-                    product: None,
-                    cadence: None,
-                    routine: None,
-                });
+                started.push(scheduled.new_run());
+                orders.start.push(scheduled.grant(is_large));
             }
         }
-        orders.next_in_ms = (now_ms + 1..i64::MAX).contains(&next_at_ms).then(|| next_at_ms.abs_diff(now_ms));
-        started.iter().for_each(|run| self.give(&run.site, &poll.scraper));
+
+        // A time in the past is that of a run for which the scraper has no slot.
+        let is_next_known = next_at_ms > now_ms && next_at_ms != i64::MAX;
+        orders.next_in_ms = is_next_known.then(|| next_at_ms.abs_diff(now_ms));
+
+        // The runs count at once, so that no other scraper gets their hosts before this one polls again.
+        for run in &started {
+            self.set_holder(&run.site, &poll.scraper);
+        }
         if let Some(scraper) = self.scrapers.get_mut(&poll.scraper) {
             scraper.slots = poll.slots - started.len();
             scraper.running.extend(started);
         }
     }
 
-    /// Returns whether a due run goes to a scraper that has `runs` already.
-    fn goes_to(&self, wanted: &ScheduledSite, due_at_ms: i64, scraper: &str, runs: usize, now_ms: i64) -> bool {
-        let holder = self.holder(&wanted.site.id);
-        // The last scraper has the site's pages in its cache. It may also have begun the run without a leader.
+    /// Returns whether a due run goes to a `scraper` that has `run_count` runs already, or waits for another scraper.
+    fn goes_to(&self, scheduled: &ScheduledSite, due_at_ms: i64, scraper: &str, run_count: usize, now_ms: i64) -> bool {
+        let holder = self.holder(&scheduled.site.id);
         let comes_first = |id: &str, other: &Scraper| {
-            let is_idler = other.slots > 0 && other.running.len() + IMBALANCE <= runs;
-            (holder == Some(id) && other.polled_at_ms < Some(due_at_ms))
-                || (is_idler && now_ms - due_at_ms < BALANCE_WAIT_MS)
+            // The holder gets one poll to take the run. It has the site's pages in its cache, and it may have begun the run
+            // without a leader.
+            let is_awaited_holder = holder == Some(id) && other.polled_at_ms < Some(due_at_ms);
+            let is_less_busy = other.slots > 0 && other.running.len() + IMBALANCE <= run_count;
+            is_awaited_holder || (is_less_busy && now_ms - due_at_ms < BALANCE_WAIT_MS)
         };
-        self.able(wanted, now_ms).any(|(id, _)| id == scraper)
-            && !self.able(wanted, now_ms).any(|(id, other)| id != scraper && comes_first(id, other))
+
+        let eligible = || self.eligible_scrapers(scheduled, now_ms);
+        eligible().any(|(id, _)| id == scraper)
+            && !eligible().any(|(id, other)| id != scraper && comes_first(id, other))
     }
 
-    /// Returns the scrapers that may run a site. One with outdated settings may only if no other is alive.
-    fn able<'a>(&'a self, wanted: &'a ScheduledSite, now_ms: i64) -> impl Iterator<Item = (&'a str, &'a Scraper)> {
-        let sources = &wanted.declared_by;
-        let has_current = sources.iter().any(|(id, counts)| *counts && self.alive(id, now_ms).is_some());
-        let may = move |id: &str| sources.is_empty() || sources.iter().any(|it| it.0 == id && (it.1 || !has_current));
+    /// Returns the living scrapers that may run a site, with their ids.
+    ///
+    /// A site from the API may go to any scraper. A site from files goes only to a scraper whose file has it. A scraper with
+    /// outdated settings gets it only if none with the current ones is alive.
+    fn eligible_scrapers<'a>(
+        &'a self,
+        scheduled: &'a ScheduledSite,
+        now_ms: i64,
+    ) -> impl Iterator<Item = (&'a str, &'a Scraper)> {
+        let declared_by = &scheduled.declared_by;
+        let is_current_alive = declared_by.iter().any(|it| it.is_current && self.alive(&it.id, now_ms).is_some());
+        let may_run = move |id: &str| {
+            declared_by.is_empty() || declared_by.iter().any(|it| it.id == id && (it.is_current || !is_current_alive))
+        };
+
         let all = self.scrapers.iter().map(|(id, scraper)| (id.as_str(), scraper));
-        all.filter(move |(id, scraper)| scraper.alive_until_ms > now_ms && may(id))
+        all.filter(move |(id, scraper)| scraper.alive_until_ms > now_ms && may_run(id))
+    }
+}
+
+impl ScheduledSite {
+    /// Returns a run of this site, as the scraper's next poll will report it.
+    fn new_run(&self) -> Running {
+        Running {
+            site: self.site.id.clone(),
+            hosts: self.hosts.clone(),
+            version: Some(self.version),
+            ..Running::default()
+        }
+    }
+
+    /// Returns the grant of a run, without the parts that come from the database.
+    fn grant(&self, is_large: bool) -> Grant {
+        Grant {
+            site: self.site.clone(),
+            version: self.version,
+            wanted_at_ms: self.wanted_at_ms,
+            is_large,
+            settings: None,
+            product: None,
+            cadence: None,
+            routine: None,
+        }
     }
 }

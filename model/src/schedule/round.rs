@@ -1,6 +1,9 @@
 //! Decides whether the round of a shop goes on: whether more checks of its products are about to end.
 //!
-//! Alerts and questions wait for that, so that a sale is one message. So do unchanged results, to share a commit.
+//! Alerts and questions wait for the end of the round, so that a sale is one message. Unchanged results wait too, so that
+//! they share a commit.
+//!
+//! A round is not stored. It goes on while a product of the shop has a check that is running or about to start.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -15,20 +18,20 @@ const WAIT_MAX_MS: i64 = 30 * 60_000;
 /// Longest wait for the next check. Example: the scraper has died, or the shop has sent `Retry-After: 3600`.
 const PAUSE_MAX_MS: i64 = 180_000;
 
-/// Longest time for which the leader keeps unchanged results in memory. Their checks must not look like a pause to those
-/// who read the database.
+/// Longest time for which the leader keeps unchanged results in memory. It is shorter than the longest pause, because
+/// the database shows no progress of the round meanwhile.
 pub const UNSTORED_MAX_MS: i64 = PAUSE_MAX_MS * 2 / 3;
 
 /// What is known of the checks of one product.
 #[derive(Clone, Copy, Debug)]
 pub struct RoundMember<'a> {
-    /// Its schedule.
+    /// The product's schedule.
     pub schedule: &'a SiteSchedule,
     /// When a check was last asked for.
     pub wanted_at_ms: i64,
-    /// Start of its latest check, if that is known before the check ends.
+    /// Start of the latest check, if that is known before the check ends.
     pub started_at_ms: Option<i64>,
-    /// Its latest result; none before the first.
+    /// The latest result; none before the first.
     pub result: Option<ResultTimes>,
 }
 
@@ -43,60 +46,66 @@ pub struct ResultTimes {
 
 /// Returns whether something that has waited since `since_ms` goes on waiting. `members` are the shop's active products.
 pub fn goes_on(members: &[RoundMember<'_>], since_ms: i64, now_ms: i64) -> bool {
-    // An alert for a digest has a time in the future.
+    // An alert for a digest gives its due time, which lies in the future.
     let since_ms = since_ms.min(now_ms);
     if now_ms - since_ms >= WAIT_MAX_MS {
         return false;
     }
 
-    // Each check ends with a rest of the host, which may be empty.
+    // The next check can start when the rest after the last check is over. The round stands still if that time is far ahead
+    // (the shop wants a pause) or long past (no scraper has started the check).
     let next_check_at_ms = members.iter().map(|member| member.schedule.rest_until_ms).fold(since_ms, i64::max);
     if next_check_at_ms.saturating_sub(now_ms).saturating_abs() > PAUSE_MAX_MS {
         return false;
     }
+
     members.iter().any(|member| member.is_awaited(since_ms, now_ms))
 }
 
 impl Schedule {
-    /// Returns whether the round goes on in which the checks of the `ended` sites have ended, the first at `since_ms`.
+    /// Returns whether the round goes on to which the checks of the `ended` sites belong. The leader keeps their results in
+    /// memory, the first since `since_ms`.
     pub fn round_goes_on(&self, ended: &BTreeSet<&String>, since_ms: i64, now_ms: i64) -> bool {
-        let hosts_of = |site: &String| self.sites.get(site).into_iter().flat_map(|wanted| &wanted.hosts);
+        let hosts_of = |site: &String| self.sites.get(site).into_iter().flat_map(|scheduled| &scheduled.hosts);
         let hosts: HashSet<_> = ended.iter().copied().flat_map(hosts_of).collect();
-        // The sites that are due later cannot belong to the round.
+
+        // The other members are the sites of these hosts that are due now or in a moment.
         let due = self.queue.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + GAP_MS);
-        let beside = due.map(|(_, site)| site).filter(|site| hosts_of(site).any(|host| hosts.contains(host)));
+        let neighbours = due.map(|(_, site)| site).filter(|site| hosts_of(site).any(|host| hosts.contains(host)));
 
         let member = |site: &String| {
             let schedule = self.schedules.get(site)?;
+            // The schedule has no times of arrival. It is enough that only the results of `ended` count as part of this round.
             let arrived_at_ms = if ended.contains(site) { now_ms } else { i64::MIN };
             let result = schedule.ended_run_ms.map(|started_at_ms| ResultTimes { started_at_ms, arrived_at_ms });
-            Some(RoundMember {
-                schedule,
-                wanted_at_ms: self.sites.get(site)?.wanted_at_ms,
-                started_at_ms: None,
-                result,
-            })
+            let wanted_at_ms = self.sites.get(site)?.wanted_at_ms;
+            Some(RoundMember { schedule, wanted_at_ms, started_at_ms: None, result })
         };
-        let members: Vec<_> = ended.iter().copied().chain(beside).filter_map(member).collect();
+        let members: Vec<_> = ended.iter().copied().chain(neighbours).filter_map(member).collect();
         goes_on(&members, since_ms, now_ms)
     }
 }
 
 impl RoundMember<'_> {
+    /// Returns whether the round must wait for a result of this product.
     fn is_awaited(&self, since_ms: i64, now_ms: i64) -> bool {
         // The schedule learns of the end of a check while its result is still in the queue.
         let latest_start_ms = self.started_at_ms.max(self.schedule.ended_run_ms);
         let lacks_result = latest_start_ms > self.result.map(|result| result.started_at_ms);
-        // A first check raises no alert about a price, so a long import holds nothing back between its checks.
+
+        // A product without any result is awaited only during its check. A first check raises no alert about a price, and a
+        // long import would otherwise defer all alerts of its shop.
         let Some(result) = self.result else { return lacks_result };
 
         // Each product is awaited once. Otherwise, short intervals would never let a round end.
         if result.started_at_ms >= since_ms {
             return false;
         }
+        // A check is running, or its result is in the queue.
         if lacks_result {
             return true;
         }
+        // The latest check began before the wait, but has ended during it. So it was the check of this round.
         if result.arrived_at_ms >= since_ms {
             return false;
         }

@@ -22,6 +22,10 @@ fn wanted(id: &str, host: &str) -> ScheduledSite {
     }
 }
 
+fn declaring(id: &str, is_current: bool) -> DeclaringScraper {
+    DeclaringScraper { id: id.to_owned(), is_current }
+}
+
 impl World {
     fn new(sites: Vec<ScheduledSite>, scrapers: &[&str]) -> Self {
         let poll = |id: &&str| Poll { scraper: (*id).to_owned(), slots: 32, large_slots: 1, ..Poll::default() };
@@ -160,7 +164,7 @@ fn a_check_during_a_run_causes_another() {
 
 #[test]
 fn a_site_from_files_goes_to_a_scraper_with_the_settings_that_count_while_there_is_one() {
-    let declared_by = vec![("new".to_owned(), true), ("old".to_owned(), false)];
+    let declared_by = vec![declaring("new", true), declaring("old", false)];
     let mut world = World::new(vec![ScheduledSite { declared_by, ..wanted("a", "h") }], &["new", "old", "other"]);
     world.polls.get_mut("new").unwrap().slots = 0;
     assert_eq!([world.poll("new"), world.poll("old"), world.poll("other")], ["", "", ""]);
@@ -170,7 +174,7 @@ fn a_site_from_files_goes_to_a_scraper_with_the_settings_that_count_while_there_
 
 #[test]
 fn a_restart_makes_a_site_due_and_a_further_scraper_does_not() {
-    let declared_by = vec![("1".to_owned(), true), ("2".to_owned(), true)];
+    let declared_by = vec![declaring("1", true), declaring("2", true)];
     let mut world = World::new(vec![ScheduledSite { declared_by, ..wanted("a", "h") }], &["1", "2"]);
     assert_eq!(world.poll("1"), "a");
     world.finish("1", 0);
@@ -258,7 +262,7 @@ fn a_round_keeps_its_order_however_long_its_polls_take_but_not_its_time_after_a_
 fn a_round_goes_on_until_the_last_due_run_of_its_host_has_ended() {
     let mut world = World::new(vec![wanted("a", "h"), wanted("b", "h"), wanted("c", "other")], &["1"]);
     for site in ["a", "b", "c"] {
-        world.schedule.change(site, |schedule| schedule.ended_run_ms = Some(i64::MIN));
+        world.schedule.edit_schedule(site, |schedule| schedule.ended_run_ms = Some(i64::MIN));
     }
     let goes_on = [(); 3].map(|()| {
         world.poll("1");

@@ -9,7 +9,7 @@ use symphony_config::Config;
 use symphony_model::{
     definition::{DefinitionView, Source},
     records::Token,
-    schedule::{Schedule, ScheduledSite},
+    schedule::{DeclaringScraper, Schedule, ScheduledSite},
     work::{Grant, Orders, Poll, Routine, SiteRef},
 };
 use symphony_protocols::http::Bearer;
@@ -264,6 +264,11 @@ fn scheduled_site(site: &DefinedSite) -> ScheduledSite {
         is_active: !site.is_paused && !site.is_busy,
         version: site.version,
         wanted_at_ms: site.wanted_at_ms,
-        declared_by: site.declared_by.clone(),
+        declared_by: site
+            .declared_by
+            .iter()
+            .cloned()
+            .map(|(id, is_current)| DeclaringScraper { id, is_current })
+            .collect(),
     }
 }
