@@ -158,7 +158,7 @@ impl Outages {
         let mut reports = Vec::from_iter(self.report_reconnection(product, check));
 
         // After "A sale, or another product?", the shop answers, but the product is not read until the user has answered too.
-        let awaits_answer = product.summary.failing.as_ref().is_some_and(|failing| failing.is_asked);
+        let awaits_answer = product.summary.failing.as_ref().is_some_and(|failing| failing.awaits_answer);
         if !awaits_answer {
             reports.extend(self.report_shop_recoveries(product, check));
         }
@@ -185,7 +185,7 @@ impl Product {
         if let Some(failing) = self.summary.unread() {
             return failing.needs_notice();
         }
-        let had_notice = before.unread().is_some_and(|failing| failing.reported_at_ms.is_some());
+        let had_notice = before.unread().is_some_and(|failing| failing.notice.reported_at_ms().is_some());
         had_notice || !self.baseline.outages.is_empty()
     }
 
@@ -218,7 +218,9 @@ impl Product {
 impl ProductSummary {
     /// Returns the failures if the page could not be read. A page that lacks the chosen variant or raises a question was read.
     fn unread(&self) -> Option<&Failing> {
-        self.failing.as_ref().filter(|failing| failing.failure.cause != ProblemCause::VariantGone && !failing.is_asked)
+        self.failing
+            .as_ref()
+            .filter(|failing| failing.failure.cause != ProblemCause::VariantGone && !failing.awaits_answer)
     }
 
     /// Returns whether the product is gone, and has been there.
@@ -234,7 +236,7 @@ impl Failing {
 
     /// Returns whether the failure is confirmed, and no notice covers it yet.
     fn needs_notice(&self) -> bool {
-        self.is_repeated && !self.is_told
+        self.is_confirmed && self.notice.covering_at_ms().is_none()
     }
 
     /// Returns whether the product has had no good check since `at_ms`.

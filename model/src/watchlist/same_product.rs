@@ -50,11 +50,11 @@ impl Product {
         let Self { summary, baseline, .. } = self;
         let Some(failing) = &mut summary.failing else { return false };
         let sale = baseline.possible_sale();
-        failing.is_asked = sale.is_some();
+        failing.awaits_answer = sale.is_some();
         let Some((price, titles)) = sale else { return false };
         let Some(told) = &summary.question else { return true };
 
-        let was_asked = before.failing.as_ref().is_some_and(|failing| failing.is_asked);
+        let was_asked = before.failing.as_ref().is_some_and(|failing| failing.awaits_answer);
         let is_recent = now_ms.saturating_sub(told.asked_at_ms) < QUESTION_MEMORY_MS;
         // A title may count the hours of a sale down, so at the same price another one is no news.
         let is_same_sale = !told.titles.is_disjoint(titles) || price.is_same(&told.price);
@@ -111,6 +111,6 @@ impl ProductSummary {
 
     /// Returns whether the product's latest check has found what its question is about.
     pub fn has_open_question(&self) -> bool {
-        self.question.is_some() && self.failing.as_ref().is_some_and(|failing| failing.is_asked)
+        self.question.is_some() && self.failing.as_ref().is_some_and(|failing| failing.awaits_answer)
     }
 }

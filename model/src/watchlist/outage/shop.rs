@@ -3,7 +3,10 @@
 use super::{Outage, OutageCheck, OutageKind, OutageReport, Outages};
 use crate::{
     run::product::ProblemCause,
-    watchlist::{failing::Failing, product::Product},
+    watchlist::{
+        failing::{Failing, OutageNotice},
+        product::Product,
+    },
 };
 
 /// How a product's failure relates to the shop's last outage of that kind.
@@ -42,8 +45,11 @@ impl Outages {
         product.join(kind);
 
         let failing = product.summary.failing.as_mut()?;
-        failing.reported_at_ms = Some(outage.reported_at_ms);
-        failing.is_told = relation != Relation::Relapse;
+        let reported_at_ms = outage.reported_at_ms;
+        failing.notice = match relation {
+            Relation::New | Relation::Covered => OutageNotice::Covering { reported_at_ms },
+            Relation::Relapse => OutageNotice::Earlier { reported_at_ms },
+        };
         Some(outage.report_start(check.receivers))
     }
 
@@ -91,7 +97,7 @@ impl Outages {
             return;
         }
         let Some(failing) = check.before.unread() else { return };
-        let Some(reported_at_ms) = failing.reported_at_ms else { return };
+        let Some(reported_at_ms) = failing.notice.reported_at_ms() else { return };
 
         let kind = failing.kind();
         if self.find(kind).is_none_or(|outage| outage.has_ended) {
@@ -107,7 +113,7 @@ impl Outages {
         let Some(failing) = product.summary.unread() else { return Relation::New };
         let Some(outage) = self.find(failing.kind()).filter(|outage| !outage.has_ended) else { return Relation::New };
 
-        let has_its_notice = |other: &Failing| other.is_told && other.reported_at_ms == Some(outage.reported_at_ms);
+        let has_its_notice = |other: &Failing| other.notice.covering_at_ms() == Some(outage.reported_at_ms);
         let is_notice_true = failing_neighbours(outage.kind, check).any(has_its_notice);
         if is_notice_true && failing.was_unread_at(outage.reported_at_ms, check.now_ms) {
             return Relation::Covered;
@@ -137,9 +143,8 @@ impl Outages {
 ///
 /// A product with an earlier notice does not count. A page that has been broken since May must not keep June's outage open.
 pub(super) fn goes_on(outage: &Outage, check: &OutageCheck<'_>) -> bool {
-    let has_earlier_notice = |failing: &Failing| {
-        failing.is_told && failing.reported_at_ms.is_some_and(|at_ms| at_ms != outage.reported_at_ms)
-    };
+    let has_earlier_notice =
+        |failing: &Failing| failing.notice.covering_at_ms().is_some_and(|at_ms| at_ms != outage.reported_at_ms);
     !failing_neighbours(outage.kind, check).all(has_earlier_notice)
 }
 
