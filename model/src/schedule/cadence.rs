@@ -31,13 +31,13 @@ pub struct Cadence {
 /// How a check has ended.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CheckEnd {
-    /// Time since its grant.
+    /// Time since the check was granted.
     pub elapsed_ms: i64,
     /// The product's interval.
     pub every_ms: i64,
-    /// Why it has not read the product.
+    /// Why the check has not read the product.
     pub failure: Option<ProblemCause>,
-    /// Number of the failed checks in a row before it.
+    /// Number of the failed checks in a row before this one.
     pub earlier_failures: u32,
     /// Time before the host may get the next request.
     pub rest_ms: i64,

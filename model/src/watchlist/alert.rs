@@ -1,4 +1,10 @@
-//! The alert about a product's next offer. [`OfferMove`] decides the events, as it does for rules and watches.
+//! The alert that a check raises about a tracked product's next offer.
+//!
+//! The product's offer is that of its chosen variant, or else the best of its variants. So it can move although its item has
+//! not changed, and the alert compares it with the product's history. [`OfferMove`] then decides the events, as it does for
+//! rules and watches.
+//!
+//! The `cause` of an alert is the stored change of an item that has made the offer move.
 
 use super::{
     check_log::{Effect, LoggedCheck, split_after},
@@ -35,28 +41,33 @@ impl Product {
         alerts.retain(|alert| !alert.events.is_empty());
     }
 
-    /// Moves the history on to the offer after a check, and returns the alerts about that step.
+    /// Adds the offer after a check to the history, and returns the alerts about that step. Without an offer, the product is
+    /// gone.
     pub(super) fn advance(
         &mut self,
         offer: Option<&ProductOffer>,
         mut logged: LoggedCheck,
         check: &Check<'_>,
     ) -> Vec<Raised> {
-        let (so_far, _) = split_after(check.changes, logged.last_change_id);
-        let (earlier, own) = split_after(so_far, self.log().end());
+        let (up_to_check, _) = split_after(check.changes, logged.last_change_id);
+        let (of_earlier_checks, of_this_check) = split_after(up_to_check, self.log().end());
+
         // An earlier check may have stored the offer without trusting it.
-        let cause = self.cause_of(offer, own).or_else(|| self.cause_of(offer, earlier));
+        let cause = self.cause_of(offer, of_this_check).or_else(|| self.cause_of(offer, of_earlier_checks));
         if offer.is_some() && cause.is_some_and(|change| change.values.correction) {
             logged.effect = Effect::Corrects;
         }
 
+        // A correction raises no alert.
         let mut alerts = Vec::new();
         if let Some(cause) = cause.filter(|_| logged.effect == Effect::Adds) {
-            let usual = Rule::default();
-            for rule in check.rule.unwrap_or(&usual).by_audience() {
+            // Even a product without a rule reports that it is gone or back.
+            let empty_rule = Rule::default();
+            for rule in check.rule.unwrap_or(&empty_rule).by_audience() {
                 alerts.extend(self.alert(&rule, offer, cause, check));
             }
         }
+
         let is_other_item = offer.zip(self.summary.offer.as_ref()).is_some_and(|(new, old)| new.item_id != old.item_id);
         if is_other_item && self.summary.variant.is_none() {
             self.log().mixes_variants = true;
@@ -79,6 +90,8 @@ impl Product {
             return has_left.then(|| raise(rule, cause, vec![Event::Gone]));
         };
 
+        // For people, only the prices that count are compared, and the verdict decides which falls matter. A webhook gets the
+        // plain moves.
         let step = PriceStep::new(Some(offer), cause.at_ms);
         let is_for_people = rule.is_for_people();
         let earlier = if is_for_people { self.history.counted_before(&step) } else { self.history.all_before(&step) };
@@ -86,54 +99,70 @@ impl Product {
         if is_for_people {
             moved.prices = self.judge(moved.prices, &step, rule, check);
             if self.gets_price(&step, cause, check) {
+                // A price that appears is reported as a return to stock.
                 moved.kind = ChangeKind::Changed;
                 moved.old_stock = Some(Stock::OutOfStock);
                 moved.stock = moved.stock.or(Some(Stock::InStock));
             }
         }
 
-        // The item of a renumbered variant, or of a product that has moved, has no earlier state to compare with.
-        let is_new_item = cause.kind == ChangeKind::New
-            && (self.summary.variant.is_some() || self.is_read_at_confirmed_address(check.result));
-        let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
-        let is_raised = |event: &Event| rule.scope == Scope::Product && moved.raises(*event, rule);
-        let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(Event::PER_PRODUCT);
-        let mut events: Vec<_> = candidates.filter(is_decided_here).filter(is_raised).collect();
-
-        // A used piece or a price for members that takes the place of the ordinary offer is no fall.
-        let is_special = cause.values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
-        if is_special && self.summary.offer.is_some() && !self.summary.is_price_doubted {
-            events.retain(|event| !matches!(event, Event::AnyFall | Event::PriceFell | Event::Target));
-        }
-
-        // A product that was reported as gone fires `back_in_stock` when it returns, even if the rule does not ask for that.
-        // If it returns sold out, a rule with `out_of_stock` fires that instead.
-        let is_told = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);
-        if moved.kind == ChangeKind::Back && !moved.is_resumed && !is_told {
-            events.push(Event::BackInStock);
-        }
+        let events = self.events(rule, &moved, cause, check);
         if events.is_empty() {
             return None;
         }
 
         let mut offer_change = offer_change(offer, &moved, earlier.old_price(), cause, check);
         if is_for_people {
-            // This time tells whether another site has reported the same event. The item's own is that of its last change.
-            let last_good_at_ms = self.summary.last_good_at_ms(check.previous_at_ms);
+            // `old_at_ms` begins the period by which another site's report is recognised as the same event. The item has the
+            // time of its last change there. The last good check gives a shorter period.
+            let last_good_at_ms =
+                self.summary.last_good_at_ms(check.previous_at_ms).filter(|at_ms| *at_ms < cause.at_ms);
             let change = offer_change.get_or_insert_with(|| cause.clone());
-            change.values.old_at_ms = cause.values.old_at_ms.max(last_good_at_ms.filter(|at_ms| *at_ms < cause.at_ms));
+            change.values.old_at_ms = cause.values.old_at_ms.max(last_good_at_ms);
         }
+
         let mut alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
         alert.offer.change = offer_change.map(Box::new);
         Some(alert)
     }
 
-    /// Lets the verdict decide about the move to the next `step`. The usual price is that which the mail will name.
+    /// Returns the events of a move that the check reports. The rule has raised its other events with the item's change.
+    fn events(&self, rule: &Rule, moved: &OfferMove, cause: &Change, check: &Check<'_>) -> Vec<Event> {
+        // A renumbered variant, or a product that has moved, has a new item. Its change had no earlier state to compare with,
+        // so the check decides all events.
+        let continues_product = self.summary.variant.is_some() || self.is_read_at_confirmed_address(check.result);
+        let is_new_item = cause.kind == ChangeKind::New && continues_product;
+        let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
+        let is_raised = |event: &Event| rule.scope == Scope::Product && moved.raises(*event, rule);
+
+        let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(Event::PER_PRODUCT);
+        let mut events: Vec<_> = candidates.filter(is_decided_here).filter(is_raised).collect();
+
+        // A used piece or a price for members that takes the place of the ordinary offer is no fall.
+        let is_special_offer = cause.values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
+        let had_ordinary_offer = self.summary.offer.is_some() && !self.summary.is_price_doubted;
+        if is_special_offer && had_ordinary_offer {
+            events.retain(|event| !matches!(event, Event::AnyFall | Event::PriceFell | Event::Target));
+        }
+
+        // A product that was reported as gone fires `back_in_stock` when it returns, even if the rule does not ask for that.
+        // If it returns sold out, a rule with `out_of_stock` fires that instead.
+        let has_returned = moved.kind == ChangeKind::Back && !moved.is_resumed;
+        let is_return_reported = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);
+        if has_returned && !is_return_reported {
+            events.push(Event::BackInStock);
+        }
+        events
+    }
+
+    /// Lets the [`Verdict`] decide which falls of the move to the next `step` are events.
     fn judge(&self, prices: PriceMove, step: &PriceStep, rule: &Rule, check: &Check<'_>) -> PriceMove {
         if self.history.would_ignore(step) {
+            // A price that does not count raises no event about prices.
             return PriceMove::default();
         }
 
+        // The verdict uses the history as it will be after this check, so that its usual price is the one in the mail.
         let mut history = self.history.clone();
         history.steps.push(step.clone());
         let last_good_at_ms = self.summary.last_good_at_ms(check.previous_at_ms);
@@ -155,12 +184,14 @@ impl Product {
             return last.kind == StepKind::SoldOut && last.price.is_none();
         }
 
+        // The history is empty, so this is the first price. It is a return only if an earlier check has found none.
         let had_no_price = self.summary.cause() == Some(ProblemCause::NoPrice)
             || (cause.kind == ChangeKind::Changed && cause.values.old_price.is_none());
         // A price that the user has picked was on the page before.
         had_no_price && !check.site.is_picked
     }
 
+    /// Returns the move from the product's last offer to `offer`.
     fn move_to(&self, offer: &ProductOffer, earlier: &EarlierPrices<'_>, cause: &Change) -> OfferMove {
         let before = self.summary.offer.as_ref();
         let kind = match before {
@@ -173,18 +204,23 @@ impl Product {
         let price = offer.price.as_ref().filter(|_| !offer.is_sold_out);
         let prices = price.map(|price| earlier.move_to(price)).unwrap_or_default();
 
-        let own = (cause.item_id == offer.item_id).then_some(&cause.values);
-        let stock = offer.stock.or_else(|| own?.implied_stock());
-        // The item remembers its stock over a time in which the page has named none.
-        let remembered = own.and_then(|values| values.old_stock).filter(|_| offer.stock.is_some());
-        let old_stock =
-            before.and_then(|before| before.stock.or(remembered.filter(|_| before.item_id == offer.item_id)));
+        // The cause tells about this offer's stock only if it is a change of the same item.
+        let own_values = (cause.item_id == offer.item_id).then_some(&cause.values);
+        let stock = offer.stock.or_else(|| own_values?.implied_stock());
+
+        // The last offer may have named no stock. The item remembers its stock over such a time.
+        let remembered = own_values.and_then(|values| values.old_stock).filter(|_| offer.stock.is_some());
+        let old_stock = before.and_then(|before| {
+            let is_same_item = before.item_id == offer.item_id;
+            before.stock.or(remembered.filter(|_| is_same_item))
+        });
         OfferMove { kind, is_resumed: cause.values.retired, prices, old_stock, stock }
     }
 }
 
-/// Returns the change from the last offer to this one, if the change of the item tells something else. That is so if
-/// another variant has become the cheapest, or the product was removed or sold out in between.
+/// Returns the change from the product's last offer to this one; none if the `cause` already tells the same.
+///
+/// The two differ if another variant has become the cheapest, or if the product was removed or sold out in between.
 fn offer_change(
     offer: &ProductOffer,
     moved: &OfferMove,
@@ -195,16 +231,17 @@ fn offer_change(
     let OfferMove { kind, old_stock, stock, .. } = *moved;
     let old_price = old_price.cloned();
 
-    let told = &cause.values;
-    let is_own = cause.item_id == offer.item_id;
-    if is_own && cause.kind == kind && told.old_price == old_price && told.old_stock == old_stock && told.stock == stock
-    {
+    let stored = &cause.values;
+    let is_same_item = cause.item_id == offer.item_id;
+    let has_same_values = stored.old_price == old_price && stored.old_stock == old_stock && stored.stock == stock;
+    if is_same_item && cause.kind == kind && has_same_values {
         return None;
     }
 
-    let other_variant = check.item(&offer.item_id).filter(|_| !is_own);
+    // The alert shows the title and the address of the offer's variant, even if another variant has caused the move.
+    let other_variant = check.item(&offer.item_id).filter(|_| !is_same_item);
     let ChangedValues { title, url, doubts, .. } =
-        other_variant.map_or_else(|| told.clone(), |item| ChangedValues::between(None, item));
+        other_variant.map_or_else(|| stored.clone(), |item| ChangedValues::between(None, item));
     let values = ChangedValues {
         title,
         url,
@@ -213,15 +250,18 @@ fn offer_change(
         old_price,
         stock,
         old_stock,
-        reading_changed: told.reading_changed,
+        reading_changed: stored.reading_changed,
         ..ChangedValues::default()
     };
     Some(Change { kind, item_id: offer.item_id.clone(), values, ..cause.clone() })
 }
 
-/// Returns an alert for the product's recipients. A webhook for each variant gets no event that its rule has not asked for.
+/// Returns an alert for the recipients of the product's rule.
+///
+/// The webhook of a rule that follows each variant gets no event that the rule has not asked for. The alert then goes to the
+/// usual recipients, as it does for a product without a rule.
 fn raise(rule: &Rule, change: &Change, events: Vec<Event>) -> Raised {
     let usual = Rule { scope: Scope::Product, ..Rule::default() };
-    let has_recipients = rule.scope == Scope::Product || (rule.scope == Scope::Variants && rule.is_for_people());
-    Raised::new(if has_recipients { rule } else { &usual }, change, events)
+    let takes_alert = rule.scope == Scope::Product || (rule.scope == Scope::Variants && rule.is_for_people());
+    Raised::new(if takes_alert { rule } else { &usual }, change, events)
 }

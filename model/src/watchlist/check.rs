@@ -20,7 +20,7 @@ use crate::{
 };
 
 impl Product {
-    /// Returns whether the result of a run confirms that there is no page. The product's items are gone then.
+    /// Returns whether the result of a run confirms that the product's page is missing. Its items are gone then.
     pub fn is_confirmed_missing_by(&self, site: &TrackedSite, started_at_ms: i64, result: &RunResult) -> bool {
         let next = result.product_failure().map(|failure| FailedCheck::new(failure, site, started_at_ms, result));
         self.summary.failing.as_ref().zip(next).is_some_and(|(failing, next)| failing.is_missing_again(&next))
@@ -37,26 +37,31 @@ impl Product {
         }
     }
 
+    /// Applies a check that has read the page. It still fails if the page has no offer to trust.
     fn check_page(&mut self, check: &Check<'_>) -> Vec<Raised> {
-        // Both compare with the settings of the last good check, which `recognise` replaces.
+        // These two compare with the settings of the last good check, so they come before `recognise` replaces those.
         let has_same_settings = check.settings() == self.baseline.settings;
         let effect = self.effect_of_settings(check);
 
         self.recognise(check);
         self.follow_renumbered_variant(check);
         self.adopt_variant_of_address(check);
-        // Before a correction, a lost check may have misread its price, too.
+
+        // If this check corrects the price, the lost checks before it may have misread theirs too, and are skipped.
         let mut alerts = if effect == Effect::Adds { self.catch_up(check) } else { Vec::new() };
         alerts.extend(match self.trusted_offer(check, has_same_settings) {
             Ok(offer) => self.succeed(offer, effect, check),
             Err(failure) => self.fail(failure, check),
         });
+
+        // The move to the confirmed address is complete.
         if self.is_read_at_confirmed_address(check.result) {
             self.baseline.confirmed_address = None;
         }
         alerts
     }
 
+    /// Applies a check that has not read the product.
     fn check_unread_page(&mut self, failure: Failure, check: &Check<'_>) -> Vec<Raised> {
         let mut alerts = Vec::new();
         if self.is_verified_by(check) {
@@ -85,6 +90,7 @@ impl Product {
         self.summary.recent_until_ms = Some(self.history.recent_until_ms(check.started_at_ms));
     }
 
+    /// Adds a check to the series of failed ones. Returns the alert if the product is gone with that.
     fn fail(&mut self, failure: Failure, check: &Check<'_>) -> Vec<Raised> {
         let failed = FailedCheck::new(failure, check.site, check.started_at_ms, check.result);
         let failing = match self.summary.failing.take() {
@@ -98,7 +104,7 @@ impl Product {
             return self.conclude(None, Effect::Adds, check);
         }
 
-        // Changes that may be those of a successor wait for a check that can tell.
+        // The changes so far are logged only if they are certainly this product's. Otherwise a later check decides about them.
         if self.is_verified_by(check) {
             let logged = self.log_entry(Effect::Nothing, check);
             self.record(None, logged);

@@ -16,6 +16,7 @@ use crate::{
 impl Product {
     /// Adds the offers of the lost checks before this one to the history, and returns their alerts.
     pub(super) fn catch_up(&mut self, check: &Check<'_>) -> Vec<Raised> {
+        // The log lacks the changes of the lost checks, and after them those of this check.
         let (_, open) = split_after(check.changes, self.log().end());
         let (lost, own) = open.split_at(count_lost(open, check.started_at_ms));
         let mut offers = self.offers_before(open, check.items);
@@ -27,17 +28,14 @@ impl Product {
             let offer = self.offer_at(&offers, last.id);
             let next = checks.peek().copied().unwrap_or(own);
             if is_cut_short(changes, next, offer.as_ref())
-                || offer.as_ref().is_some_and(|offer| self.doubts(offer, last.id, check))
+                || offer.as_ref().is_some_and(|offer| self.is_doubtful(offer, last.id, check))
             {
                 continue;
             }
 
             let effect = self.effect_without_result(changes, offer.as_ref());
-            alerts.extend(self.advance(
-                offer.as_ref(),
-                LoggedCheck { last_change_id: last.id, at_ms: last.at_ms, effect },
-                check,
-            ));
+            let logged = LoggedCheck { last_change_id: last.id, at_ms: last.at_ms, effect };
+            alerts.extend(self.advance(offer.as_ref(), logged, check));
             if let Some(offer) = offer {
                 self.summarize(offer, &[]);
             }
@@ -45,8 +43,8 @@ impl Product {
         alerts
     }
 
-    /// Returns whether only its lost result could have vouched for the offer at a change.
-    fn doubts(&self, offer: &ProductOffer, change_id: i64, check: &Check<'_>) -> bool {
+    /// Returns whether the offer at a change cannot be trusted without the result of its check, which is lost.
+    fn is_doubtful(&self, offer: &ProductOffer, change_id: i64, check: &Check<'_>) -> bool {
         let (so_far, later) = split_after(check.changes, change_id);
         let is_own = |change: &&Change| change.item_id == offer.item_id;
         let has_doubt = so_far.iter().rfind(is_own).is_some_and(|change| change.values.doubts.contains_key("price"));

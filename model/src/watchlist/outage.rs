@@ -36,7 +36,7 @@ pub enum HealthNotice {
         /// Whether the problem is known to come and go.
         is_recurring: bool,
     },
-    /// They can be read again.
+    /// The products of that shop can be read again.
     Recovered,
     /// Nearly all shops fail, as they do without a connection.
     Disconnected {
@@ -58,7 +58,7 @@ pub struct OutageReport {
     pub notice: HealthNotice,
     /// The outage.
     pub outage: OutageId,
-    /// Whether it begins or ends.
+    /// Whether the outage begins or ends.
     pub phase: Phase,
     /// Some of [`OutageCheck::receivers`].
     pub receivers: BTreeSet<u32>,
@@ -67,7 +67,7 @@ pub struct OutageReport {
 /// The stored outages that may concern a product.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outages {
-    /// The latest of each kind at its shop.
+    /// The latest outage of each kind at the product's shop.
     pub at_shop: Vec<Outage>,
     /// The latest loss of the connection.
     pub connection: Option<Outage>,
@@ -136,7 +136,7 @@ impl Outages {
             return None;
         }
 
-        // The first failure may be a slip, and the third has been told.
+        // An unconfirmed failure may be a slip, and a failure that a notice covers needs no further one.
         if !product.summary.unread()?.needs_notice() {
             return None;
         }
@@ -209,7 +209,7 @@ impl Product {
         }
     }
 
-    /// Returns the length of some of its intervals.
+    /// Returns the length of `count` intervals between the product's checks.
     fn intervals_ms(&self, count: i64) -> i64 {
         self.summary.every_ms.unwrap_or_default().saturating_mul(count)
     }

@@ -19,7 +19,7 @@ use crate::{
 const QUESTION_MEMORY_MS: i64 = 7 * 24 * 3_600_000;
 
 impl Product {
-    /// Takes the other product that the last check has found for this one. The history goes on.
+    /// Takes the user's answer that the other product, which the last check has found, is this one. The history goes on.
     pub fn confirm_same(&mut self, address: u32) {
         if self.summary.cause() != Some(ProblemCause::OtherProduct) {
             return;
@@ -38,7 +38,8 @@ impl Product {
         self.baseline.confirmed_address = self.baseline.settings.map(|_| address);
     }
 
-    /// Returns whether a result is the first to read the product where the user has confirmed it.
+    /// Returns whether a result is the first to read the product at the address that the user has confirmed. That completes a
+    /// move to a new address, or the answer "same product".
     pub fn is_read_at_confirmed_address(&self, result: &RunResult) -> bool {
         let found = result.product.as_ref().filter(|found| found.failure.is_none());
         found.is_some_and(|found| self.baseline.confirmed_address == Some(found.settings.address))
@@ -52,13 +53,13 @@ impl Product {
         let sale = baseline.possible_sale();
         failing.awaits_answer = sale.is_some();
         let Some((price, titles)) = sale else { return false };
-        let Some(told) = &summary.question else { return true };
+        let Some(question) = &summary.question else { return true };
 
         let was_asked = before.failing.as_ref().is_some_and(|failing| failing.awaits_answer);
-        let is_recent = now_ms.saturating_sub(told.asked_at_ms) < QUESTION_MEMORY_MS;
-        // A title may count the hours of a sale down, so at the same price another one is no news.
-        let is_same_sale = !told.titles.is_disjoint(titles) || price.is_same(&told.price);
-        let is_lower = price.change_from(&told.price).is_none_or(i64::is_negative);
+        let is_recent = now_ms.saturating_sub(question.asked_at_ms) < QUESTION_MEMORY_MS;
+        // A title may count the hours of a sale down, so another title at the same price is the same sale.
+        let is_same_sale = !question.titles.is_disjoint(titles) || price.is_same(&question.price);
+        let is_lower = price.change_from(&question.price).is_none_or(i64::is_negative);
         is_lower || !is_same_sale || !(was_asked || is_recent)
     }
 

@@ -29,8 +29,8 @@ impl ProductHead {
         self.with_history(History::default()).expected(site)
     }
 
-    /// Returns whether a check certainly leaves the product as it is, and causes neither an alert nor a notice. `target` is
-    /// that of its rule or its watch.
+    /// Returns whether a check certainly leaves the product as it is, and causes neither an alert nor a notice. `target`
+    /// comes from the product's rule or watch.
     ///
     /// The check is tried on a copy whose history has only the present offer.
     pub fn is_unchanged_by(self, check: &Check<'_>, target: Option<&Money>) -> bool {
@@ -44,7 +44,7 @@ impl ProductHead {
             return false;
         }
 
-        // The summary has the last known price, which a page that is sold out may lack.
+        // The stand-in history begins with the summary's offer. That has the last known price, which a sold-out page may lack.
         let logged = LoggedCheck { last_change_id: before.last_change_id(), at_ms: 0, effect: Effect::Adds };
         before.history.apply(before.summary.offer.as_ref(), logged);
         before.history.apply(Some(&offer), logged);
