@@ -48,9 +48,9 @@ pub enum NoticeKind {
 /// The rules for one kind of problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
-    /// Who gets its notices.
+    /// Who gets the notices about the problem.
     pub audience: Audience,
-    /// What its end sends.
+    /// What the end of the problem sends.
     pub ending: Ending,
 }
 
@@ -61,16 +61,16 @@ pub enum Audience {
     Recipient,
     /// The usual recipients, and everybody who waits for the alerts of the product.
     Watchers,
-    /// The same, and the channels that take only alerts.
+    /// The same as [`Audience::Watchers`], and the channels that take only alerts.
     WatchersAndAlertChannels,
 }
 
 /// What the end of a problem sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// Nothing. A first notice that has not left is withdrawn.
+    /// Nothing. A first notice that has not been sent is withdrawn.
     Silent,
-    /// A notice. A receiver whose first notice has not left gets neither of the two.
+    /// A notice. A receiver whose first notice has not been sent gets neither that notice nor this one.
     Notice,
     /// A notice to the receivers that the problem's own record names. The record already omits those whose first notice was
     /// withdrawn.
@@ -80,11 +80,11 @@ pub enum Ending {
 /// Whether a problem is there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
-    /// It is there.
+    /// The problem is there.
     Present,
     /// Something fails, but that may be a slip.
     Unconfirmed,
-    /// It is not there.
+    /// The problem is not there.
     Absent,
 }
 
@@ -115,7 +115,8 @@ impl NoticeKind {
         match presence {
             Presence::Present => (!is_notified).then_some(NoticeStep::Begin),
             Presence::Unconfirmed => None,
-            // A silent end needs no memory. An edit of a feed resets the failures of its link, while their notice may wait.
+            // A silent end only withdraws, so it is safe without `is_notified`, which may be wrong: an edit of a feed resets
+            // the failures of its link, while their notice may still wait.
             Presence::Absent => (is_notified || self.policy().ending == Ending::Silent).then_some(NoticeStep::End),
         }
     }

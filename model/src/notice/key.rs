@@ -23,7 +23,7 @@ use crate::feed::ListState;
 /// Most characters of a name in a key.
 const NAME_LEN_MAX: usize = 100;
 
-/// Digits of every time since May 1970. The number in the shop `24-hours.example` has fewer.
+/// Fewest digits of a time in milliseconds since May 1970. A number in the name of a shop, as in `24-hours.example`, has fewer.
 const TIME_DIGITS_MIN: usize = 11;
 
 /// The key of one row of the outbox.
@@ -31,7 +31,7 @@ const TIME_DIGITS_MIN: usize = 11;
 pub struct NoticeKey {
     /// What has the problem.
     pub subject: Subject,
-    /// Tells the problem from earlier ones of its subject.
+    /// The time of the problem, which tells it from earlier problems of the same subject.
     pub at_ms: i64,
     /// Whether the problem begins or ends.
     pub phase: Phase,
@@ -53,7 +53,7 @@ pub enum Subject {
     Currency {
         /// Name of the product.
         product: KeyName,
-        /// Its shop.
+        /// The product's shop.
         shop: KeyName,
     },
     /// The products of a shop that raise a question.
@@ -63,7 +63,7 @@ pub enum Subject {
     },
     /// A site.
     Site {
-        /// Its name.
+        /// Name of the site.
         site: KeyName,
     },
     /// The unread items of a site that concern one recipient.
@@ -84,7 +84,7 @@ pub enum Subject {
     List {
         /// Id of the list.
         id: i64,
-        /// What has become of it.
+        /// What has become of the list.
         state: ListState,
     },
 }
@@ -118,7 +118,7 @@ pub enum Receiver {
 pub struct UnknownKey;
 
 impl Subject {
-    /// Returns the kind of its problem.
+    /// Returns the kind of the subject's problem.
     pub fn kind(&self) -> NoticeKind {
         match self {
             Self::Outage { .. } => NoticeKind::Outage,

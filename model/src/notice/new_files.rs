@@ -15,9 +15,9 @@ const PATH_LEN_MAX: usize = 200;
 #[serde(default)]
 pub struct FileDigest {
     waiting: NewFiles,
-    /// A day after the latest mail.
+    /// When the shared mail is due: a day after the latest mail.
     due_at_ms: i64,
-    /// A day after the latest file.
+    /// From when a new file gets a mail of its own: a day after the latest file.
     quiet_at_ms: i64,
 }
 
@@ -25,18 +25,18 @@ pub struct FileDigest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NewFiles {
-    /// Their number.
+    /// Number of the files.
     pub count: u64,
-    /// The paths of the first of them.
+    /// The paths of the first files.
     pub first_paths: Vec<String>,
 }
 
 /// The mail that tells of a new file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileMail {
-    /// One of its own, at once.
+    /// A mail about only this file, at once.
     Own,
-    /// The next shared one.
+    /// The next shared mail.
     Shared,
 }
 
@@ -78,8 +78,10 @@ impl FileDigest {
     }
 }
 
-/// Returns whether a deadline has come. One that is over a day away has missed a step back of the clock, as it does under a
-/// leader of release 0.2.4. An early mail loses nothing.
+/// Returns whether a deadline has come.
+///
+/// A deadline that is over a day away counts too. It was not moved when the clock stepped back, as happens under a leader of
+/// release 0.2.4. An early mail loses nothing.
 fn has_passed(deadline_ms: i64, now_ms: i64) -> bool {
     deadline_ms <= now_ms || is_ahead(deadline_ms.saturating_sub(DAY_MS), now_ms)
 }
