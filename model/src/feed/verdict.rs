@@ -1,7 +1,14 @@
 //! Judges a price list against the last one of its feed.
 //!
-//! A list is held if storing it would likely put a wrong price on an item, or part items from their histories. It is stored
-//! with a notice if that is only possible. New prices, goods that come and go, and a new date in a title are neither.
+//! | difference | storing the list | result |
+//! |---|---|---|
+//! | grave | would likely put a wrong price on an item, or part items from their histories | the list is held |
+//! | slight | might do so | the list is stored, with a notice |
+//!
+//! New prices, goods that come and go, and a new date in a title are no differences.
+//!
+//! Each submodule compares one aspect: the `columns`, the `titles` above the table, the `keys` of the rows, the other columns
+//! and sheets that might have the prices (`rivals`), and the `end` of the file.
 
 mod columns;
 mod end;
@@ -18,23 +25,24 @@ use super::{ColumnRole, ItemComparison, LastList, ListReading, ListState, PriceL
 /// Most rows that are shown for one difference.
 pub(super) const EVIDENCE_MAX: usize = 3;
 
-/// Most grave differences that a verdict names, and most slight ones. Each of 100 sheets may have the same.
+/// Most grave differences that a verdict names, and most slight ones. Each of 100 sheets may have the same
+/// difference.
 const DIFFERENCES_MAX: usize = 8;
 
 /// What becomes of a list.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ListVerdict {
-    /// It is stored.
+    /// The list is stored.
     Store,
-    /// It is stored, and the user gets a notice.
+    /// The list is stored, and the user gets a notice about these slight differences.
     Tell(Vec<ListDifference>),
-    /// It waits for the user.
+    /// The list waits until the user accepts or dismisses it.
     Hold {
-        /// The differences that hold it. Without any, it [lacks most items](PriceList::lacks_most_items).
+        /// The differences that hold the list. If there are none, it [lacks most items](PriceList::lacks_most_items).
         grave: Vec<ListDifference>,
-        /// Its other differences. An accepted list is not compared again, so the user must see them now.
+        /// The other differences. An accepted list is not compared again, so the user must see them now.
         slight: Vec<ListDifference>,
-        /// A few of the items that it lacks, if it lacks most.
+        /// A few of the items that the list lacks, if it lacks most.
         missing: Vec<String>,
     },
 }
@@ -58,25 +66,31 @@ impl ListVerdict {
 pub struct ListDifference {
     /// The difference in a buyer's words.
     pub reason: String,
-    /// A few rows that show it.
+    /// A few rows that show the difference.
     pub evidence: Vec<String>,
 }
 
-/// Decides what becomes of a list that has its report and its effect. Without a `last` one, only missing items count.
+/// Decides what becomes of a list that has been read, and compared with the stored `items`.
+///
+/// `last` is the list that the feed has stored before. Without it, the list is held only if it lacks most items.
 pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) -> ListVerdict {
     let mut findings = Findings::default();
     if let Some((last, now)) = last.zip(list.report.reading.as_ref()) {
         compare_sheets(list, &last.reading, now, items, &mut findings);
         keys::compare(list, &last.reading, now, items, &mut findings);
         if let Some((before, now)) = last.reading.outline.as_ref().zip(now.outline.as_ref()) {
-            rivals::compare_sheets(&list.settings, &before.sheets, &now.sheets, &items.price_moves(0), &mut findings);
+            let moves_on_first_sheet = items.price_moves(0);
+            rivals::compare_sheets(&list.settings, &before.sheets, &now.sheets, &moves_on_first_sheet, &mut findings);
             end::compare(&list.settings, &before.end, &now.end, items, &mut findings);
         }
     }
 
     let grave = shortened(findings.grave);
     let mut slight = shortened(findings.slight);
-    if list.state == ListState::Waiting && (list.lacks_most_items() || !grave.is_empty()) {
+
+    // A list that the user has accepted is not held again.
+    let may_be_held = list.state == ListState::Waiting;
+    if may_be_held && (list.lacks_most_items() || !grave.is_empty()) {
         let missing = if list.lacks_most_items() { items.missing.examples.clone() } else { Vec::new() };
         return ListVerdict::Hold { grave, slight, missing };
     }
@@ -89,16 +103,21 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
     if slight.is_empty() { ListVerdict::Store } else { ListVerdict::Tell(slight) }
 }
 
-/// Replaces the middle of too many differences by their number. Those of columns come first, and must not crowd out the
-/// few of the keys and of the end.
+/// Cuts the differences to [`DIFFERENCES_MAX`], the last of which then counts those that are left out.
+///
+/// The middle is cut. The many differences of columns come first, and must not crowd out the few of the keys and of the end.
 fn shortened(mut differences: Vec<ListDifference>) -> Vec<ListDifference> {
-    if differences.len() > DIFFERENCES_MAX {
-        let unnamed = differences.len() + 1 - DIFFERENCES_MAX;
-        let first = DIFFERENCES_MAX / 2;
-        differences.drain(first..first + unnamed);
-        differences
-            .push(ListDifference { reason: format!("there are {unnamed} more differences"), evidence: Vec::new() });
+    if differences.len() <= DIFFERENCES_MAX {
+        return differences;
     }
+
+    let named = DIFFERENCES_MAX - 1;
+    let unnamed = differences.len() - named;
+    let cut_start = DIFFERENCES_MAX / 2;
+    differences.drain(cut_start..cut_start + unnamed);
+
+    let reason = format!("there are {unnamed} more differences");
+    differences.push(ListDifference { reason, evidence: Vec::new() });
     differences
 }
 
@@ -107,6 +126,7 @@ struct SheetPair<'a> {
     list: &'a PriceList,
     before: &'a ListReading,
     now: &'a ListReading,
+    /// How the prices on this sheet have moved.
     moves: PriceMoves,
 }
 
@@ -120,10 +140,12 @@ struct Findings {
 }
 
 impl Findings {
+    /// Adds a grave difference.
     fn hold(&mut self, reason: impl Into<String>, evidence: &[String]) {
         self.grave.push(self.difference(reason.into(), evidence));
     }
 
+    /// Adds a slight difference.
     fn tell(&mut self, reason: impl Into<String>, evidence: &[String]) {
         self.slight.push(self.difference(reason.into(), evidence));
     }
@@ -142,31 +164,43 @@ fn compare_sheets(
     items: &ItemComparison,
     findings: &mut Findings,
 ) {
+    let has_one_sheet = next.further_sheets.is_empty();
     let mut vanished = last.sheets().filter(|before| next.sheets().all(|now| now.sheet != before.sheet));
+
     for (place, now) in next.sheets().enumerate() {
-        findings.sheet = now.sheet.clone().filter(|_| !next.further_sheets.is_empty());
-        let same = last.sheets().find(|before| before.sheet == now.sheet);
-        // A sheet with a new name follows one that has vanished, unless all of its goods are new.
+        findings.sheet = now.sheet.clone().filter(|_| !has_one_sheet);
+
+        // Find this sheet in the last list. A sheet with a new name takes the place of one that has vanished, unless it is
+        // one of several and all its goods are new.
         let has_known_goods = items.sample.unchanged_prices.get(place).is_some_and(|count| *count > 0)
             || items.pairs().any(|(row, _)| row.sheet == place);
-        let may_be_renamed = has_known_goods || next.further_sheets.is_empty();
-        let before = same.or_else(|| may_be_renamed.then(|| vanished.next()).flatten());
-        // Goods that move to a further sheet have had the terms of the others.
-        let former_terms = before.or(has_known_goods.then_some(last)).and_then(|it| it.outline.as_ref());
-        let before = before.unwrap_or(now);
+        let mut predecessor = last.sheets().find(|before| before.sheet == now.sheet);
+        if predecessor.is_none() && (has_known_goods || has_one_sheet) {
+            predecessor = vanished.next();
+        }
 
+        // Known goods on a new sheet have had the terms of the last list's first sheet, such as net prices.
+        let former_sheet = predecessor.or(has_known_goods.then_some(last));
+        let former_outline = former_sheet.and_then(|sheet| sheet.outline.as_ref());
+
+        // A new sheet is compared with itself, so that its columns show no difference.
+        let before = predecessor.unwrap_or(now);
         let pair = SheetPair { list, before, now, moves: items.price_moves(place) };
-        let known = findings.grave.len();
+        let earlier_grave_count = findings.grave.len();
         columns::compare(&pair, findings);
+
+        // The remaining comparisons only protect prices.
         if now.heading(ColumnRole::Price).is_none() {
             continue;
         }
-        if let Some((before, now)) = before.outline.as_ref().zip(now.outline.as_ref()) {
-            titles::compare(&pair, &former_terms.unwrap_or(now).terms, &now.terms, findings);
-            rivals::compare_columns(before, now, &pair.moves, findings);
+        if let Some((old_outline, outline)) = before.outline.as_ref().zip(now.outline.as_ref()) {
+            titles::compare(&pair, &former_outline.unwrap_or(outline).terms, &outline.terms, findings);
+            rivals::compare_columns(old_outline, outline, &pair.moves, findings);
         }
-        // Another column or title explains a jump better.
-        if pair.moves.do_most_jump() && findings.grave.len() == known {
+
+        // A jump is named only if no other column or title explains it.
+        let is_explained = findings.grave.len() > earlier_grave_count;
+        if pair.moves.do_most_jump() && !is_explained {
             findings.hold("most prices jump, vanish or change their currency", &pair.moves.jumps);
         }
     }

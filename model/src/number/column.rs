@@ -1,6 +1,8 @@
 //! The columns of a table that hold numbers.
 //!
-//! An item keeps the texts of its cells. Its feed remembers how each column is read.
+//! An item keeps the texts of its cells, and its feed remembers how each column is read. A cell such as `1.250` is ambiguous:
+//! it means 1.25 or 1250, depending on the decimal separator of its column. A column that has such cells and no known
+//! separator has a problem, which the user is asked to solve.
 
 use std::{collections::BTreeMap, ops::Range};
 
@@ -13,7 +15,7 @@ use crate::{
     item::nested,
 };
 
-/// The end of a problem that lasts.
+/// The end of [`NumberColumn::problem_ms`] while the problem lasts.
 const OPEN_END_MS: i64 = i64::MAX;
 
 /// The columns of a feed that hold numbers, by the names of their fields. The database stores this as JSON.
@@ -24,19 +26,19 @@ pub struct NumberColumns(pub BTreeMap<String, NumberColumn>);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NumberColumn {
-    /// Its decimal separator, if that is known.
+    /// The column's decimal separator, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<Decimal>,
-    /// The units that follow its numbers, as in the stock `12,5 kg`.
+    /// The units that follow the numbers, as in the stock `12,5 kg`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub units: Vec<String>,
-    /// The problem and its remedy, if it has ambiguous cells and no known separator.
+    /// The problem and its remedy, if the column has ambiguous cells and no known separator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
-    /// The time of its latest problem. Limits have read the cells of that time without the separator.
+    /// The period of the column's latest problem. Rules with limits have read the cells of that period without a separator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem_ms: Option<Range<i64>>,
-    /// Whether it has a cell such as `1.250`.
+    /// Whether the column has an ambiguous cell, such as `1.250`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_decimal: bool,
     /// Whether such a cell has meant thousands, in any list since the column has had its separator.
@@ -65,10 +67,12 @@ impl NumberColumns {
         self.number_by_column(field, value).or_else(|| nested::number(value))
     }
 
-    /// Returns a cell as JSON writes its number, for an export. Returns none if the cell stays a text.
+    /// Returns the number in a cell as JSON spells it, for an export. Returns none if the cell stays a text, as a code such as
+    /// `0815` does.
     pub fn exported(&self, field: &str, cell: &str) -> Option<String> {
         let column = self.0.get(field)?;
-        column.parse(cell).filter(|number| !number.is_code_in(column))?.to_json(column.decimal)
+        let number = column.parse(cell).filter(|number| !number.is_code_in(column))?;
+        number.to_json(column.decimal)
     }
 
     /// Returns the problems of the ambiguous columns, with the names of their fields.
@@ -82,20 +86,24 @@ impl NumberColumns {
         for (field, column) in sheets.flat_map(|sheet| &sheet.0) {
             by_field.entry(field).or_default().push(column);
         }
-        Self(
-            by_field.into_iter().map(|(field, columns)| (field.clone(), NumberColumn::join(field, &columns))).collect(),
-        )
+
+        let joined = by_field.into_iter().map(|(field, columns)| (field.clone(), NumberColumn::join(field, &columns)));
+        Self(joined.collect())
     }
 
-    /// Notes which problems begin, last or end with a list of this time. `earlier` are the columns of the list before.
+    /// Sets [`NumberColumn::problem_ms`] for a list of the time `at_ms`. `earlier` are the columns of the list before.
     pub fn date_problems(&mut self, earlier: &Self, at_ms: i64) {
         for (field, column) in &mut self.0 {
-            let before = earlier.0.get(field).and_then(|column| column.problem_ms.clone());
-            column.problem_ms = match (before, column.problem.is_some()) {
-                (Some(before), true) if before.end == OPEN_END_MS => Some(before),
-                (_, true) => Some(at_ms..OPEN_END_MS),
-                (Some(before), false) if before.end == OPEN_END_MS => Some(before.start..at_ms),
-                (before, false) => before,
+            let period = earlier.0.get(field).and_then(|column| column.problem_ms.clone());
+            let had_problem = period.as_ref().is_some_and(|period| period.end == OPEN_END_MS);
+            let has_problem = column.problem.is_some();
+
+            column.problem_ms = if has_problem && !had_problem {
+                Some(at_ms..OPEN_END_MS)
+            } else if had_problem && !has_problem {
+                period.map(|period| period.start..at_ms)
+            } else {
+                period
             };
         }
     }
@@ -107,22 +115,31 @@ impl NumberColumns {
         }
     }
 
-    /// Returns the number in a text that cannot be read without its column.
+    /// Returns the number in a text that cannot be read without its column: an ambiguous one, or one with a unit.
     fn number_by_column(&self, field: &str, value: &Value) -> Option<f64> {
         let column = self.0.get(field)?;
-        let cell = value.as_str().filter(|cell| NumberText::parse(cell).is_none_or(|number| number.is_ambiguous()))?;
-        column.parse(cell)?.to_json(column.decimal)?.parse().ok()
+        let cell = value.as_str()?;
+        let is_clear = NumberText::parse(cell).is_some_and(|number| !number.is_ambiguous());
+        if is_clear {
+            return None;
+        }
+
+        let json = column.parse(cell)?.to_json(column.decimal)?;
+        json.parse().ok()
     }
 }
 
 impl NumberColumn {
-    /// Joins the columns of one field. The sheets that need a separator decide it.
+    /// Joins the columns that several sheets have for one field.
     fn join(field: &str, columns: &[&Self]) -> Self {
+        // The sheets with ambiguous cells decide the separator. If there are none, all sheets do.
         let needs_decimal = columns.iter().any(|column| column.needs_decimal);
         let deciding = columns.iter().filter(|column| column.needs_decimal == needs_decimal);
         let mut decimals = deciding.filter_map(|column| column.decimal);
         let first = decimals.next();
         let is_mixed = decimals.any(|other| Some(other) != first);
+
+        // Different separators do no harm while no cell is ambiguous.
         let mixed_problem = (is_mixed && needs_decimal).then(|| {
             format!(
                 "the sheets have different decimal separators in column {field:?}: give them the same, or read each `sheet` \
@@ -133,6 +150,7 @@ impl NumberColumn {
         let mut units: Vec<_> = columns.iter().flat_map(|column| column.units.iter().cloned()).collect();
         units.sort();
         units.dedup();
+
         Self {
             decimal: first.filter(|_| !is_mixed),
             units,
@@ -144,6 +162,7 @@ impl NumberColumn {
         }
     }
 
+    /// Reads a cell that is a number, with or without one of the column's units.
     fn parse<'a>(&self, cell: &'a str) -> Option<NumberText<'a>> {
         let without_unit = |unit: &String| NumberText::parse(cell.strip_suffix(unit.as_str())?.trim_end());
         NumberText::parse(cell).or_else(|| self.units.iter().find_map(without_unit))
@@ -167,18 +186,23 @@ impl ListNumbers {
         fields.iter().filter_map(numbers).collect()
     }
 
-    /// Returns the columns that read the stored value of a field.
+    /// Returns the columns with which to read the old value of a field. The value was stored with a list of the time `at_ms`.
     fn columns_at(&self, field: &str, at_ms: Option<i64>) -> &NumberColumns {
-        // An earlier release may have read the list before.
+        // The list before has no columns if an earlier release has read it.
         let Some(column) = self.old.0.get(field) else { return &self.new };
-        let had_problem = column.problem_ms.as_ref().zip(at_ms).is_some_and(|(time, at_ms)| time.contains(&at_ms));
-        let is_misread = had_problem && (column.problem.is_none() || column.decimal.is_none());
-        match column.decimal {
-            // With its true number, a value that limits have missed would count as reported.
-            _ if is_misread => NumberColumns::NONE,
-            Some(_) => &self.old,
-            None => &self.new,
+
+        // A value from the period of a problem is read as the rules have read it then: without its column. With its true
+        // number, a value beyond a limit would count as reported, although the rules have missed it.
+        let is_from_problem =
+            column.problem_ms.as_ref().zip(at_ms).is_some_and(|(period, at_ms)| period.contains(&at_ms));
+        // If only some sheets have the problem, the others give the column a separator, and the rules have used that.
+        let has_separator_despite_problem = column.problem.is_some() && column.decimal.is_some();
+        if is_from_problem && !has_separator_despite_problem {
+            return NumberColumns::NONE;
         }
+
+        // If the list before has not shown its separator, that of the new list is the best guess.
+        if column.decimal.is_some() { &self.old } else { &self.new }
     }
 }
 
