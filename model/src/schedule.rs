@@ -254,7 +254,7 @@ impl Schedule {
         self.unsaved.iter().filter_map(|site| self.schedules.get(site)).collect()
     }
 
-    /// Notes that the [unsaved](Self::unsaved) schedules are stored.
+    /// Notes that the [unsaved](Self::unsaved()) schedules are stored.
     pub fn saved(&mut self) {
         self.unsaved.clear();
     }

@@ -34,13 +34,13 @@ pub struct Store {
     pub(crate) written_at: Option<watch::Sender<Instant>>,
     /// The latest reading of the clock, if no other process writes. A store at rest does not save it.
     pub(crate) clock_read_at_ms: watch::Sender<Option<i64>>,
-    pub(crate) offers: Arc<Mutex<Option<HeldOffers>>>,
+    pub(crate) offers: Arc<Mutex<Option<CachedOffers>>>,
     pub(crate) new_file: Arc<Notify>,
     pub(crate) confirmed: ConfirmedChanges,
 }
 
 /// The offers of the sources that were compared last.
-pub(crate) struct HeldOffers {
+pub(crate) struct CachedOffers {
     pub(crate) table: OfferTable,
     /// The sites of which it has all present items.
     pub(crate) sites: HashSet<String>,

@@ -17,7 +17,7 @@ use crate::items::matching::{self, CandidateRow};
 use crate::items::present;
 use crate::query::cursor::{self, Cursor};
 use crate::query::value::{self, Values};
-use crate::store::{HeldOffers, Store};
+use crate::store::{CachedOffers, Store};
 
 /// Most offers in memory.
 const OFFERS_MAX: usize = 1_000_000;
@@ -111,7 +111,7 @@ impl Store {
 
     /// Frees the memory of the offers, unless they are in use. The next comparison reads them again.
     pub fn forget_offers(&self) {
-        self.offers.try_lock().into_iter().for_each(|mut held| *held = None);
+        self.offers.try_lock().into_iter().for_each(|mut cached| *cached = None);
     }
 
     /// Reads the items themselves, so that a row never shows what only the memory has.
@@ -136,33 +136,37 @@ impl Store {
     ) -> Result<T, DatabaseError> {
         let mut place = self.offers.clone().lock_owned().await;
         // If this future is dropped, no half-updated table stays behind.
-        let mut held = self.current_offers(place.take(), &columns.sites()).await?;
+        let mut cached = self.current_offers(place.take(), &columns.sites()).await?;
         let columns = Arc::clone(columns);
         let work = move || {
-            let result = work(&mut held.table, &columns);
-            *place = Some(held);
+            let result = work(&mut cached.table, &columns);
+            *place = Some(cached);
             result
         };
         task::blocking(work).await.map_err(|error| DatabaseError::Unavailable(error.to_string()))
     }
 
-    async fn current_offers(&self, held: Option<HeldOffers>, sources: &[String]) -> Result<HeldOffers, DatabaseError> {
+    async fn current_offers(
+        &self,
+        cached: Option<CachedOffers>,
+        sources: &[String],
+    ) -> Result<CachedOffers, DatabaseError> {
         let HeadRow { deleted, last, regrouped } =
             self.read("SELECT deleted, last, regrouped FROM change_ids", &[]).await?.first()?.unwrap_or_default();
-        let is_of_use = |held: &HeldOffers| {
-            let has_room = held.table.count() < OFFERS_MAX / 4 || sources.iter().all(|it| held.sites.contains(it));
-            has_room && held.regrouped == regrouped && (deleted.max(last - CHANGES_MAX)..=last).contains(&held.last)
+        let is_of_use = |cached: &CachedOffers| {
+            let has_room = cached.table.count() < OFFERS_MAX / 4 || sources.iter().all(|it| cached.sites.contains(it));
+            has_room && cached.regrouped == regrouped && (deleted.max(last - CHANGES_MAX)..=last).contains(&cached.last)
         };
-        let mut held = match held.filter(is_of_use) {
-            Some(held) => self.follow_changes(held, last).await?,
-            None => HeldOffers { table: self.linking_offers(sources).await?, sites: HashSet::new(), last, regrouped },
+        let mut cached = match cached.filter(is_of_use) {
+            Some(cached) => self.follow_changes(cached, last).await?,
+            None => CachedOffers { table: self.linking_offers(sources).await?, sites: HashSet::new(), last, regrouped },
         };
-        let missing: Vec<_> = sources.iter().filter(|site| !held.sites.contains(*site)).cloned().collect();
+        let missing: Vec<_> = sources.iter().filter(|site| !cached.sites.contains(*site)).cloned().collect();
         for sites in missing.chunks(SITES_AT_ONCE) {
-            self.add_sites(&mut held.table, sites).await?;
+            self.add_sites(&mut cached.table, sites).await?;
         }
-        held.sites.extend(missing);
-        Ok(held)
+        cached.sites.extend(missing);
+        Ok(cached)
     }
 
     /// Adds the offers of some sites: with one query if they are many and small, and else site by site.
@@ -182,10 +186,10 @@ impl Store {
         Ok(())
     }
 
-    async fn follow_changes(&self, mut held: HeldOffers, last: i64) -> Result<HeldOffers, DatabaseError> {
-        if held.last < last {
+    async fn follow_changes(&self, mut cached: CachedOffers, last: i64) -> Result<CachedOffers, DatabaseError> {
+        if cached.last < last {
             let changed =
-                self.read("SELECT item_id FROM changes WHERE id > $1 AND id <= $2", &[&held.last, &last]).await?;
+                self.read("SELECT item_id FROM changes WHERE id > $1 AND id <= $2", &[&cached.last, &last]).await?;
             let changed: Vec<String> = changed.column()?;
             let select = format!("SELECT {} {WITH_IDS}", matching::COLUMNS);
             let ids = value::keys(changed.iter())?;
@@ -193,11 +197,11 @@ impl Store {
                 self.session().await?.run_composed(select, Values::new(&[&ids])?).await?.all()?;
             let offers = rows.into_iter().map(CandidateRow::into_offer);
             let offers =
-                offers.filter(|(it, _)| held.sites.contains(&it.site) || it.numbers.link().is_some()).collect();
-            held.table.replace(&changed, offers);
-            held.last = last;
+                offers.filter(|(it, _)| cached.sites.contains(&it.site) || it.numbers.link().is_some()).collect();
+            cached.table.replace(&changed, offers);
+            cached.last = last;
         }
-        Ok(held)
+        Ok(cached)
     }
 
     /// Reads the offers of other sites through which those of the sources may match.
