@@ -2,6 +2,7 @@
 
 mod comparison;
 mod fields;
+mod judgement;
 mod keyless;
 mod last;
 pub mod link;
@@ -9,7 +10,6 @@ mod news;
 pub mod outline;
 mod price_moves;
 mod reading;
-mod verdict;
 mod versions;
 
 use std::{
@@ -22,11 +22,11 @@ use serde::{Deserialize, Serialize};
 pub use self::{
     comparison::{ItemComparison, ItemSummary, ListSample, SampledRow},
     fields::ListFields,
+    judgement::{ListDifference, ListJudgement, judge},
     keyless::KeylessRows,
     last::LastList,
     news::{EarlierLists, ListNews},
     reading::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey, ListReading},
-    verdict::{ListDifference, ListVerdict, judge},
     versions::ListVersion,
 };
 use crate::secret::Secret;

@@ -5,7 +5,7 @@ use std::{
     fmt,
 };
 
-use super::{KeylessRows, LastList, ListEffect, price_moves::PriceMoves, verdict::EVIDENCE_MAX};
+use super::{KeylessRows, LastList, ListEffect, judgement::EVIDENCE_MAX, price_moves::PriceMoves};
 use crate::{item::Money, text::fold};
 
 /// Longest name or number that is compared, in characters.

@@ -59,7 +59,7 @@ pub struct PriceSource {
     pub differs_further_down: bool,
     /// Whether the first amounts of a column are all above the prices that are read, or all below.
     pub is_higher: Option<bool>,
-    /// A few of its rows, in words. Only a verdict needs them.
+    /// A few of its rows, in words. Only a judgement needs them.
     #[serde(skip)]
     pub examples: Vec<String>,
 }

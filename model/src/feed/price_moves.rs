@@ -1,6 +1,6 @@
 //! Counts how the prices of a list compare with the stored ones.
 
-use super::{SampledRow, verdict::EVIDENCE_MAX};
+use super::{SampledRow, judgement::EVIDENCE_MAX};
 use crate::item::Money;
 
 /// A price that is multiplied or divided by this much has jumped. A clearance sale stays below it.

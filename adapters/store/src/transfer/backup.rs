@@ -9,7 +9,7 @@ use symphony_protocols::{
 };
 
 use crate::store::Store;
-use crate::transfer::checksum::{self, Verdict};
+use crate::transfer::checksum::{self, Integrity};
 use crate::transfer::copy::export;
 
 /// A backup must not bring back a login that has ended since, nor a link that was used.
@@ -119,12 +119,12 @@ async fn write_from_postgres(url: &str, file: &Path, tls: Option<&Tls>) -> Resul
 /// Checks the checksum, the pages and the indexes of a backup. Changes nothing.
 async fn check(file: &Path) -> Result<BackupInfo, DatabaseError> {
     let has_checksum = match on_file(file, checksum::verify).await? {
-        Verdict::Intact => true,
-        Verdict::Absent => false,
-        Verdict::Later => {
+        Integrity::Intact => true,
+        Integrity::Absent => false,
+        Integrity::Later => {
             return Err(DatabaseError::Invalid("a later version has written it; use that version".into()));
         }
-        Verdict::Damaged => return Err(damaged("its length or its checksum is wrong")),
+        Integrity::Damaged => return Err(damaged("its length or its checksum is wrong")),
     };
     let file = SqliteFile { path: on_file(file, Path::canonicalize).await? };
     let mut connection = file.connect_read_only(false).await.map_err(|_| damaged("SQLite cannot open it"))?;

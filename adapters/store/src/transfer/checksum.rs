@@ -28,7 +28,7 @@ const PAGE_SIZE_MAX: u64 = 65_536;
 
 /// What the checksum says about a file.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum Integrity {
     Intact,
     /// The file has whole pages, and no checksum.
     Absent,
@@ -47,25 +47,25 @@ pub(super) fn append(path: &Path) -> io::Result<()> {
 }
 
 /// Compares a file with its checksum.
-pub(super) fn verify(path: &Path) -> io::Result<Verdict> {
+pub(super) fn verify(path: &Path) -> io::Result<Integrity> {
     let file = File::open(path)?;
     let len = file.metadata()?.len();
     if len < PAGE_SIZE_MIN {
-        return Ok(Verdict::Damaged);
+        return Ok(Integrity::Damaged);
     }
     if len.is_multiple_of(PAGE_SIZE_MIN) && len.is_multiple_of(page_size(&file)?) {
-        return Ok(Verdict::Absent);
+        return Ok(Integrity::Absent);
     }
 
     let mut line = [0; LINE_LEN];
     file.read_exact_at(&mut line, len - LINE_LEN as u64)?;
     if !line.ends_with(digest(&file, len - DIGEST_LEN as u64)?.as_bytes()) {
-        return Ok(Verdict::Damaged);
+        return Ok(Integrity::Damaged);
     }
-    Ok(if line.starts_with(MARKER.as_bytes()) { Verdict::Intact } else { Verdict::Later })
+    Ok(if line.starts_with(MARKER.as_bytes()) { Integrity::Intact } else { Integrity::Later })
 }
 
-/// Removes the checksum from a file that is [`Verdict::Intact`].
+/// Removes the checksum from a file that is [`Integrity::Intact`].
 pub(super) fn remove(path: &Path) -> io::Result<()> {
     let file = File::options().write(true).open(path)?;
     file.set_len(file.metadata()?.len().saturating_sub(LINE_LEN as u64))
@@ -119,18 +119,18 @@ mod tests {
         fs::read(file.path()).unwrap()
     }
 
-    fn verdict(content: &[u8]) -> Verdict {
+    fn integrity(content: &[u8]) -> Integrity {
         verify(file_with(content).path()).unwrap()
     }
 
     #[test]
     fn every_flipped_bit_is_found() {
         let whole = backup();
-        assert_eq!(verdict(&whole), Verdict::Intact);
+        assert_eq!(integrity(&whole), Integrity::Intact);
         for bit in 0..whole.len() * 8 {
             let mut changed = whole.clone();
             changed[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(verdict(&changed), Verdict::Damaged, "bit {bit}");
+            assert_eq!(integrity(&changed), Integrity::Damaged, "bit {bit}");
         }
     }
 
@@ -138,8 +138,8 @@ mod tests {
     fn only_whole_pages_pass_without_a_checksum() {
         let whole = backup();
         for len in 0..whole.len() {
-            let expected = if len == page().len() { Verdict::Absent } else { Verdict::Damaged };
-            assert_eq!(verdict(&whole[..len]), expected, "{len} bytes");
+            let expected = if len == page().len() { Integrity::Absent } else { Integrity::Damaged };
+            assert_eq!(integrity(&whole[..len]), expected, "{len} bytes");
         }
     }
 
@@ -148,6 +148,6 @@ mod tests {
         let mut later = page();
         later.extend(MARKER.replace('1', "2").bytes());
         later.extend(format!("{}\n", hex::encode(Sha256::digest(&later))).bytes());
-        assert_eq!(verdict(&later), Verdict::Later);
+        assert_eq!(integrity(&later), Integrity::Later);
     }
 }

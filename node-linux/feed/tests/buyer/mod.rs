@@ -1,11 +1,11 @@
-//! A feed whose items are in memory. It calls the reader and the verdict in the order in which the leader does.
+//! A feed whose items are in memory. It calls the reader and the judgement in the order in which the leader does.
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use serde_json::{Value, json};
 use symphony_feed::{StoredItems, check_changes};
 use symphony_model::{
-    feed::{FeedMemory, ItemComparison, ItemSummary, LastList, ListState, ListVerdict, PriceList, judge},
+    feed::{FeedMemory, ItemComparison, ItemSummary, LastList, ListJudgement, ListState, PriceList, judge},
     item::{Fingerprint, Item},
 };
 
@@ -78,13 +78,13 @@ impl Buyer {
         let gone: Vec<_> = unlisted.filter(|item| comparison.add_unlisted(item, false)).collect();
         list.effect = comparison.effect(items.len() as u64);
 
-        let verdict = judge(list, last.as_ref().filter(|_| state == ListState::Waiting), &comparison);
-        let fate = match verdict {
-            ListVerdict::Store => Fate::Stored,
-            ListVerdict::Tell(_) => Fate::Told,
-            ListVerdict::Hold { .. } => Fate::Held,
+        let judgement = judge(list, last.as_ref().filter(|_| state == ListState::Waiting), &comparison);
+        let fate = match judgement {
+            ListJudgement::Store => Fate::Stored,
+            ListJudgement::Tell(_) => Fate::Told,
+            ListJudgement::Hold { .. } => Fate::Held,
         };
-        verdict.record(list);
+        judgement.record(list);
         if fate == Fate::Held {
             return fate;
         }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     change::FormerList,
-    feed::{EarlierLists, FeedMemory, LastList, ListFields, ListReport, ListState, ListVerdict, PriceList, judge},
+    feed::{EarlierLists, FeedMemory, LastList, ListFields, ListJudgement, ListReport, ListState, PriceList, judge},
     records::Token,
 };
 use symphony_protocols::task;
@@ -67,9 +67,9 @@ pub(super) async fn import(
     } else {
         list.effect = effect;
         list.stored_row = 0;
-        let verdict = judge(&list, last.filter(|_| needs_comparison), &items);
-        let is_held = matches!(verdict, ListVerdict::Hold { .. });
-        verdict.record(&mut list);
+        let judgement = judge(&list, last.filter(|_| needs_comparison), &items);
+        let is_held = matches!(judgement, ListJudgement::Hold { .. });
+        judgement.record(&mut list);
         if is_held {
             return import.set_aside(list, ListState::Held).await;
         }

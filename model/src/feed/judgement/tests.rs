@@ -37,8 +37,8 @@ fn holds(last: &LastList, list: &PriceList, prices: &[&str]) -> usize {
     let sample = ListSample { rows: rows.collect(), unchanged_prices: vec![0], ..ListSample::default() };
     let stored = (0..prices.len()).map(|id| item(id, "10 EUR")).collect();
     match judge(list, Some(last), &ItemComparison::new(sample, stored, Some(last))) {
-        ListVerdict::Hold { grave, .. } => grave.len(),
-        ListVerdict::Store | ListVerdict::Tell(_) => 0,
+        ListJudgement::Hold { grave, .. } => grave.len(),
+        ListJudgement::Store | ListJudgement::Tell(_) => 0,
     }
 }
 

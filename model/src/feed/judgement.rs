@@ -25,13 +25,13 @@ use super::{ColumnRole, ItemComparison, LastList, ListReading, ListState, PriceL
 /// Most rows that are shown for one difference.
 pub(super) const EVIDENCE_MAX: usize = 3;
 
-/// Most grave differences that a verdict names, and most slight ones. Each of 100 sheets may have the same
+/// Most grave differences that a judgement names, and most slight ones. Each of 100 sheets may have the same
 /// difference.
 const DIFFERENCES_MAX: usize = 8;
 
 /// What becomes of a list.
 #[derive(Debug, PartialEq, Eq)]
-pub enum ListVerdict {
+pub enum ListJudgement {
     /// The list is stored.
     Store,
     /// The list is stored, and the user gets a notice about these slight differences.
@@ -47,7 +47,7 @@ pub enum ListVerdict {
     },
 }
 
-impl ListVerdict {
+impl ListJudgement {
     /// Writes the reasons and their evidence into a list, for its page and its mail.
     pub fn record(self, list: &mut PriceList) {
         let (grave, slight, missing) = match self {
@@ -73,7 +73,7 @@ pub struct ListDifference {
 /// Decides what becomes of a list that has been read, and compared with the stored `items`.
 ///
 /// `last` is the list that the feed has stored before. Without it, the list is held only if it lacks most items.
-pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) -> ListVerdict {
+pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) -> ListJudgement {
     let mut findings = Findings::default();
     if let Some((last, now)) = last.zip(list.report.reading.as_ref()) {
         compare_sheets(list, &last.reading, now, items, &mut findings);
@@ -92,7 +92,7 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
     let may_be_held = list.state == ListState::Waiting;
     if may_be_held && (list.lacks_most_items() || !grave.is_empty()) {
         let missing = if list.lacks_most_items() { items.missing.examples.clone() } else { Vec::new() };
-        return ListVerdict::Hold { grave, slight, missing };
+        return ListJudgement::Hold { grave, slight, missing };
     }
 
     if items.leftovers > 0 {
@@ -100,7 +100,7 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
             format!("items that earlier lists have dropped are now gone, without alerts ({})", items.leftovers);
         slight.push(ListDifference { reason, evidence: Vec::new() });
     }
-    if slight.is_empty() { ListVerdict::Store } else { ListVerdict::Tell(slight) }
+    if slight.is_empty() { ListJudgement::Store } else { ListJudgement::Tell(slight) }
 }
 
 /// Cuts the differences to [`DIFFERENCES_MAX`], the last of which then counts those that are left out.
