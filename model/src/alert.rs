@@ -96,7 +96,9 @@ pub struct Rule {
     pub cheaper_than: Option<String>,
 }
 
-/// The name and the recipients of a rule. The database stores this as JSON.
+/// Who gets the alerts of a rule, or a notice. It also has those settings of the rule that a mail names.
+///
+/// The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Channel {
@@ -288,16 +290,16 @@ impl Rule {
 
     /// Returns the recipients as each alert of the rule stores them: with the settings that its wording and bundling need.
     pub fn alert_channel(&self) -> Channel {
-        let mut channel =
+        let mut recipients =
             Channel { rival: self.cheaper_than.clone(), limits: self.limits.clone(), ..self.channel.clone() };
         if self.is_for_people() {
-            channel.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
+            recipients.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
             // A mail names no rule for the alert of a tracked product, as for that of a watch.
             if self.is_product_alert() {
-                channel.rule.clear();
+                recipients.rule.clear();
             }
         }
-        channel
+        recipients
     }
 
     /// Returns whether an item has the words and the field of this rule. `text` is the item's [`crate::text::searchable`].

@@ -26,7 +26,7 @@ pub(crate) struct Dialect {
     pub(crate) raise_memory: &'static str,
     /// Commits such a transaction, and restores the usual settings.
     pub(crate) commit_long: &'static str,
-    /// Locks and returns the oldest `$2` waiting alerts of each channel in the keys `$1`.
+    /// Locks and returns the oldest `$2` waiting alerts for each hash in the keys `$1`.
     pub(crate) waiting_alerts: &'static str,
     /// Estimates the rows of three tables in constant time; -1 if there is no estimate.
     pub(crate) estimates: &'static str,

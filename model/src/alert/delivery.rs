@@ -57,12 +57,14 @@ pub struct Notice {
 }
 
 impl Channel {
-    /// Returns a channel for the mail or the webhook, and one for each destination. `usual` are those that get this kind
-    /// of message.
+    /// Splits the recipients into those that get a row of the outbox each: the mail or the webhook, and each destination.
+    ///
+    /// `usual` are the channels of the Settings page that take this kind of message. They count only if no recipient is named.
     pub fn split<'a>(&self, usual: impl Iterator<Item = &'a UsualChannel>, digest: Duration) -> Vec<Self> {
         let has_address = !self.to.is_empty() || self.webhook.is_some();
         let usual: Vec<_> = usual.filter(|_| !has_address && self.notify.is_empty()).collect();
         let is_mailed = has_address || (self.notify.is_empty() && !usual.iter().any(|it| it.instead_of_mail));
+
         let urls = self.notify.iter().chain(usual.iter().map(|channel| &channel.url));
         let of_destination = |destination| Self {
             destination: Some(destination),
@@ -73,6 +75,7 @@ impl Channel {
         };
         let destinations = urls.flat_map(|url| Destination::parse(url).unwrap_or_default()).map(of_destination);
         let mut all: Vec<_> = destinations.collect();
+
         // A later release may have stored a URL that this one cannot read.
         if is_mailed || all.is_empty() {
             all.insert(0, Self { notify: Vec::new(), ..self.clone() });
@@ -91,11 +94,11 @@ impl Message {
 }
 
 impl Notice {
-    /// Returns the row of the outbox for a channel that is [split](Channel::split).
-    pub fn to(&self, channel: &Channel) -> (MailText, Envelope) {
-        match &channel.destination {
+    /// Returns the row of the outbox for a result of [`Channel::split`].
+    pub fn to(&self, recipients: &Channel) -> (MailText, Envelope) {
+        match &recipients.destination {
             Some(destination) => self.message.to(destination),
-            None => (self.text.clone(), Envelope { to: channel.to.clone(), html: self.html.clone(), webhook: None }),
+            None => (self.text.clone(), Envelope { to: recipients.to.clone(), html: self.html.clone(), webhook: None }),
         }
     }
 }
@@ -119,9 +122,9 @@ mod tests {
             let name = "phone".into();
             let url = "ntfy://usual".into();
             let usual = [UsualChannel { name, url, alerts: true, problems: true, instead_of_mail }];
-            let channel = Channel { to: owned(to), notify: owned(notify), ..Channel::default() };
+            let recipients = Channel { to: owned(to), notify: owned(notify), ..Channel::default() };
             let name = |it: Channel| it.destination.and_then(|it| it.target).unwrap_or_else(|| "mail".into());
-            channel.split(usual.iter(), Duration::ZERO).into_iter().map(name).collect::<Vec<_>>()
+            recipients.split(usual.iter(), Duration::ZERO).into_iter().map(name).collect::<Vec<_>>()
         };
         assert_eq!(receivers(&[], &[], false), ["mail", "usual"]);
         assert_eq!(receivers(&[], &[], true), ["usual"]);

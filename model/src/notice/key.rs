@@ -109,7 +109,7 @@ pub enum Receiver {
     Mail,
     /// A notification service of that recipient, by its place.
     Destination(u16),
-    /// One of the watchers of a product, by the hash of its channel.
+    /// One of the watchers of a product, by the hash of where its notices go.
     Watcher(u32),
 }
 

@@ -5,6 +5,8 @@
 //! | request to a webhook | the oldest 100, in their order | no |
 //! | mail or message | all, if they are at most 100, or 1,000 with limits for numbers | yes, in [`told`] |
 //! | long mail or message | up to 250,000 are counted, and the best are listed | no |
+//!
+//! The column `channel` has the recipients of an alert, and `channel_hash` the hash by which alerts are bundled.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -43,7 +45,7 @@ const LIMIT_ALERTS_MAX: usize = 1_000;
 
 /// Returns the hashes that have an alert that is due and not deferred. The inner query lets the clock be read once, so that
 /// the index is used.
-const DUE_CHANNELS: &str = "
+const DUE_HASHES: &str = "
     SELECT DISTINCT channel_hash FROM alerts
     WHERE held_for = '' AND due_at_ms <= (SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT))
     LIMIT 2000";
@@ -72,6 +74,7 @@ const EXAMPLES: &str = "
 #[derive(Deserialize)]
 struct AlertRow {
     channel_hash: String,
+    /// The JSON of the recipients.
     channel: String,
     change_id: i64,
     events: String,
@@ -107,17 +110,17 @@ impl Bundle {
 impl Store {
     /// Returns the hashes of the recipients for whom an alert is due.
     pub async fn due_channels(&self) -> Result<Vec<String>, DatabaseError> {
-        self.read(DUE_CHANNELS, &[]).await?.column()
+        self.read(DUE_HASHES, &[]).await?.column()
     }
 
     /// Works like [`Store::bundle_alerts_for`] while the usual recipients are not known.
     pub async fn bundle_alerts(
         &self,
         token: &Token,
-        channel_hashes: &[String],
+        hashes: &[String],
         word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
     ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
-        self.bundle_alerts_for(token, channel_hashes, &[], word).await
+        self.bundle_alerts_for(token, hashes, &[], word).await
     }
 
     /// Replaces the waiting alerts for the first of some hashes by rows of `mails`. Call it again for the remaining hashes.
@@ -128,22 +131,22 @@ impl Store {
     pub async fn bundle_alerts_for(
         &self,
         token: &Token,
-        channel_hashes: &[String],
+        hashes: &[String],
         usual: &[String],
         word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
     ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
-        heavy::with_heavy_permit(|| Box::pin(self.bundle_step(token, channel_hashes, usual, &word))).await
+        heavy::with_heavy_permit(|| Box::pin(self.bundle_step(token, hashes, usual, &word))).await
     }
 
     async fn bundle_step(
         &self,
         token: &Token,
-        channel_hashes: &[String],
+        hashes: &[String],
         usual: &[String],
         word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
     ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
         let mut write = self.write(token).await?;
-        let groups = WaitingAlerts::read(&mut write, channel_hashes).await?;
+        let groups = WaitingAlerts::read(&mut write, hashes).await?;
 
         let mut done = Vec::new();
         let mut taken = Vec::new();
@@ -157,13 +160,13 @@ impl Store {
             let Bundled { bundles, count } = waiting.bundle(&mut write, changes, usual).await?;
             taken.extend(waiting.taken());
 
-            for (index, AddressedBundle { channel, bundle }) in bundles.into_iter().enumerate() {
+            for (index, AddressedBundle { recipients, bundle }) in bundles.into_iter().enumerate() {
                 let key = if index == 0 { waiting.key.clone() } else { format!("{}-{index}", waiting.key) };
-                let (text, envelope) = word(&channel, bundle);
+                let (text, envelope) = word(&recipients, bundle);
                 outbox::insert(&mut write, &text.with_key(key), &envelope).await?;
             }
 
-            done.push(Some((waiting.channel, count)));
+            done.push(Some((waiting.recipients, count)));
             alert_count += count;
             if alert_count >= STEP_ALERTS_MAX {
                 break;
@@ -182,14 +185,14 @@ struct Bundled {
 }
 
 struct AddressedBundle {
-    channel: Channel,
+    recipients: Channel,
     bundle: Bundle,
 }
 
 /// The oldest waiting alerts for one hash.
 struct WaitingAlerts<'a> {
     hash: &'a str,
-    channel: Channel,
+    recipients: Channel,
     /// The key of their mail in the outbox.
     key: String,
     /// Up to [`READ_ALERTS_MAX`] or [`LIMIT_ALERTS_MAX`], and fewer if their changes are large. They are in the order of their
@@ -224,20 +227,20 @@ impl<'a> WaitingAlerts<'a> {
             // The time keeps the key unique after the database was restored or replaced.
             let key = format!("alert-{hash}-{first_id}-{}", write.now_ms);
 
-            let mut channel = merged_channel(&alerts)?;
+            let mut recipients = merged_recipients(&alerts)?;
             let mut len_max = READ_ALERTS_MAX;
-            let is_mail_about_limits = channel.webhook.is_none() && !channel.limits.is_empty();
+            let is_mail_about_limits = recipients.webhook.is_none() && !recipients.limits.is_empty();
             if alerts.len() > len_max && is_mail_about_limits {
                 len_max = LIMIT_ALERTS_MAX;
                 let only_this = value::keys([hash].into_iter())?;
                 alerts = write.session.run(select, &[&only_this, &(len_max + 1)]).await?.all()?;
-                channel = merged_channel(&alerts)?;
+                recipients = merged_recipients(&alerts)?;
             }
 
             let next_change_id = alerts.get(len_max).map(|alert| alert.change_id);
             alerts.truncate(len_max);
             alert_count += alerts.len() as u64;
-            groups.push(Some(Self { hash, channel, key, alerts, next_change_id }));
+            groups.push(Some(Self { hash, recipients, key, alerts, next_change_id }));
             if alert_count >= STEP_ALERTS_MAX {
                 break;
             }
@@ -247,7 +250,7 @@ impl<'a> WaitingAlerts<'a> {
 
     /// Returns whether more alerts wait for people than were read. A webhook gets a further request instead.
     fn is_long_mail(&self) -> bool {
-        self.next_change_id.is_some() && self.channel.webhook.is_none()
+        self.next_change_id.is_some() && self.recipients.webhook.is_none()
     }
 
     /// Returns hash and change of each alert of the bundle, for [`DELETE`]. A [long mail](long_mail) deletes its alerts itself.
@@ -283,7 +286,7 @@ impl<'a> WaitingAlerts<'a> {
     ) -> Result<Bundled, DatabaseError> {
         if let Some(next_change_id) = self.next_change_id {
             if self.is_long_mail() {
-                return long_mail(write, self.hash, &self.channel, next_change_id).await;
+                return long_mail(write, self.hash, &self.recipients, next_change_id).await;
             }
             // A webhook gets the rest of its digest at once, although those alerts may not be due yet.
             write.session.run(HURRY, &[&self.hash, &next_change_id]).await?;
@@ -299,11 +302,11 @@ impl<'a> WaitingAlerts<'a> {
         }
 
         let mut bundles = Vec::new();
-        if self.channel.webhook.is_some() {
-            bundles.push(AddressedBundle { channel: self.channel.clone(), bundle: Bundle::Webhook(alerts) });
+        if self.recipients.webhook.is_some() {
+            bundles.push(AddressedBundle { recipients: self.recipients.clone(), bundle: Bundle::Webhook(alerts) });
         } else {
-            for mail in told::tell(write, &self.channel, usual, &alerts, &changes).await? {
-                bundles.push(AddressedBundle { channel: mail.channel, bundle: Bundle::Mail(mail.changes) });
+            for mail in told::tell(write, &self.recipients, usual, &alerts, &changes).await? {
+                bundles.push(AddressedBundle { recipients: mail.recipients, bundle: Bundle::Mail(mail.changes) });
             }
         }
         Ok(Bundled { bundles, count: self.alerts.len() as u64 })
@@ -311,13 +314,13 @@ impl<'a> WaitingAlerts<'a> {
 }
 
 /// Returns the recipients of the first alert, with the rules of all alerts.
-fn merged_channel(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
+fn merged_recipients(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
     let Some(first) = alerts.first() else { return Ok(Channel::default()) };
-    let mut channel: Channel = row::parse(&first.channel)?;
+    let mut recipients: Channel = row::parse(&first.channel)?;
     for other in alerts.iter().map(|alert| &alert.channel).collect::<BTreeSet<_>>() {
-        channel.merge(row::parse(other)?);
+        recipients.merge(row::parse(other)?);
     }
-    Ok(channel)
+    Ok(recipients)
 }
 
 /// Counts and deletes the waiting alerts for a hash, and reads the best changes of each kind as examples.
@@ -327,7 +330,7 @@ fn merged_channel(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
 async fn long_mail(
     write: &mut Write,
     hash: &str,
-    channel: &Channel,
+    recipients: &Channel,
     known_change_id: i64,
 ) -> Result<Bundled, DatabaseError> {
     let rows: Vec<ExampleRow> = write.session.run(EXAMPLES, &[&hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;
@@ -340,5 +343,5 @@ async fn long_mail(
 
     let last_id = rows.last().map_or(known_change_id, |row| row.last);
     let count = write.session.run(DELETE_UP_TO, &[&hash, &last_id]).await?.changed();
-    Ok(Bundled { bundles: vec![AddressedBundle { channel: channel.clone(), bundle }], count })
+    Ok(Bundled { bundles: vec![AddressedBundle { recipients: recipients.clone(), bundle }], count })
 }

@@ -27,7 +27,8 @@ const INSERT: &str = "
     FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT (channel_hash, change_id) DO NOTHING";
 
 batch_row! {
-    /// A row of `alerts`. `held_for` names the site for which the alert is deferred, and is empty otherwise.
+    /// A row of `alerts`. `channel` has the JSON of its receiver. `held_for` names the site for which the alert is deferred,
+    /// and is empty otherwise.
     pub(super) struct NewAlert<'a> for INSERT {
         channel: String,
         channel_hash: String,
@@ -170,9 +171,9 @@ impl NewAlert<'_> {
         events.extend(&other.events);
         self.events = value::json(&events)?;
 
-        let mut channel: Channel = row::parse(&self.channel)?;
-        channel.merge(other.channel.clone());
-        self.channel = value::json(&channel)?;
+        let mut recipients: Channel = row::parse(&self.channel)?;
+        recipients.merge(other.channel.clone());
+        self.channel = value::json(&recipients)?;
         Ok(())
     }
 }

@@ -59,7 +59,7 @@ struct ToldRow {
 
 /// One mail or message, and who gets it.
 pub(super) struct UntoldChanges {
-    pub(super) channel: Channel,
+    pub(super) recipients: Channel,
     pub(super) changes: ChangeSummary,
 }
 
@@ -70,13 +70,13 @@ pub(super) struct UntoldChanges {
 /// reports the change of a tracked product instead.
 pub(super) async fn tell(
     write: &mut Write,
-    channel: &Channel,
+    recipients: &Channel,
     usual: &[String],
     alerts: &[Alert],
     causes: &HashMap<i64, Change>,
 ) -> Result<Vec<UntoldChanges>, DatabaseError> {
-    let receivers: Vec<_> = channel.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
-    let mut news: Vec<_> = alerts.iter().map(|alert| news_of(alert, channel, causes)).collect();
+    let receivers: Vec<_> = recipients.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
+    let mut news: Vec<_> = alerts.iter().map(|alert| news_of(alert, recipients, causes)).collect();
 
     let subjects = value::keys(news.iter().map(|news| short_hash(&news.subject)))?;
     let rows: Vec<ToldRow> = write.session.run(SELECT, &[&subjects]).await?.all()?;
@@ -101,12 +101,12 @@ pub(super) async fn tell(
         }
 
         // The mail names its addresses if it goes to only some of them.
-        let mut own_channel = channel.clone();
+        let mut of_share = recipients.clone();
         if share.receivers.len() < receivers.len() {
-            own_channel.to = pick(channel.addresses(usual), &share.receivers).cloned().collect();
+            of_share.to = pick(recipients.addresses(usual), &share.receivers).cloned().collect();
         }
         let changes = pick(alerts, &share.news).map(|alert| alert.change.clone()).collect();
-        mails.push(UntoldChanges { channel: own_channel, changes });
+        mails.push(UntoldChanges { recipients: of_share, changes });
     }
 
     write.session.run(FORGET, &[&write.now_ms.saturating_sub(KEPT_MS)]).await?;
@@ -114,9 +114,9 @@ pub(super) async fn tell(
     Ok(mails)
 }
 
-fn news_of(alert: &Alert, channel: &Channel, causes: &HashMap<i64, Change>) -> News {
+fn news_of(alert: &Alert, recipients: &Channel, causes: &HashMap<i64, Change>) -> News {
     let mut news = News::new(&alert.change, &alert.events);
-    news.add_limits(&alert.change, &channel.limits);
+    news.add_limits(&alert.change, &recipients.limits);
     if let Some(cause) = causes.get(&news.change_id) {
         news.add_cause(cause);
     }

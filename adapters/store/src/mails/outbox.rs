@@ -51,8 +51,8 @@ impl Store {
 /// As [`Store::report`], as part of a write.
 pub(crate) async fn report(write: &mut Write, key: &str, notice: &Notice, to: &Channel) -> Result<(), DatabaseError> {
     let usual = channels::read(&mut write.session).await?;
-    for (receiver, channel) in receivers(to, &usual) {
-        let (text, envelope) = notice.to(&channel);
+    for (receiver, part) in receivers(to, &usual) {
+        let (text, envelope) = notice.to(&part);
         insert(write, &text.with_key(format!("{key}{receiver}")), &envelope).await?;
     }
     Ok(())

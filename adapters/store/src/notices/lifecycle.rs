@@ -135,9 +135,9 @@ async fn insert(
     notice: &Notice,
     receivers: &Receivers,
 ) -> Result<(), DatabaseError> {
-    for (&receiver, channel) in receivers {
+    for (&receiver, recipients) in receivers {
         let key = NoticeKey { subject: subject.clone(), at_ms, phase, receiver };
-        let (text, envelope) = notice.to(channel);
+        let (text, envelope) = notice.to(recipients);
         outbox::insert(write, &text.with_key(key.to_string()), &envelope).await?;
     }
     Ok(())

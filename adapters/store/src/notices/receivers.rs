@@ -43,9 +43,9 @@ fn watchers(
 ) -> Result<Receivers, DatabaseError> {
     let mut receivers = Receivers::new();
     for recipient in recipients {
-        for channel in recipient.split(usual.iter().filter(|it| is_wanted(it)), Duration::ZERO) {
-            let hash = fnv(value::json(&channel)?.as_bytes()) as u32;
-            receivers.insert(Receiver::Watcher(hash), channel);
+        for part in recipient.split(usual.iter().filter(|it| is_wanted(it)), Duration::ZERO) {
+            let hash = fnv(value::json(&part)?.as_bytes()) as u32;
+            receivers.insert(Receiver::Watcher(hash), part);
         }
     }
     Ok(receivers)

@@ -75,15 +75,15 @@ async fn send_notices(
     for product in asked {
         let watches = health::watches(write, &product.name).await?;
         let recipients = products.recipients(&product.name, &watches);
-        for (receiver, channel) in receivers::find(write, subject.kind(), &recipients).await? {
-            by_receiver.entry(receiver).or_insert((channel, Vec::new())).1.push(product.clone());
+        for (receiver, to) in receivers::find(write, subject.kind(), &recipients).await? {
+            by_receiver.entry(receiver).or_insert((to, Vec::new())).1.push(product.clone());
         }
     }
 
-    for (receiver, (channel, asked)) in by_receiver {
+    for (receiver, (to, asked)) in by_receiver {
         let Some((first, others)) = asked.split_first() else { continue };
         let notice = (products.word)(HealthNotice::PossibleSale, first, others);
-        lifecycle::begin(write, &subject, write.now_ms, &notice, &Receivers::from([(receiver, channel)])).await?;
+        lifecycle::begin(write, &subject, write.now_ms, &notice, &Receivers::from([(receiver, to)])).await?;
     }
     Ok(())
 }
