@@ -1,7 +1,7 @@
 //! Which changes are worth an alert, and where it goes.
 //!
 //! [`Rules`] finds the few rules that may concern an item. A [`Rule`] raises an alert if it [chooses](Rule::chooses) the item,
-//! and the change is one of its [events](Rule::events).
+//! and the change is one of its [events](Rule::events()).
 //!
 //! | for | modules |
 //! |---|---|
@@ -62,7 +62,7 @@ const EVENTS_WITH_SETTING: [Event; 8] = [
 /// Chooses items and events, and names the recipients.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Rule {
-    /// Where its alerts go.
+    /// Where the rule's alerts go.
     pub channel: Channel,
     /// Time for which alerts are collected after the first.
     pub digest: Duration,

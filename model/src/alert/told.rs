@@ -183,7 +183,7 @@ impl Channel {
 
 /// Returns the thing that an item's news are about: its page and title, or else its id.
 ///
-/// Two sites that read the same page give its item different ids, but the same subject.
+/// Two sites that read the same page may give its item different ids, but they give it the same subject.
 pub fn subject(item_id: &str, url: &str, title: &str) -> String {
     let page = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     page.map_or_else(|| item_id.to_owned(), |url| page_url::key(&url) + " " + &fold(title))

@@ -10,7 +10,8 @@ use crate::item::Money;
 pub struct Watch {
     /// Id of the item.
     pub item_id: String,
-    /// Mail address, or URL of a [`Destination`](super::Destination); empty for the usual recipients. An item has one watch for each recipient.
+    /// Mail address, or URL of a [`Destination`](super::Destination); empty for the usual recipients.
+    /// An item has one watch for each recipient.
     pub recipient: String,
     /// Reports a price that falls below this one.
     pub price_below: Option<Money>,

@@ -150,7 +150,7 @@ impl ItemState {
         Some(self.change(ChangeKind::Back, now_ms, values, now_ms))
     }
 
-    /// Has at least the notes written.
+    /// Marks the notes for writing, unless the whole row is marked already.
     pub(crate) fn mark_notes_dirty(&mut self) {
         self.dirty = self.dirty.max(Dirty::Notes);
     }

@@ -26,7 +26,8 @@ use crate::{
 };
 
 impl Product {
-    /// Removes the events of price and stock that the rule of the product `name` has raised for variants other than the chosen one.
+    /// Removes the events of price and stock that the rule of the product `name` has raised for variants other than the
+    /// chosen one.
     pub fn drop_other_variants(&self, name: &str, alerts: &mut Vec<Raised>, changes: &[Change]) {
         let Some(variant) = &self.summary.variant else { return };
         // Until its check ends, a renumbered variant is known only by its title.

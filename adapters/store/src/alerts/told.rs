@@ -1,6 +1,6 @@
 //! Remembers what each person has been told, and leaves that out of later mails and messages.
 //!
-//! The table `told_news` has a row for each receiver and reported change. Subject and receiver are stored as hashes.
+//! The table `told_news` has a row for each receiver and reported change. The columns `subject` and `receiver` hold hashes.
 
 use std::collections::HashMap;
 

@@ -132,7 +132,7 @@ async fn insert(write: &mut Write, file: &NewFile) -> Result<Outcome, DatabaseEr
     let inserted =
         session.run(INSERT, &[sha256, path, &content.len(), content_type, modified_at_ms, now_ms, term, &first]);
     if inserted.await?.changed() == 0 {
-        // Another transaction has stored the same content since the search.
+        // Another transaction has stored the same content meanwhile.
         return Ok(Outcome::Duplicate);
     }
     for part in rest.chunks(part_len) {

@@ -23,7 +23,7 @@ const NOTES: &str = "
     SELECT site, hash FROM site_notes WHERE site = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 #[derive(Deserialize)]
-struct ItemRow {
+struct BaselineRow {
     site: String,
     id: String,
     scraped_at_ms: i64,
@@ -56,7 +56,7 @@ impl Store {
 
         let names = value::keys(sites.iter().map(|(site, _)| &site.name))?;
         let items_max = Routine::ITEMS_MAX * sites.len() as u64;
-        let items: Vec<ItemRow> = session.run(PRESENT_ITEMS, &[&names, &(items_max + 1)]).await?.all()?;
+        let items: Vec<BaselineRow> = session.run(PRESENT_ITEMS, &[&names, &(items_max + 1)]).await?.all()?;
         if items.len() as u64 > items_max {
             // The runs have seen fewer items, so another publisher has added some. The query may have left rows out, and
             // then no baseline is known to be complete.
@@ -71,7 +71,7 @@ impl Store {
             routines.insert(site.name, Routine { previous_start_ms, baseline, may_skip_queue: false });
         }
 
-        for ItemRow { site, id, scraped_at_ms } in items {
+        for BaselineRow { site, id, scraped_at_ms } in items {
             if let Some(routine) = routines.get_mut(&site) {
                 routine.baseline.items.push((id, scraped_at_ms));
             }
