@@ -63,7 +63,7 @@ const EVENTS_WITH_SETTING: [Event; 8] = [
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Rule {
     /// Where the rule's alerts go.
-    pub channel: Channel,
+    pub recipients: Recipients,
     /// Time for which alerts are collected after the first.
     pub digest: Duration,
     /// Name of the site that the item must have; none for all sites.
@@ -101,14 +101,14 @@ pub struct Rule {
 /// The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Channel {
+pub struct Recipients {
     /// Name of the rule; empty for a [`Watch`] and for the alert of a tracked product.
     pub rule: String,
     /// Mail addresses; empty for the usual recipients.
     pub to: Vec<String>,
     /// The webhook that gets the alerts instead of a mail.
     pub webhook: Option<HttpTarget>,
-    /// URLs of notification services. [`Channel::split`] turns each into a `destination`.
+    /// URLs of notification services. [`Recipients::split`] turns each into a `destination`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notify: Vec<String>,
     /// The notification service that gets the alerts instead of a mail.
@@ -124,7 +124,7 @@ pub struct Channel {
     /// [`Rule::limits`], which the alerts name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<NumberLimit>,
-    /// The names of the other rules whose alerts are in the same mail. See [`Channel::merge`].
+    /// The names of the other rules whose alerts are in the same mail. See [`Recipients::merge`].
     #[serde(skip)]
     pub other_rules: BTreeSet<String>,
 }
@@ -188,13 +188,13 @@ pub struct Examined<'a> {
     offer: OfferMove,
 }
 
-impl Channel {
+impl Recipients {
     /// Returns the URL of the webhook, if there is one.
     pub fn webhook_url(&self) -> Option<&str> {
         self.webhook.as_ref()?.webhook_url()
     }
 
-    /// Returns a result of [`Channel::split`] with only the fields by which alerts are bundled.
+    /// Returns a result of [`Recipients::split`] with only the fields by which alerts are bundled.
     ///
     /// People get the alerts of all rules with the same recipients and `digest` in one mail. A webhook gets a request for
     /// each rule.
@@ -269,19 +269,19 @@ impl Rule {
 
     /// Returns whether the rule's alerts are mails or messages, and not requests to a webhook. See [`Rule::by_audience`].
     pub(crate) fn is_for_people(&self) -> bool {
-        self.channel.webhook.is_none()
+        self.recipients.webhook.is_none()
     }
 
     /// Returns the rule itself, unless it has both a webhook and notification services. Then returns one rule for each of the
     /// two, because people get fewer events than programs.
     pub(crate) fn by_audience(&self) -> impl Iterator<Item = Cow<'_, Self>> {
-        let is_mixed = self.channel.webhook.is_some() && !self.channel.notify.is_empty();
+        let is_mixed = self.recipients.webhook.is_some() && !self.recipients.notify.is_empty();
         let mut parts = Vec::new();
         if is_mixed {
-            let for_webhook = Channel { notify: Vec::new(), ..self.channel.clone() };
-            let for_people = Channel { webhook: None, ..self.channel.clone() };
-            parts.push(Cow::Owned(Self { channel: for_webhook, ..self.clone() }));
-            parts.push(Cow::Owned(Self { channel: for_people, ..self.clone() }));
+            let for_webhook = Recipients { notify: Vec::new(), ..self.recipients.clone() };
+            let for_people = Recipients { webhook: None, ..self.recipients.clone() };
+            parts.push(Cow::Owned(Self { recipients: for_webhook, ..self.clone() }));
+            parts.push(Cow::Owned(Self { recipients: for_people, ..self.clone() }));
         }
 
         let whole = (!is_mixed).then_some(Cow::Borrowed(self));
@@ -289,9 +289,9 @@ impl Rule {
     }
 
     /// Returns the recipients as each alert of the rule stores them: with the settings that its wording and bundling need.
-    pub fn alert_channel(&self) -> Channel {
+    pub fn alert_recipients(&self) -> Recipients {
         let mut recipients =
-            Channel { rival: self.cheaper_than.clone(), limits: self.limits.clone(), ..self.channel.clone() };
+            Recipients { rival: self.cheaper_than.clone(), limits: self.limits.clone(), ..self.recipients.clone() };
         if self.is_for_people() {
             recipients.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
             // A mail names no rule for the alert of a tracked product, as for that of a watch.

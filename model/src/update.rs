@@ -15,7 +15,7 @@ use std::{
 
 pub use self::{list_rows::ListOptions, offer_alerts::OfferDetails, removal::Removal};
 use crate::{
-    alert::{Channel, Event, Examined, Rule, Rules, Watch},
+    alert::{Event, Examined, Recipients, Rule, Rules, Watch},
     change::{
         Change, ChangeKind, ItemState, MessageKind, Offers, order,
         reading::{self, Cause, ItemReading},
@@ -75,7 +75,7 @@ pub struct Raised {
     /// Id of the change.
     pub change_id: i64,
     /// Where the alert goes.
-    pub channel: Channel,
+    pub recipients: Recipients,
     /// See [`Rule::digest`].
     pub digest: Duration,
     /// Decides which alerts a long mail lists. See [`Change::rank`].
@@ -93,7 +93,7 @@ impl Raised {
     pub(crate) fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
         Self {
             change_id: change.id,
-            channel: rule.alert_channel(),
+            recipients: rule.alert_recipients(),
             digest: rule.digest,
             rank: offer_alerts::rank(change, &events),
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),

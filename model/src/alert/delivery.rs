@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Channel, Destination, Envelope};
+use super::{Destination, Envelope, Recipients};
 use crate::records::MailText;
 
 /// A channel of the Settings page. It belongs to the usual recipients.
@@ -56,7 +56,7 @@ pub struct Notice {
     pub message: Message,
 }
 
-impl Channel {
+impl Recipients {
     /// Splits the recipients into those that get a row of the outbox each: the mail or the webhook, and each destination.
     ///
     /// `usual` are the channels of the Settings page that take this kind of message. They count only if no recipient is named.
@@ -94,8 +94,8 @@ impl Message {
 }
 
 impl Notice {
-    /// Returns the row of the outbox for a result of [`Channel::split`].
-    pub fn to(&self, recipients: &Channel) -> (MailText, Envelope) {
+    /// Returns the row of the outbox for a result of [`Recipients::split`].
+    pub fn to(&self, recipients: &Recipients) -> (MailText, Envelope) {
         match &recipients.destination {
             Some(destination) => self.message.to(destination),
             None => (self.text.clone(), Envelope { to: recipients.to.clone(), html: self.html.clone(), webhook: None }),
@@ -122,8 +122,8 @@ mod tests {
             let name = "phone".into();
             let url = "ntfy://usual".into();
             let usual = [UsualChannel { name, url, alerts: true, problems: true, instead_of_mail }];
-            let recipients = Channel { to: owned(to), notify: owned(notify), ..Channel::default() };
-            let name = |it: Channel| it.destination.and_then(|it| it.target).unwrap_or_else(|| "mail".into());
+            let recipients = Recipients { to: owned(to), notify: owned(notify), ..Recipients::default() };
+            let name = |it: Recipients| it.destination.and_then(|it| it.target).unwrap_or_else(|| "mail".into());
             recipients.split(usual.iter(), Duration::ZERO).into_iter().map(name).collect::<Vec<_>>()
         };
         assert_eq!(receivers(&[], &[], false), ["mail", "usual"]);

@@ -109,7 +109,7 @@ mod tests {
             let fires = |rule: &Rule, new| !events(rule, ChangeKind::Changed, priced("€249"), priced(new)).is_empty();
             assert!(fires(&rule, "€200") && !fires(&rule, "€200.01"));
 
-            rule.channel.webhook = Some("https://hook.example/".into());
+            rule.recipients.webhook = Some("https://hook.example/".into());
             assert!(!fires(&rule, "€200") && fires(&rule, "€199.99"));
         }
     }

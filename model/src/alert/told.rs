@@ -18,7 +18,7 @@ use url::Url;
 
 use self::offer_news::OfferNews;
 pub use self::offer_news::may_repeat;
-use super::{Channel, Event, NumberLimit, excursion::Excursion};
+use super::{Event, NumberLimit, Recipients, excursion::Excursion};
 use crate::{
     change::{Change, ChangeKind},
     page_url,
@@ -154,8 +154,8 @@ impl News {
     }
 }
 
-impl Channel {
-    /// Returns the mail addresses of a result of [`Channel::split`]. `usual` has the addresses of the usual recipients, if
+impl Recipients {
+    /// Returns the mail addresses of a result of [`Recipients::split`]. `usual` has the addresses of the usual recipients, if
     /// they are known.
     pub fn addresses<'a>(&'a self, usual: &'a [String]) -> &'a [String] {
         match &self.destination {
@@ -167,7 +167,7 @@ impl Channel {
 
     /// Returns a text that identifies each receiver: `owner@example.org` for `Owner <Owner@example.org>`.
     ///
-    /// Without [addresses](Channel::addresses), there is one receiver: the destination, or else the unknown usual recipients.
+    /// Without [addresses](Recipients::addresses), there is one receiver: the destination, or else the unknown usual recipients.
     /// The text of a destination contains its secrets.
     pub fn receivers(&self, usual: &[String]) -> Vec<String> {
         let without_name = |address: &String| {
@@ -289,9 +289,9 @@ mod tests {
 
     #[test]
     fn a_usual_recipient_is_the_same_receiver_under_its_own_address() {
-        let own = Channel { to: vec!["Owner <Owner@example.org>".into()], ..Channel::default() };
+        let own = Recipients { to: vec!["Owner <Owner@example.org>".into()], ..Recipients::default() };
         let usual = ["owner@example.org".to_owned()];
-        assert_eq!(own.receivers(&usual), Channel::default().receivers(&usual));
-        assert_ne!(own.receivers(&[]), Channel::default().receivers(&[]));
+        assert_eq!(own.receivers(&usual), Recipients::default().receivers(&usual));
+        assert_ne!(own.receivers(&[]), Recipients::default().receivers(&[]));
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::{Channel, Event, Limit, Rule};
+use super::{Event, Limit, Recipients, Rule};
 use crate::item::Money;
 
 /// An alert for one item, which a user has set on its page.
@@ -26,12 +26,12 @@ impl Watch {
     }
 
     /// Returns where the alerts of the watch go.
-    pub fn channel(&self) -> Channel {
+    pub fn recipients(&self) -> Recipients {
         let own = Some(self.recipient.clone()).filter(|recipient| !recipient.is_empty()).into_iter().collect();
         if self.has_url() {
-            Channel { notify: own, ..Channel::default() }
+            Recipients { notify: own, ..Recipients::default() }
         } else {
-            Channel { to: own, ..Channel::default() }
+            Recipients { to: own, ..Recipients::default() }
         }
     }
 }
@@ -39,7 +39,7 @@ impl Watch {
 impl From<&Watch> for Rule {
     fn from(watch: &Watch) -> Self {
         Self {
-            channel: watch.channel(),
+            recipients: watch.recipients(),
             price_below: watch.price_below.as_ref().and_then(Limit::from_price),
             events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
             ..Self::default()

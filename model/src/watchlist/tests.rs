@@ -181,7 +181,7 @@ fn a_target_reports_its_crossing_and_each_new_low() {
     assert_eq!(Tracked::with_target("€90").reported(&pages), ["€90", "€89", "€55", "€54", "€88"]);
 
     let mut rug = Tracked::with_target("€90");
-    rug.rule.channel.webhook = Some("https://hook.example/".into());
+    rug.rule.recipients.webhook = Some("https://hook.example/".into());
     assert_eq!(rug.reported(&pages), ["€89", "€55", "€54", "€88"]);
 }
 
@@ -196,7 +196,7 @@ fn a_new_target_does_not_count_earlier_lows_as_reported() {
 #[test]
 fn for_a_webhook_a_flapping_cent_is_one_fall_and_a_repeated_sale_is_two() {
     let mut rug = Tracked::with(Rule { events: vec![Event::AnyFall], ..Rule::default() });
-    rug.rule.channel.webhook = Some("https://hook.example/".into());
+    rug.rule.recipients.webhook = Some("https://hook.example/".into());
     let pages = ["€20", "€19.99", "€20", "€19.99", "€15", "€20", "€15", "€0.49", "€0.50", "€0.49"];
     assert_eq!(rug.reported(&pages), ["€19.99", "€15", "€15", "€0.49"]);
 }
@@ -480,7 +480,7 @@ fn a_return_that_is_reported_as_sold_out_is_not_back_in_stock() {
 #[test]
 fn a_check_does_not_repeat_the_events_of_its_changes() {
     let mut rug = Tracked::with(Rule { price_fell: Some(1000), events: vec![Event::OutOfStock], ..Rule::default() });
-    rug.rule.channel.webhook = Some("https://hook.example/".into());
+    rug.rule.recipients.webhook = Some("https://hook.example/".into());
     rug.sees("€100");
     rug.loses("€80");
     assert!(rug.reported(&["€80", "!€70", "€70", "$100", "€50"]).is_empty());
@@ -495,7 +495,7 @@ fn a_percentage_is_decided_with_the_change_and_only_for_the_chosen_variant() {
     let both = &[Event::PriceFell, Event::Changed][..];
     for (variant, expected) in [(None, [both, both]), (Some("M"), [&[Event::Changed], both])] {
         let mut coat = Tracked::with(Rule { price_fell: Some(1000), changed: vec!["price".into()], ..Rule::default() });
-        coat.rule.channel.webhook = Some("https://hook.example/".into());
+        coat.rule.recipients.webhook = Some("https://hook.example/".into());
         coat.store(coats("€100", 1).into());
         coat.check(&coat.result(None));
         coat.product.choose_variant(variant.map(Into::into), &coat.facts(0));

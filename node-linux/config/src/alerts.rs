@@ -7,7 +7,7 @@ use serde::{
     de::{Error, SeqAccess, Visitor},
 };
 use symphony_model::{
-    alert::{Channel, Event, Limit, NumberLimit, Rule, Scope},
+    alert::{Event, Limit, NumberLimit, Recipients, Rule, Scope},
     item::Money,
     price::{PERCENTAGE, typed_percentage},
     text::fold,
@@ -65,12 +65,12 @@ impl AlertSettings {
             (self.any_fall, Event::AnyFall),
         ];
         Rule {
-            channel: Channel {
+            recipients: Recipients {
                 rule: self.name.clone().unwrap_or_else(|| format!("alerts[{index}]")),
                 to: self.to.clone(),
                 webhook: self.webhook.as_ref().map(|url| url.expose().trim().into()),
                 notify: self.notify.iter().map(|url| url.expose().trim().to_owned()).collect(),
-                ..Channel::default()
+                ..Recipients::default()
             },
             digest: self.digest.unwrap_or_default(),
             site: self.site.clone(),

@@ -77,7 +77,7 @@ impl Config {
     pub fn node_entries(&self) -> Vec<Entry> {
         let rules = self.alerts.iter().enumerate().map(|(index, rule)| Entry {
             kind: Kind::Rule,
-            name: rule.rule(index).channel.rule.chars().take(RULE_NAME_LEN_MAX).collect(),
+            name: rule.rule(index).recipients.rule.chars().take(RULE_NAME_LEN_MAX).collect(),
             settings: rule.settings(),
         });
         let feed =

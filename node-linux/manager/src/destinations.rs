@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use symphony_model::alert::{Channel, UsualChannel};
+use symphony_model::alert::{Recipients, UsualChannel};
 use symphony_pipeline::preferences::MailServer;
 use symphony_protocols::{
     smtp::{MailSettingsError, Mailer},
@@ -60,9 +60,9 @@ impl Destinations {
     }
 
     /// Returns who can be notified of a problem: the recipients of the mails, and each channel. The outbox chooses alike.
-    pub(crate) fn receivers(&self, stored: &StoredDestinations) -> Vec<Channel> {
+    pub(crate) fn receivers(&self, stored: &StoredDestinations) -> Vec<Recipients> {
         let has_mail_server = stored.mail_server.is_some() || self.configured.is_some();
-        let mut receivers = Channel::default().split(stored.channels.iter(), Duration::ZERO);
+        let mut receivers = Recipients::default().split(stored.channels.iter(), Duration::ZERO);
         receivers.retain(|receiver| has_mail_server || receiver.destination.is_some());
         receivers
     }

@@ -124,7 +124,7 @@ mod tests {
     };
     use serde_json::{Value, json};
     use symphony_model::{
-        alert::{Channel, Event, Rule},
+        alert::{Event, Recipients, Rule},
         records::{Incoming, Leader, Token},
     };
 
@@ -150,15 +150,15 @@ mod tests {
         database.promote(&leader, symphony_pipeline::wording::new_leader(&leader, None)).await.unwrap();
         let rules = [204, 404, 429, 503].map(|status| {
             let webhook = Some(format!("http://{address}/secret/{status}").into());
-            let channel = Channel { rule: status.to_string(), webhook, ..Channel::default() };
-            Rule { channel, events: vec![Event::New], ..Rule::default() }
+            let channel = Recipients { rule: status.to_string(), webhook, ..Recipients::default() };
+            Rule { recipients: channel, events: vec![Event::New], ..Rule::default() }
         });
         let item =
             json!({"id": "a", "site": "s", "url": "u", "title": "<!here> Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
         database.store_items(&token, &batch, &rules.into_iter().collect()).await.unwrap();
         let word = |channel: &_, bundle| Notices::new("").alerts(channel, bundle);
-        database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
+        database.bundle_alerts(&token, &database.due_recipients().await.unwrap(), word).await.unwrap();
 
         let webhooks = Webhooks::new(database.clone(), KnownLeader::new(), Tls::new(None).unwrap());
         while received.lock().unwrap().len() < 5 {

@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, fmt};
 
 use serde_json::Value;
 use symphony_model::{
-    alert::{Channel, NumberLimit},
+    alert::{NumberLimit, Recipients},
     change::{Change, ChangeKind, ChangedValues, ValueChange},
     item::Money,
 };
@@ -34,12 +34,12 @@ const PARTS_MAX: usize = 4;
 pub struct Line<'a> {
     pub(crate) change: &'a Change,
     /// The receiver of the alert, with the limits that its rules have set.
-    channel: &'a Channel,
+    channel: &'a Recipients,
 }
 
 impl<'a> Line<'a> {
     /// Returns the line of a change, for the rules of a channel.
-    pub fn new(change: &'a Change, channel: &'a Channel) -> Self {
+    pub fn new(change: &'a Change, channel: &'a Recipients) -> Self {
         Self { change, channel }
     }
 
@@ -232,7 +232,7 @@ pub(super) mod tests {
             (Back, offer("€5", 1), offer("€5", 1), "back on offer, €5"),
         ] {
             assert_eq!(
-                Line::new(&change(kind, "Oak table", old, new), &Channel::default()).to_string(),
+                Line::new(&change(kind, "Oak table", old, new), &Recipients::default()).to_string(),
                 format!("Oak table: {description}")
             );
         }
@@ -244,7 +244,7 @@ pub(super) mod tests {
         let euros = |text: &str| json!(text.parse::<Money>().unwrap());
         let order = |discount| json!({"total": euros("€120"), "discount": euros(discount)});
         let air = |heat: f64| json!({"a": heat, "b": heat, "c": heat, "d": heat, "room": {"heat": heat, "floor": 2}});
-        let channel = Channel { limits: vec!["room.heat above 30".parse().unwrap()], ..Channel::default() };
+        let channel = Recipients { limits: vec!["room.heat above 30".parse().unwrap()], ..Recipients::default() };
         for (kind, old, new, description) in [
             (New, json!({}), order("€5"), "new, discount €5, total €120"),
             (Changed, order("€5"), order("€2"), "discount €5 → €2"),

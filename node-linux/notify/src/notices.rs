@@ -5,7 +5,7 @@
 
 use serde_json::json;
 use symphony_model::{
-    alert::{Alert, Channel, Envelope, Notice},
+    alert::{Alert, Envelope, Notice, Recipients},
     change::{ChangeKind, ChangeSummary},
     records::MailText,
     run::RunResult,
@@ -61,7 +61,7 @@ impl Notices {
     }
 
     /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
-    pub fn alerts(&self, channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
+    pub fn alerts(&self, channel: &Recipients, bundle: Bundle) -> (MailText, Envelope) {
         let changes = match bundle {
             Bundle::Webhook(alerts) => return self.webhook_request(channel, &alerts),
             Bundle::Mail(changes) => changes,
@@ -89,7 +89,7 @@ impl Notices {
         };
         let listed_max = if is_all_new(changes) { LISTED_NEW_MAX } else { LISTED_MAX };
 
-        let mut draft = self.draft_changes(changes, &Channel::default(), listed_max, &changes_page);
+        let mut draft = self.draft_changes(changes, &Recipients::default(), listed_max, &changes_page);
         draft.subject = format!("{} ({name})", draft.subject);
         draft.paragraphs = vec![format!("{name}: {}.", counts_by_kind(changes))];
         draft.reason = "Symphony sends this after each run with changes. Rules in [[alerts]] replace it.".to_owned();
@@ -137,7 +137,7 @@ impl Notices {
     fn draft_changes(
         &self,
         changes: &ChangeSummary,
-        channel: &Channel,
+        channel: &Recipients,
         listed_max: usize,
         changes_page: &str,
     ) -> Draft {
@@ -189,7 +189,7 @@ impl Notices {
     }
 
     /// Returns the request to a webhook. Its JSON has each alert as data and as a line of text.
-    fn webhook_request(&self, channel: &Channel, alerts: &[Alert]) -> (MailText, Envelope) {
+    fn webhook_request(&self, channel: &Recipients, alerts: &[Alert]) -> (MailText, Envelope) {
         let line = |alert: &Alert| escape::text(&Line::new(&alert.change, channel).to_string());
         let lines: Vec<_> = alerts.iter().map(line).collect();
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
@@ -228,7 +228,7 @@ fn message_title(draft: &Draft, changes: &ChangeSummary) -> String {
 }
 
 /// Returns the sentence that names the rules behind a mail.
-fn reason_for_alerts(channel: &Channel) -> String {
+fn reason_for_alerts(channel: &Recipients) -> String {
     let mut names: Vec<_> = channel.other_rules.iter().chain([&channel.rule]).collect();
     names.sort_unstable_by_key(|name| (name.is_empty(), *name));
 
@@ -268,7 +268,7 @@ mod tests {
     };
 
     fn mail(changes: ChangeSummary) -> (MailText, String) {
-        let channel = Channel { rule: "tables".into(), ..Channel::default() };
+        let channel = Recipients { rule: "tables".into(), ..Recipients::default() };
         let (text, envelope) = Notices::new("http://pages/").alerts(&channel, Bundle::Mail(changes));
         (text, envelope.html.unwrap())
     }
@@ -300,14 +300,15 @@ mod tests {
         let verdicts = (0..).zip(moves).map(|(id, (.., price))| (id, verdict(price, 0))).collect();
         let notices = Notices::new("").with_verdicts(verdicts);
 
-        let (mail, _) = notices.alerts(&Channel::default(), bundle());
+        let (mail, _) = notices.alerts(&Recipients::default(), bundle());
         assert_eq!(mail.subject, "Target reached: Wanted €279, usually €329, and 3 more changes");
         let titles: Vec<_> =
             mail.body.lines().filter(|line| line.contains('→')).filter_map(|it| it.split(':').next()).collect();
         assert_eq!(titles, ["Wanted", "Sale", "Small", "Raised"]);
         assert!(mail.body.contains("your target of €280") && mail.body.contains("15 % above the usual €329"));
 
-        let phone = Channel { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Channel::default() };
+        let phone =
+            Recipients { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Recipients::default() };
         let message: Message = serde_json::from_str(&notices.alerts(&phone, bundle()).0.body).unwrap();
         assert_eq!(message.title, mail.subject);
         assert!(message.lines[0].text.contains("your target of €280"));

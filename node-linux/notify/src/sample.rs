@@ -5,7 +5,7 @@ use std::error::Error;
 use futures_util::future::join_all;
 use serde_json::json;
 use symphony_model::{
-    alert::{Alert, Channel},
+    alert::{Alert, Recipients},
     change::ChangeSummary,
 };
 use symphony_protocols::{
@@ -17,7 +17,7 @@ use symphony_store::Bundle;
 
 use crate::{Notices, webhook::WebhookClient};
 
-/// Sends `alert`, or else an invented one, to each of the [split](Channel::split) channels. Returns where it went.
+/// Sends `alert`, or else an invented one, to each of the [split](Recipients::split) channels. Returns where it went.
 /// `mail` is the mail server, or why there is none.
 ///
 /// # Errors
@@ -26,7 +26,7 @@ pub async fn send(
     mail: Result<MailSettings, &'static str>,
     tls: &Tls,
     notices: &Notices,
-    channels: &[Channel],
+    channels: &[Recipients],
     alert: Option<&Alert>,
 ) -> Result<String, String> {
     let mut alert = alert.cloned().map_or_else(invented, Ok).map_err(|error| error.to_string())?;
@@ -54,7 +54,7 @@ async fn send_one(
     mail: Result<MailSettings, &'static str>,
     tls: &Tls,
     notices: &Notices,
-    channel: &Channel,
+    channel: &Recipients,
     mut alert: Alert,
 ) -> Result<String, Box<dyn Error + Send + Sync>> {
     let id = format!("sample-{}", now_ms());

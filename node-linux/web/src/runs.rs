@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use symphony_model::{
-    alert::{Channel, Notice},
+    alert::{Notice, Recipients},
     notice::{KeyName, Subject},
     records::Token,
     run::{RunMessage, RunResult},
@@ -86,12 +86,16 @@ impl RunWriter<'_> {
             return Ok(());
         }
         let unread = before.newly_unread(result);
-        let mut by_recipient: BTreeMap<String, (Channel, Vec<String>)> = BTreeMap::new();
+        let mut by_recipient: BTreeMap<String, (Recipients, Vec<String>)> = BTreeMap::new();
         for item in unread.iter().filter(|item| item.is_start) {
             by_recipient.entry(String::new()).or_default().1.push(item.id.clone());
         }
         for watch in database.watches_of(&unread.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await? {
-            by_recipient.entry(watch.recipient.clone()).or_insert((watch.channel(), Vec::new())).1.push(watch.item_id);
+            by_recipient
+                .entry(watch.recipient.clone())
+                .or_insert((watch.recipients(), Vec::new()))
+                .1
+                .push(watch.item_id);
         }
         for (recipient, (channel, ids)) in by_recipient.into_values().enumerate() {
             let items = database.items_with_ids(&ids).await?;

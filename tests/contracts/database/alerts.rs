@@ -5,7 +5,7 @@ use std::{sync::Mutex, time::Duration};
 use serde_json::json;
 use symphony_adapters::database::{Bundle, Database, MailText, Token};
 use symphony_model::{
-    alert::{Channel, Envelope, Event, Limit, Rule, Rules, Watch},
+    alert::{Envelope, Event, Limit, Recipients, Rule, Rules, Watch},
     change::ChangeKind,
     clock::ClockStep,
     item::Money,
@@ -41,13 +41,17 @@ promises! {
 const CLAIM: Duration = Duration::from_secs(600);
 
 pub(super) fn rule(name: &str, events: &[Event]) -> Rule {
-    Rule { channel: Channel { rule: name.into(), ..Channel::default() }, events: events.to_vec(), ..Rule::default() }
+    Rule {
+        recipients: Recipients { rule: name.into(), ..Recipients::default() },
+        events: events.to_vec(),
+        ..Rule::default()
+    }
 }
 
 /// Returns a rule that reports new items to a recipient of its own.
 fn personal_rule(number: usize) -> Rule {
     let mut rule = rule(&number.to_string(), &[Event::New]);
-    rule.channel.to = vec![format!("{number}@example.org")];
+    rule.recipients.to = vec![format!("{number}@example.org")];
     rule
 }
 
@@ -56,7 +60,7 @@ pub(super) fn text(subject: impl ToString) -> MailText {
 }
 
 /// Names the number of a mail's alerts, or the ids of the changes for a webhook.
-fn word(channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
+fn word(channel: &Recipients, bundle: Bundle) -> (MailText, Envelope) {
     let envelope = Envelope { to: channel.to.clone(), html: None, webhook: channel.webhook.clone() };
     match bundle {
         Bundle::Mail(changes) => (text(changes.total()), envelope),
@@ -68,7 +72,7 @@ fn word(channel: &Channel, bundle: Bundle) -> (MailText, Envelope) {
 }
 
 async fn bundle_all(database: &Database, token: &Token) {
-    while let due @ [_, ..] = database.due_channels().await.unwrap().as_slice() {
+    while let due @ [_, ..] = database.due_recipients().await.unwrap().as_slice() {
         database.bundle_alerts(token, due, word).await.unwrap();
     }
 }
@@ -107,7 +111,7 @@ async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
     let next = leader(2, 2);
     database.promote(&next).await.unwrap();
     database.store_items_with_alerts(&next.token, &batch, &rules).await.unwrap();
-    let due = database.due_channels().await.unwrap();
+    let due = database.due_recipients().await.unwrap();
     assert_fenced(database.bundle_alerts(&old, &due, word).await, Some(&next));
     assert_eq!(mails(&database, &next.token).await, ["2"]);
     assert_eq!(database.bundle_alerts(&next.token, &due, word).await.unwrap(), [None]);
@@ -117,18 +121,18 @@ async fn new_lows_and_rises_are_reported_for_any_item(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let target = Limit::from_price(&"€90".parse().unwrap());
     let mut all = Rule { target, price_rose: Some(500), ..rule("all", &[Event::AnyFall]) };
-    all.channel.webhook = Some("http://127.0.0.1/".into());
+    all.recipients.webhook = Some("http://127.0.0.1/".into());
     let batch: Vec<_> = (1..)
         .zip(["€100", "€89", "€54.99", "€55", "€54.99", "€70", "€60"])
         .map(|(at_ms, price)| priced(at_ms, price))
         .collect();
     database.store_items_with_alerts(&token, &batch, &Rules::from_iter([all])).await.unwrap();
 
-    let check = |_: &Channel, bundle| {
+    let check = |_: &Recipients, bundle| {
         let Bundle::Webhook(alerts) = bundle else { panic!("a mail") };
         (text(json!(alerts.iter().map(|alert| &alert.events).collect::<Vec<_>>())), Envelope::default())
     };
-    database.bundle_alerts(&token, &database.due_channels().await.unwrap(), check).await.unwrap();
+    database.bundle_alerts(&token, &database.due_recipients().await.unwrap(), check).await.unwrap();
     let expected = json!([["target", "any_fall"], ["target", "any_fall"], ["price_rose"], ["any_fall"]]);
     assert_eq!(mails(&database, &token).await, [expected.to_string()]);
 }
@@ -139,7 +143,7 @@ async fn many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing(url: 
         let all: Rules = (0..rules).map(personal_rule).collect();
         let batch: Vec<_> = items.map(incoming).collect();
         database.store_items_with_alerts(&token, &batch, &all).await.unwrap();
-        let due = database.due_channels().await.unwrap();
+        let due = database.due_recipients().await.unwrap();
         let step = database.bundle_alerts(&token, &due, word).await.unwrap();
         assert!((2..rules).contains(&step.len()), "{} of {rules}", step.len());
         assert_eq!(mails(&database, &token).await, vec![batch.len().to_string(); rules]);
@@ -166,11 +170,11 @@ async fn a_person_hears_once_of_an_event_that_several_rules_and_sites_report(url
     let (database, token) = open_as_leader(&url).await;
     let falls = |name: &str, to: &[&str]| {
         let mut rule = Rule { price_fell: Some(0), ..rule(name, &[]) };
-        rule.channel.to = to.iter().map(|name| format!("{name}@example.org")).collect();
+        rule.recipients.to = to.iter().map(|name| format!("{name}@example.org")).collect();
         rule
     };
-    let hook = Channel { webhook: Some("http://127.0.0.1/hook".into()), ..Channel::default() };
-    let hook = Rule { channel: hook, ..falls("hook", &[]) };
+    let hook = Recipients { webhook: Some("http://127.0.0.1/hook".into()), ..Recipients::default() };
+    let hook = Rule { recipients: hook, ..falls("hook", &[]) };
     let rules = Rules::from_iter([falls("one", &[]), falls("two", &[]), falls("team", &["Owner", "partner"]), hook]);
     let usual = ["owner@example.org".to_owned()];
 
@@ -191,7 +195,7 @@ async fn a_person_hears_once_of_an_event_that_several_rules_and_sites_report(url
         database.store_items_with_alerts(&token, &[message], &rules).await.unwrap();
 
         let told = Mutex::new(Vec::new());
-        let note = |channel: &Channel, bundle| {
+        let note = |channel: &Recipients, bundle| {
             let names = channel.addresses(&usual).iter().map(|to| to.replace("@example.org", "").to_lowercase());
             told.lock().unwrap().extend(if channel.webhook.is_some() {
                 vec!["webhook".to_owned()]
@@ -200,7 +204,7 @@ async fn a_person_hears_once_of_an_event_that_several_rules_and_sites_report(url
             });
             word(channel, bundle)
         };
-        database.bundle_alerts_for(&token, &database.due_channels().await.unwrap(), &usual, note).await.unwrap();
+        database.bundle_alerts_for(&token, &database.due_recipients().await.unwrap(), &usual, note).await.unwrap();
         let mut told = told.into_inner().unwrap();
         told.sort_unstable();
         assert_eq!(told, expected, "{site} at {at_ms}");
@@ -223,7 +227,7 @@ async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
     database.store_items(&token, &[priced(2, "€199"), priced(3, "€249")]).await.unwrap();
     database.remove_watch(&token, &item(1).id, "a@example.org").await.unwrap();
     database.store_items(&token, &[priced(4, "€199")]).await.unwrap();
-    let due = database.due_channels().await.unwrap();
+    let due = database.due_recipients().await.unwrap();
     let (channel, count) = database.bundle_alerts(&token, &due, word).await.unwrap().remove(0).unwrap();
     assert_eq!((channel.to, count), (vec!["a@example.org".to_owned()], 1));
     assert_eq!(database.claim_digest(&token, 2, 100, CLAIM).await.unwrap(), None, "the recipients differ");
@@ -279,7 +283,7 @@ async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {
 async fn a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let mut hook = rule("hook", &[Event::New]);
-    hook.channel.webhook = Some("http://127.0.0.1/hook".into());
+    hook.recipients.webhook = Some("http://127.0.0.1/hook".into());
     database
         .store_items_with_alerts(&token, &(1..=250).map(incoming).collect::<Vec<_>>(), &Rules::from_iter([hook]))
         .await
@@ -358,7 +362,7 @@ async fn a_person_hears_of_a_price_again_only_after_it_was_clearly_higher(url: S
     {
         let batch: Vec<_> = prices.iter().zip(&mut times).map(|(price, at_ms)| priced(at_ms, price)).collect();
         database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
-        database.bundle_alerts(&token, &database.due_channels().await.unwrap(), word).await.unwrap();
+        database.bundle_alerts(&token, &database.due_recipients().await.unwrap(), word).await.unwrap();
         assert_eq!(mails(&database, &token).await.len(), count, "{prices:?}");
     }
 }
@@ -367,7 +371,7 @@ async fn a_wobbling_number_is_mailed_once_but_hides_no_other_alert_and_no_webhoo
     let (database, token) = open_as_leader(&url).await;
     let limited = |name, limit: &str| Rule { limits: vec![limit.parse().unwrap()], ..rule(name, &[]) };
     let mut posted = limited("posted", "heat above 30");
-    posted.channel.webhook = Some("http://127.0.0.1/hook".into());
+    posted.recipients.webhook = Some("http://127.0.0.1/hook".into());
     let door = Rule { changed: vec!["door".into()], ..rule("door", &[]) };
     let rules = Rules::from_iter([limited("warm", "heat above 30"), limited("hot", "heat above 50"), door, posted]);
 
@@ -387,14 +391,14 @@ async fn a_wobbling_number_is_mailed_once_but_hides_no_other_alert_and_no_webhoo
         database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
 
         let counts = Mutex::new((0, 0));
-        let counting = |channel: &Channel, bundle: Bundle| {
+        let counting = |channel: &Recipients, bundle: Bundle| {
             match &bundle {
                 Bundle::Mail(changes) => counts.lock().unwrap().0 += changes.total(),
                 Bundle::Webhook(alerts) => counts.lock().unwrap().1 += alerts.len(),
             }
             word(channel, bundle)
         };
-        while let due @ [_, ..] = database.due_channels().await.unwrap().as_slice() {
+        while let due @ [_, ..] = database.due_recipients().await.unwrap().as_slice() {
             database.bundle_alerts(&token, due, counting).await.unwrap();
         }
         assert_eq!(counts.into_inner().unwrap(), (mailed, posted), "{:?}", fields.first());
@@ -413,10 +417,10 @@ async fn a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit
     store.store_items(&token, &states, &rules).await.unwrap();
     store.remove_item(&token, &item(1).id, None, &rules).await.unwrap();
 
-    let with_limits = |channel: &Channel, bundle| {
+    let with_limits = |channel: &Recipients, bundle| {
         let (count, envelope) = word(channel, bundle);
         (text(format!("{} {}", count.subject, json!(channel.limits))), envelope)
     };
-    store.bundle_alerts(&token, &store.due_channels().await.unwrap(), with_limits).await.unwrap();
+    store.bundle_alerts(&token, &store.due_recipients().await.unwrap(), with_limits).await.unwrap();
     assert_eq!(mails(&database, &token).await, [r#"3 ["air.heat above 30"]"#]);
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use symphony_model::{
-    alert::{Channel, Event, Message, Notice, Rule, Rules},
+    alert::{Event, Message, Notice, Recipients, Rule, Rules},
     item::Item,
     records::{MailOutcome, MailText},
 };
@@ -25,7 +25,7 @@ async fn the_rules_of_a_channel_share_one_message_with_the_best_of_a_sale(url: S
     let (database, token) = open_as_leader(&url).await;
     let of_site = |site: &str| {
         let mut rule = Rule { site: Some(site.into()), price_fell: Some(0), ..rule(site, &[Event::Gone]) };
-        rule.channel.notify = vec!["ntfy://topic".into()];
+        rule.recipients.notify = vec!["ntfy://topic".into()];
         rule
     };
     let (store, rules) = (Store::from(database), Rules::from_iter(["0", "1"].map(of_site)));
@@ -38,12 +38,12 @@ async fn the_rules_of_a_channel_share_one_message_with_the_best_of_a_sale(url: S
         };
         store.store_items(&token, &(0..1000).map(priced).collect::<Vec<_>>(), &rules).await.unwrap();
     }
-    let word = |channel: &Channel, bundle| {
+    let word = |channel: &Recipients, bundle| {
         let Bundle::Mail(changes) = bundle else { panic!("a service gets a summary") };
         assert!(changes.first.iter().any(|change| change.values.title == "Product 987"));
         Message::default().to(channel.destination.as_ref().unwrap())
     };
-    let bundled = store.bundle_alerts(&token, &store.due_channels().await.unwrap(), word).await.unwrap();
+    let bundled = store.bundle_alerts(&token, &store.due_recipients().await.unwrap(), word).await.unwrap();
     assert_eq!(bundled.into_iter().flatten().map(|(_, count)| count).collect::<Vec<_>>(), [1000]);
 }
 
@@ -53,7 +53,7 @@ async fn a_busy_or_paused_receiver_delays_no_other(url: String) {
     for (topic, number) in [("dead", 1), ("dead", 2), ("dead", 3), ("live", 1), ("live", 2)] {
         let key = format!("{topic}{number}");
         let notice = Notice::from(MailText { subject: key.clone(), body: String::new() });
-        let channel = Channel { notify: vec![format!("ntfy://{topic}")], ..Channel::default() };
+        let channel = Recipients { notify: vec![format!("ntfy://{topic}")], ..Recipients::default() };
         store.report(&token, &key, &notice, &channel).await.unwrap();
     }
     let claim = async |expected: &[&str]| {

@@ -144,12 +144,12 @@ async fn a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary(url: Strin
 
     let fall = Rule { price_fell: Some(1), ..rule("fall", &[]) };
     let mut back = rule("back", &[Event::BackInStock]);
-    back.channel.to = vec!["buyer@example.org".into()];
+    back.recipients.to = vec!["buyer@example.org".into()];
     let rules = Rules::from_iter([back, fall]);
     database.store_items_with_alerts(&token, &[priced(3_000, "5 EUR")], &rules).await.unwrap();
-    assert_eq!(database.due_channels().await.unwrap().len(), 1, "only the fall");
+    assert_eq!(database.due_recipients().await.unwrap().len(), 1, "only the fall");
     database.store_items_with_alerts(&token, &[of_site("shop", 2, 3_000)], &rules).await.unwrap();
-    assert_eq!(database.due_channels().await.unwrap().len(), 2, "an item that had left is back");
+    assert_eq!(database.due_recipients().await.unwrap().len(), 2, "an item that had left is back");
 }
 
 async fn a_renamed_site_keeps_its_items_its_history_and_its_late_messages(url: String) {
@@ -173,10 +173,10 @@ async fn a_renamed_site_keeps_its_items_its_history_and_its_late_messages(url: S
     let old = ChangeQuery { site: Some("shop".into()), ..ChangeQuery::default() };
     assert_eq!(database.latest_changes(&old).await.unwrap().rows, []);
     let summary = database.due_summaries().await.unwrap().pop().unwrap();
-    assert_eq!((summary.changes.total(), database.due_channels().await.unwrap().len()), (1_202, 0));
+    assert_eq!((summary.changes.total(), database.due_recipients().await.unwrap().len()), (1_202, 0));
     database.close_summary(&token, &summary, None).await.unwrap();
     super::alerts::release(&database, &token).await;
-    assert_eq!(database.due_channels().await.unwrap().len(), 1, "the alert of the first run");
+    assert_eq!(database.due_recipients().await.unwrap().len(), 1, "the alert of the first run");
 }
 
 async fn a_removed_site_has_no_item_on_sale_even_after_late_messages(url: String) {
@@ -191,7 +191,7 @@ async fn a_removed_site_has_no_item_on_sale_even_after_late_messages(url: String
     assert_eq!(database.store_items_with_alerts(&token, &late, &rules).await.unwrap(), [Outcome::Stored; 2]);
     database.store_run(&token, &run(later_ms, &[], Some(RunResult::default()))).await.unwrap();
     assert_eq!((on_sale(&database, "shop").await, database.counts().await.unwrap().items), (0, 1_201));
-    assert!(database.due_channels().await.unwrap().is_empty() && database.due_summaries().await.unwrap().is_empty());
+    assert!(database.due_recipients().await.unwrap().is_empty() && database.due_summaries().await.unwrap().is_empty());
     assert_eq!((listed(&database).await, database.worst_sites(&["shop"], 0, (0, 9)).await.unwrap()), (vec![], vec![]));
 
     declare(&database, &token, &[site("shop", "b")]).await;

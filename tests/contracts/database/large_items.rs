@@ -104,7 +104,7 @@ async fn short_pages_and_a_scan_have_each_large_item_once(url: String) {
 async fn the_alerts_about_large_items_are_all_sent(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let mut hook = rule("hook", &[Event::New]);
-    hook.channel.webhook = Some("http://127.0.0.1/".into());
+    hook.recipients.webhook = Some("http://127.0.0.1/".into());
     let rules = Rules::from_iter([hook, rule("mail", &[Event::New])]);
     store_all(&Store::from(database.clone()), &token, (1..=COUNT).map(|number| large(number, 1)), &rules).await;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use symphony_model::{
-    alert::Channel,
+    alert::Recipients,
     feed::{
         FeedSettings, ListState,
         link::{LinkState, ListLink},
@@ -84,7 +84,7 @@ async fn a_notice_with_an_unknown_key_is_never_withdrawn(url: String) {
     let (store, token) = open(&url).await;
     let keys = ["fault-queue-1", "leader-9", "currency-of-a-later-release", "overdue-again"];
     for key in keys {
-        store.report(&token, key, &text(key).into(), &Channel::default()).await.unwrap();
+        store.report(&token, key, &text(key).into(), &Recipients::default()).await.unwrap();
     }
 
     store.withdraw_stale_notices(&token, &[].into(), Duration::ZERO).await.unwrap();

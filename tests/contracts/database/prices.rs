@@ -159,5 +159,5 @@ async fn a_discount_that_an_earlier_release_took_for_the_price_is_forgotten_in_s
     let price_below = Limit::from_price(&"200 EUR".parse().unwrap());
     let rules = Rules::from_iter([Rule { price_below, price_fell: Some(0), price_rose: Some(0), ..Rule::default() }]);
     store.store_items(&token, &[order(2, "paid")], &rules).await.unwrap();
-    assert_eq!(store.due_channels().await.unwrap(), [""; 0]);
+    assert_eq!(store.due_recipients().await.unwrap(), [""; 0]);
 }

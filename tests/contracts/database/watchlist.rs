@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use serde_json::json;
 use symphony_adapters::database::{Database, Token};
 use symphony_model::{
-    alert::{Channel, Envelope, Event, Limit, Notice, Rule, Rules, Scope, Watch},
+    alert::{Envelope, Event, Limit, Notice, Recipients, Rule, Rules, Scope, Watch},
     definition::Definition,
     health::Condition,
     run::{
@@ -263,7 +263,7 @@ async fn the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run(url:
     let Tracked { store, token, .. } = &tracked;
     tracked.end_run(10, None).await;
     for key in ["unread-shop-11-0", "unread-shop-11-0-to-1"] {
-        store.report(token, key, &text("Unread").into(), &Channel::default()).await.unwrap();
+        store.report(token, key, &text("Unread").into(), &Recipients::default()).await.unwrap();
     }
     assert!(tracked.keeps_a_notice(&Sites::new()).await);
 
@@ -341,7 +341,7 @@ async fn a_price_without_a_result_is_in_the_history_also_after_retention(url: St
 async fn a_webhook_gets_the_alert_of_a_change_and_that_of_its_check(url: String) {
     let mut tracked = Tracked::open(&url).await;
     let mut rule = tracked.rules.product_alert("shop").unwrap().clone();
-    rule.channel.webhook = Some("https://hook.example/".into());
+    rule.recipients.webhook = Some("https://hook.example/".into());
     tracked.rules = Rules::from_iter([Rule { price_fell: Some(1000), changed: vec!["price".into()], ..rule }]);
 
     let Tracked { store, token, rules, .. } = &tracked;
@@ -354,5 +354,5 @@ async fn a_webhook_gets_the_alert_of_a_change_and_that_of_its_check(url: String)
         assert!(events == [[Event::PriceFell, Event::Changed]] || events == [[Event::Target]], "{events:?}");
         (text(String::new()), Envelope::default())
     };
-    assert_eq!(store.bundle_alerts(token, &store.due_channels().await.unwrap(), word).await.unwrap().len(), 2);
+    assert_eq!(store.bundle_alerts(token, &store.due_recipients().await.unwrap(), word).await.unwrap().len(), 2);
 }

@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::{Value, json};
 use symphony_model::{
-    alert::{Channel, Event, Limit, Rule, Rules, Scope},
+    alert::{Event, Limit, Recipients, Rule, Rules, Scope},
     change::{Candidate, Change, ItemState, MessageKind, Offers, product::Numbers},
     definition::{Catalog, Expected, Kind},
     item::{Item, Money},
@@ -153,7 +153,7 @@ impl World {
         if let Some(variant) = product.variant_to_adopt(site, result, items) {
             product.choose_variant(Some(variant.clone()), &self.facts(name, 0));
         }
-        let rule = self.rules.iter().find(|rule| rule.channel.rule == name);
+        let rule = self.rules.iter().find(|rule| rule.recipients.rule == name);
         let alerts = product.check(&Check {
             site,
             started_at_ms: self.now_ms - 1,
@@ -206,7 +206,7 @@ impl World {
     fn send(&mut self, alerts: Vec<Raised>) {
         for alert in alerts {
             let change = alert.offer.change.as_deref().or(self.changes.iter().rfind(|it| it.id == alert.change_id));
-            self.record.add_alert(&alert.channel.rule, &json!({"events": alert.events, "change": change}));
+            self.record.add_alert(&alert.recipients.rule, &json!({"events": alert.events, "change": change}));
         }
     }
 
@@ -229,7 +229,11 @@ impl World {
 
 fn rule(name: &str, has_percentage: bool) -> Rule {
     Rule {
-        channel: Channel { rule: name.into(), webhook: Some("https://hook.example/".into()), ..Channel::default() },
+        recipients: Recipients {
+            rule: name.into(),
+            webhook: Some("https://hook.example/".into()),
+            ..Recipients::default()
+        },
         price_fell: has_percentage.then_some(i64::from(FALL_PERCENT) * 100),
         events: vec![Event::BackInStock],
         ..Rule::default()

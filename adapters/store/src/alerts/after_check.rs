@@ -41,7 +41,7 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
             let waiting = write.session.run(WAITING, &[&new.channel_hash, &new.change_id]).await?;
             if let Some(WaitingAlert { item_id, events }) = waiting.all()?.pop() {
                 let is_same_item = alert.offer.change.as_ref().is_none_or(|change| change.item_id == item_id);
-                let is_for_people = alert.channel.webhook.is_none();
+                let is_for_people = alert.recipients.webhook.is_none();
                 if is_same_item && is_for_people {
                     merge(write, &new, row::parse(&events)?, &alert.events).await?;
                     continue;

@@ -12,7 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde::Deserialize;
 use symphony_model::{
-    alert::{Alert, Channel, Envelope},
+    alert::{Alert, Envelope, Recipients},
     change::{Change, ChangeKind, ChangeSummary},
     item::weight::Weight,
     records::{MailText, Token},
@@ -109,7 +109,7 @@ impl Bundle {
 
 impl Store {
     /// Returns the hashes of the recipients for whom an alert is due.
-    pub async fn due_channels(&self) -> Result<Vec<String>, DatabaseError> {
+    pub async fn due_recipients(&self) -> Result<Vec<String>, DatabaseError> {
         self.read(DUE_HASHES, &[]).await?.column()
     }
 
@@ -118,8 +118,8 @@ impl Store {
         &self,
         token: &Token,
         hashes: &[String],
-        word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
-    ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
+        word: impl Fn(&Recipients, Bundle) -> (MailText, Envelope),
+    ) -> Result<Vec<Option<(Recipients, u64)>>, DatabaseError> {
         self.bundle_alerts_for(token, hashes, &[], word).await
     }
 
@@ -133,8 +133,8 @@ impl Store {
         token: &Token,
         hashes: &[String],
         usual: &[String],
-        word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
-    ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
+        word: impl Fn(&Recipients, Bundle) -> (MailText, Envelope),
+    ) -> Result<Vec<Option<(Recipients, u64)>>, DatabaseError> {
         heavy::with_heavy_permit(|| Box::pin(self.bundle_step(token, hashes, usual, &word))).await
     }
 
@@ -143,8 +143,8 @@ impl Store {
         token: &Token,
         hashes: &[String],
         usual: &[String],
-        word: impl Fn(&Channel, Bundle) -> (MailText, Envelope),
-    ) -> Result<Vec<Option<(Channel, u64)>>, DatabaseError> {
+        word: impl Fn(&Recipients, Bundle) -> (MailText, Envelope),
+    ) -> Result<Vec<Option<(Recipients, u64)>>, DatabaseError> {
         let mut write = self.write(token).await?;
         let groups = WaitingAlerts::read(&mut write, hashes).await?;
 
@@ -185,14 +185,14 @@ struct Bundled {
 }
 
 struct AddressedBundle {
-    recipients: Channel,
+    recipients: Recipients,
     bundle: Bundle,
 }
 
 /// The oldest waiting alerts for one hash.
 struct WaitingAlerts<'a> {
     hash: &'a str,
-    recipients: Channel,
+    recipients: Recipients,
     /// The key of their mail in the outbox.
     key: String,
     /// Up to [`READ_ALERTS_MAX`] or [`LIMIT_ALERTS_MAX`], and fewer if their changes are large. They are in the order of their
@@ -314,9 +314,9 @@ impl<'a> WaitingAlerts<'a> {
 }
 
 /// Returns the recipients of the first alert, with the rules of all alerts.
-fn merged_recipients(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
-    let Some(first) = alerts.first() else { return Ok(Channel::default()) };
-    let mut recipients: Channel = row::parse(&first.channel)?;
+fn merged_recipients(alerts: &[AlertRow]) -> Result<Recipients, DatabaseError> {
+    let Some(first) = alerts.first() else { return Ok(Recipients::default()) };
+    let mut recipients: Recipients = row::parse(&first.channel)?;
     for other in alerts.iter().map(|alert| &alert.channel).collect::<BTreeSet<_>>() {
         recipients.merge(row::parse(other)?);
     }
@@ -330,7 +330,7 @@ fn merged_recipients(alerts: &[AlertRow]) -> Result<Channel, DatabaseError> {
 async fn long_mail(
     write: &mut Write,
     hash: &str,
-    recipients: &Channel,
+    recipients: &Recipients,
     known_change_id: i64,
 ) -> Result<Bundled, DatabaseError> {
     let rows: Vec<ExampleRow> = write.session.run(EXAMPLES, &[&hash, &MAIL_ALERTS_MAX, &EXAMPLES_MAX]).await?.all()?;

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::{
-    alert::{Channel, Event, UsualChannel, told},
+    alert::{Event, Recipients, UsualChannel, told},
     update::Raised,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -86,7 +86,7 @@ pub(super) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<
     let mut limit_rows: HashMap<RowKey, usize> = HashMap::new();
 
     for alert in most_detailed_first(alerts) {
-        let receivers = match known_receivers.entry((value::json(&alert.channel)?, alert.digest)) {
+        let receivers = match known_receivers.entry((value::json(&alert.recipients)?, alert.digest)) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(stored_receivers(alert, &usual)?),
         };
@@ -137,7 +137,7 @@ async fn sites_in_first_run<'a>(write: &mut Write, alerts: &'a [Raised]) -> Resu
 fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
     let mut ordered: Vec<_> = alerts.iter().collect();
     ordered.sort_by_key(|alert| {
-        let has_details = alert.channel.rival.is_some() || !told::may_repeat(&alert.events);
+        let has_details = alert.recipients.rival.is_some() || !told::may_repeat(&alert.events);
         // False sorts before true.
         (!names_limit(alert), !has_details)
     });
@@ -146,13 +146,13 @@ fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
 
 /// Returns whether an alert is for people, and its rule has a limit for a number.
 fn names_limit(alert: &Raised) -> bool {
-    !alert.channel.limits.is_empty() && alert.channel.webhook.is_none()
+    !alert.recipients.limits.is_empty() && alert.recipients.webhook.is_none()
 }
 
 /// Returns the receivers of an alert. `usual` are the channels of the Settings page.
 fn stored_receivers(alert: &Raised, usual: &[UsualChannel]) -> Result<Vec<StoredReceiver>, DatabaseError> {
     let mut receivers = Vec::new();
-    for receiver in alert.channel.split(usual.iter().filter(|it| it.alerts), alert.digest) {
+    for receiver in alert.recipients.split(usual.iter().filter(|it| it.alerts), alert.digest) {
         let json = value::json(&receiver)?;
         let hash = short_hash(&value::json(&receiver.bundled_by())?);
         receivers.push(StoredReceiver { json, hash });
@@ -171,8 +171,8 @@ impl NewAlert<'_> {
         events.extend(&other.events);
         self.events = value::json(&events)?;
 
-        let mut recipients: Channel = row::parse(&self.channel)?;
-        recipients.merge(other.channel.clone());
+        let mut recipients: Recipients = row::parse(&self.channel)?;
+        recipients.merge(other.recipients.clone());
         self.channel = value::json(&recipients)?;
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use symphony_model::{
     alert::{
-        Alert, Channel,
+        Alert, Recipients,
         told::{self, News},
     },
     change::{Change, ChangeSummary},
@@ -59,7 +59,7 @@ struct ToldRow {
 
 /// One mail or message, and who gets it.
 pub(super) struct UntoldChanges {
-    pub(super) recipients: Channel,
+    pub(super) recipients: Recipients,
     pub(super) changes: ChangeSummary,
 }
 
@@ -70,7 +70,7 @@ pub(super) struct UntoldChanges {
 /// reports the change of a tracked product instead.
 pub(super) async fn tell(
     write: &mut Write,
-    recipients: &Channel,
+    recipients: &Recipients,
     usual: &[String],
     alerts: &[Alert],
     causes: &HashMap<i64, Change>,
@@ -114,7 +114,7 @@ pub(super) async fn tell(
     Ok(mails)
 }
 
-fn news_of(alert: &Alert, recipients: &Channel, causes: &HashMap<i64, Change>) -> News {
+fn news_of(alert: &Alert, recipients: &Recipients, causes: &HashMap<i64, Change>) -> News {
     let mut news = News::new(&alert.change, &alert.events);
     news.add_limits(&alert.change, &recipients.limits);
     if let Some(cause) = causes.get(&news.change_id) {

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use symphony_model::{
-    alert::{Channel, Envelope, Notice, UsualChannel},
+    alert::{Envelope, Notice, Recipients, UsualChannel},
     notice::Receiver,
     records::{NewMail, Outcome, Token},
 };
@@ -30,7 +30,7 @@ const INSERT: &str = "
     VALUES ($1, $2, $3, $4, $4, $5, NULLIF($6, ''), NULLIF($7, ''), NULLIF($8, '')) ON CONFLICT (key) DO NOTHING";
 
 /// Those who get a row of one notice. Each [`Receiver`] is the end of the key of its row.
-pub(crate) type Receivers = BTreeMap<Receiver, Channel>;
+pub(crate) type Receivers = BTreeMap<Receiver, Recipients>;
 
 impl Store {
     /// Adds a mail to the outbox, once for each [`NewMail::key`].
@@ -41,7 +41,13 @@ impl Store {
     }
 
     /// Adds a notice to the outbox for some recipients, once for each `key`.
-    pub async fn report(&self, token: &Token, key: &str, notice: &Notice, to: &Channel) -> Result<(), DatabaseError> {
+    pub async fn report(
+        &self,
+        token: &Token,
+        key: &str,
+        notice: &Notice,
+        to: &Recipients,
+    ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         report(&mut write, key, notice, to).await?;
         write.commit().await
@@ -49,7 +55,12 @@ impl Store {
 }
 
 /// As [`Store::report`], as part of a write.
-pub(crate) async fn report(write: &mut Write, key: &str, notice: &Notice, to: &Channel) -> Result<(), DatabaseError> {
+pub(crate) async fn report(
+    write: &mut Write,
+    key: &str,
+    notice: &Notice,
+    to: &Recipients,
+) -> Result<(), DatabaseError> {
     let usual = channels::read(&mut write.session).await?;
     for (receiver, part) in receivers(to, &usual) {
         let (text, envelope) = notice.to(&part);
@@ -60,7 +71,7 @@ pub(crate) async fn report(write: &mut Write, key: &str, notice: &Notice, to: &C
 
 /// Returns the mail and the notification services by which a problem reaches the recipients `to`. `usual` are the channels
 /// of the Settings page.
-pub(crate) fn receivers(to: &Channel, usual: &[UsualChannel]) -> Receivers {
+pub(crate) fn receivers(to: &Recipients, usual: &[UsualChannel]) -> Receivers {
     let parts = to.split(usual.iter().filter(|it| it.problems), Duration::ZERO);
 
     let mut receivers = Receivers::new();

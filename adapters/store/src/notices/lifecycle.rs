@@ -1,7 +1,7 @@
 //! Adds the notices about a problem to the outbox, and withdraws those that are outdated before they could leave.
 
 use symphony_model::{
-    alert::{Channel, Notice},
+    alert::{Notice, Recipients},
     notice::{Ending, NoticeKey, NoticeStep, Phase, Presence, Subject},
     records::Token,
     watchlist::Outage,
@@ -41,7 +41,7 @@ impl Store {
         subject: &Subject,
         at_ms: i64,
         notice: &Notice,
-        to: Channel,
+        to: Recipients,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         let receivers = receivers::find(&mut write, subject.kind(), &[to]).await?;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use symphony_model::{
-    alert::{Channel, UsualChannel},
+    alert::{Recipients, UsualChannel},
     notice::{Audience, NoticeKind, Receiver},
     text::fnv,
 };
@@ -16,14 +16,14 @@ use crate::write::Write;
 
 /// Returns the mails and the notification services of the usual recipients.
 pub(crate) async fn usual(write: &mut Write, kind: NoticeKind) -> Result<Receivers, DatabaseError> {
-    find(write, kind, &[Channel::default()]).await
+    find(write, kind, &[Recipients::default()]).await
 }
 
 /// Returns the mails and the notification services of some recipients. [`Audience::Recipient`] takes only one.
 pub(crate) async fn find(
     write: &mut Write,
     kind: NoticeKind,
-    recipients: &[Channel],
+    recipients: &[Recipients],
 ) -> Result<Receivers, DatabaseError> {
     let usual = channels::read(&mut write.session).await?;
     match kind.policy().audience {
@@ -37,7 +37,7 @@ pub(crate) async fn find(
 
 /// Returns each receiver once. `is_wanted` chooses among the channels of the Settings page.
 fn watchers(
-    recipients: &[Channel],
+    recipients: &[Recipients],
     usual: &[UsualChannel],
     is_wanted: fn(&UsualChannel) -> bool,
 ) -> Result<Receivers, DatabaseError> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use symphony_model::{
-    alert::{Channel, Watch},
+    alert::{Recipients, Watch},
     notice::{KeyName, NoticeKind, Phase, Receiver, Subject},
     watchlist::{
         OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
@@ -156,11 +156,15 @@ impl Products<'_> {
     }
 
     /// Returns who hears of a product's problems. Those who wait for its alerts hear that none can come.
-    pub(super) fn recipients(&self, name: &str, watches: &[Watch]) -> Vec<Channel> {
+    pub(super) fn recipients(&self, name: &str, watches: &[Watch]) -> Vec<Recipients> {
         let rule = self.rules.product_alert(name);
-        let mut recipients = vec![Channel::default()];
-        recipients.extend(rule.map(|rule| Channel { rule: String::new(), webhook: None, ..rule.channel.clone() }));
-        recipients.extend(watches.iter().map(Watch::channel));
+        let mut recipients = vec![Recipients::default()];
+        recipients.extend(rule.map(|rule| Recipients {
+            rule: String::new(),
+            webhook: None,
+            ..rule.recipients.clone()
+        }));
+        recipients.extend(watches.iter().map(Watch::recipients));
         recipients
     }
 }

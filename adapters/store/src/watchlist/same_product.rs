@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use symphony_model::{
-    alert::Channel,
+    alert::Recipients,
     item::Item,
     notice::{KeyName, Receiver, Subject},
     watchlist::{HealthNotice, Product, ProductView, TrackedSite},
@@ -71,7 +71,7 @@ async fn send_notices(
     asked: &[ProductView],
 ) -> Result<(), DatabaseError> {
     let subject = Subject::Question { shop: KeyName::new(shop) };
-    let mut by_receiver: BTreeMap<Receiver, (Channel, Vec<ProductView>)> = BTreeMap::new();
+    let mut by_receiver: BTreeMap<Receiver, (Recipients, Vec<ProductView>)> = BTreeMap::new();
     for product in asked {
         let watches = health::watches(write, &product.name).await?;
         let recipients = products.recipients(&product.name, &watches);

@@ -163,7 +163,7 @@ fn a_person_hears_when_a_product_becomes_buyable_and_a_webhook_keeps_its_events(
     for (before, after) in [(&sold_out, &preorder), (&sold_out, &price), (&json!({}), &price)] {
         for (webhook, events) in [(None, &[Event::BackInStock][..]), (Some("https://hook.example/"), &[])] {
             let mut rug = Tracked::with(Rule { events: vec![Event::BackInStock], ..Rule::default() });
-            rug.rule.channel.webhook = webhook.map(Into::into);
+            rug.rule.recipients.webhook = webhook.map(Into::into);
             rug.store(vec![item("0", "u", "Rug", before)]);
             rug.check(&rug.result(None));
 
@@ -185,8 +185,8 @@ fn a_price_that_the_user_has_picked_is_no_arrival() {
 #[test]
 fn a_webhook_keeps_the_falls_that_a_phone_is_spared() {
     let mut rug = Tracked::with_falls();
-    rug.rule.channel.webhook = Some("https://hook.example/".into());
-    rug.rule.channel.notify = vec!["ntfy://topic".into()];
+    rug.rule.recipients.webhook = Some("https://hook.example/".into());
+    rug.rule.recipients.notify = vec!["ntfy://topic".into()];
     let alerts = ["€100", "€90", "€100", "€98"].map(|page| rug.sees(page).len());
     assert_eq!(alerts, [0, 2, 0, 1]);
 }

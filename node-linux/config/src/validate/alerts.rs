@@ -15,7 +15,7 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
     for (index, settings) in alerts.iter().enumerate() {
         let path = Path::default().key("alerts").index(index);
         let rule = settings.rule(index);
-        let name = &rule.channel.rule;
+        let name = &rule.recipients.rule;
         check.require(
             names.insert(name.clone()),
             &path.key("name"),
@@ -43,7 +43,7 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
         for (index, address) in settings.to.iter().enumerate() {
             check.accept(text::mail_address(address), &path.key("to").index(index));
         }
-        let urls = (1..).zip(&rule.channel.notify).filter(|(_, url)| !url.contains(PLACEHOLDER));
+        let urls = (1..).zip(&rule.recipients.notify).filter(|(_, url)| !url.contains(PLACEHOLDER));
         for (place, reason) in urls.filter_map(|(place, url)| Some((place, Destination::parse(url).err()?))) {
             let place = if settings.notify.len() > 1 { format!("number {place}: ") } else { String::new() };
             check.secret_problem(&path.key("notify"), place + &reason);
@@ -51,7 +51,7 @@ pub(super) fn check(check: &mut Check<'_>, alerts: &[AlertSettings]) {
         if settings.notify.len() > CHANNELS_MAX {
             check.secret_problem(&path.key("notify"), format!("a rule has at most {CHANNELS_MAX} channels"));
         }
-        if let Some(url) = rule.channel.webhook_url() {
+        if let Some(url) = rule.recipients.webhook_url() {
             // The placeholder stands for the webhook that the database has for this rule.
             if url != PLACEHOLDER
                 && let Err(message) = text::url(url, &["http", "https"], &[])

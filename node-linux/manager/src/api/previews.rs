@@ -14,7 +14,7 @@ use serde_json::{Map, Value};
 use symphony_client::WebClient;
 use symphony_config::{AlertSettings, Config, Site, definition::checked, list_link, mail_client};
 use symphony_model::{
-    alert::Channel,
+    alert::Recipients,
     definition::{Kind, SettingsRequest},
     feed::{
         FeedSettings,
@@ -171,14 +171,14 @@ async fn send(
         (Some(name), _) => {
             let stored = previews.stored(Kind::Rule, &name).await?.and_then(|it| AlertSettings::deserialize(it).ok());
             let rule = stored.ok_or_else(|| Problem::not_found(format!("there is no rule {name:?}")))?.rule(0);
-            Channel { rule: name, ..rule.channel }.split(usual.iter().filter(|it| it.alerts), Duration::ZERO)
+            Recipients { rule: name, ..rule.recipients }.split(usual.iter().filter(|it| it.alerts), Duration::ZERO)
         }
         (None, Some(name)) => {
             let url = usual.into_iter().find(|it| it.name == name).map(|it| it.url);
             let url = url.ok_or_else(|| Problem::not_found(format!("there is no channel {name:?}")))?;
-            Channel { notify: vec![url], ..Channel::default() }.split([].into_iter(), Duration::ZERO)
+            Recipients { notify: vec![url], ..Recipients::default() }.split([].into_iter(), Duration::ZERO)
         }
-        (None, None) => vec![Channel { rule: "test".to_owned(), ..Channel::default() }],
+        (None, None) => vec![Recipients { rule: "test".to_owned(), ..Recipients::default() }],
     };
     let stored = tokio::try_join!(database.preference(MailServer::NAME), database.preference(General::NAME));
     let (server, general): (Option<MailServer>, Option<General>) = stored.map_err(|error| read_failed(&error))?;

@@ -7,7 +7,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use futures_util::future::join_all;
 use symphony_model::{
-    alert::{Channel, Destination, Notice},
+    alert::{Destination, Notice, Recipients},
     records::MailText,
 };
 use symphony_notify::webhook::{WebhookClient, WebhookError};
@@ -42,7 +42,7 @@ struct Sender {
 
 /// The way to one receiver.
 struct Lane {
-    receiver: Channel,
+    receiver: Recipients,
     /// The notices that only other receivers have got, the oldest first.
     waiting: VecDeque<Notice>,
     /// Set while the latest attempt has failed, and its notice is still to be sent.
@@ -132,7 +132,7 @@ impl Delivery {
 }
 
 impl Lane {
-    fn new(receiver: Channel) -> Self {
+    fn new(receiver: Recipients) -> Self {
         Self { receiver, waiting: VecDeque::new(), failure: None, backoff: Backoff::new(RETRY_MIN, RETRY_MAX) }
     }
 
@@ -188,7 +188,7 @@ impl Lane {
 }
 
 impl Sender {
-    async fn send(&self, receiver: &Channel, notice: &Notice) -> Result<(), Undelivered> {
+    async fn send(&self, receiver: &Recipients, notice: &Notice) -> Result<(), Undelivered> {
         let (text, _) = notice.to(receiver);
         match &receiver.destination {
             Some(destination) => Ok(self.post(destination, &wording::key(notice), text).await?),

@@ -33,7 +33,7 @@ fn describe_value(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use symphony_model::alert::Channel;
+    use symphony_model::alert::Recipients;
 
     use super::*;
     use crate::line::{
@@ -47,7 +47,7 @@ mod tests {
         new["_doubts"] =
             json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
         assert_eq!(
-            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), &Channel::default())
+            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), &Recipients::default())
                 .description(),
             "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
         );

@@ -141,7 +141,7 @@ fn site_with_price(site: &str, price: &Money) -> String {
 
 #[cfg(test)]
 mod tests {
-    use symphony_model::alert::Channel;
+    use symphony_model::alert::Recipients;
 
     use super::*;
     use crate::line::tests::{change, offer};
@@ -150,7 +150,7 @@ mod tests {
     fn an_undercut_names_the_site_of_the_rule_and_both_prices() {
         let of =
             |site: &str, price: &str| Offer { site: site.into(), item_id: "b".into(), price: price.parse().unwrap() };
-        let rival = |site: &str| Channel { rival: Some(site.into()), ..Channel::default() };
+        let rival = |site: &str| Recipients { rival: Some(site.into()), ..Recipients::default() };
         let mut fall = change(ChangeKind::Back, "Mirror", offer("€54", 0), offer("€39", 1));
         fall.values.undercuts = vec![of("other", "€42"), of("mine", "€46")];
         assert!(Line::new(&fall, &rival("mine")).description().contains("shop (€39) is cheaper than mine (€46)"));

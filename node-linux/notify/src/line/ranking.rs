@@ -81,7 +81,7 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
-    use symphony_model::alert::Channel;
+    use symphony_model::alert::Recipients;
 
     use super::*;
     use crate::line::tests::{change, offer};
@@ -90,7 +90,7 @@ mod tests {
     fn the_largest_fall_comes_first() {
         let changes = [("rise", "€6", 1), ("stock", "€5", 2), ("small", "€4", 1), ("large", "€1", 1)]
             .map(|(title, price, stock)| change(ChangeKind::Changed, title, offer("€5", 1), offer(price, stock)));
-        let channel = Channel::default();
+        let channel = Recipients::default();
         let mut lines: Vec<_> = changes.iter().map(|change| Line::new(change, &channel)).collect();
 
         sort(&mut lines, &VerdictsById::new());

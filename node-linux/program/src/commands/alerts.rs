@@ -12,7 +12,7 @@ use serde::{Deserialize as _, Serialize};
 use symphony_client::WebClient;
 use symphony_config::{AlertSettings, Config, Sources, mail_client};
 use symphony_model::{
-    alert::{Alert, Channel, Rule},
+    alert::{Alert, Recipients, Rule},
     change::{Change, ChangeFeed},
     definition::Kind,
     secret::PLACEHOLDER,
@@ -73,7 +73,7 @@ struct RuleTrial {
     #[serde(skip_serializing_if = "Option::is_none")]
     sample: Option<String>,
     #[serde(skip)]
-    channel: Channel,
+    channel: Recipients,
 }
 
 impl AlertsCommand {
@@ -91,10 +91,10 @@ impl AlertsCommand {
         let mut rules = symphony_notify::rules(&loaded.config);
         let stored = definitions::stored(Kind::Rule, options.manager.url.as_ref(), &loaded.config);
         // A rule of this file may be a draft of the one in the database.
-        let own: Vec<_> = rules.iter().map(|rule| rule.channel.rule.clone()).collect();
+        let own: Vec<_> = rules.iter().map(|rule| rule.recipients.rule.clone()).collect();
         rules.extend(stored.into_iter().filter(|stored| !own.contains(&stored.name)).filter_map(|stored| {
             let rule = AlertSettings::deserialize(stored.settings).ok()?.rule(0);
-            Some(Rule { channel: Channel { rule: stored.name, ..rule.channel }, ..rule })
+            Some(Rule { recipients: Recipients { rule: stored.name, ..rule.recipients }, ..rule })
         }));
         let rules = match select_rules(rules, options.rule.as_deref()) {
             Ok(rules) => rules,
@@ -123,8 +123,8 @@ fn select_rules(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, S
         );
     }
     if let Some(name) = name {
-        let names: Vec<_> = rules.iter().map(|rule| format!("{:?}", rule.channel.rule)).collect();
-        rules.retain(|rule| rule.channel.rule == name);
+        let names: Vec<_> = rules.iter().map(|rule| format!("{:?}", rule.recipients.rule)).collect();
+        rules.retain(|rule| rule.recipients.rule == name);
         if rules.is_empty() {
             return Err(format!("no rule is called {name:?}; the rules are {}", names.join(", ")));
         }
@@ -134,11 +134,11 @@ fn select_rules(mut rules: Vec<Rule>, name: Option<&str>) -> Result<Vec<Rule>, S
 
 /// Sends a sample from this machine, and returns where it went.
 async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Option<&Alert>) -> Result<String, String> {
-    if rule.channel.webhook_url() == Some(PLACEHOLDER) {
+    if rule.recipients.webhook_url() == Some(PLACEHOLDER) {
         return Err(
             "the database shows no webhook; put the rule with its URL into a file, and name it with --config".into()
         );
-    } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
+    } else if rule.recipients.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
         return Err(
             "the database shows no channel; send the test from the rule's page, or with POST /v1/samples".into()
         );
@@ -146,7 +146,8 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
     let tls = config.tls.client().map_err(|error| error.to_string())?;
     let mail = mail_client(&config.mail).ok_or("set mail.url and mail.to in this configuration");
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
-    let channel = Channel { rival: rule.cheaper_than.clone(), limits: rule.limits.clone(), ..rule.channel.clone() };
+    let channel =
+        Recipients { rival: rule.cheaper_than.clone(), limits: rule.limits.clone(), ..rule.recipients.clone() };
     sample::send(mail, &tls, &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
 }
 
@@ -160,10 +161,10 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
         }
     }
     let tried = |rule: &Rule| RuleTrial {
-        rule: rule.channel.rule.clone(),
+        rule: rule.recipients.rule.clone(),
         alerts: dry_run::alerts(rule, &changes, &items),
         sample: None,
-        channel: rule.alert_channel(),
+        channel: rule.alert_recipients(),
     };
     Ok(Trial { changes: changes.len(), rules: rules.iter().map(tried).collect() })
 }

@@ -101,7 +101,7 @@ async fn poll(
     let delivered = latest.iter().filter(|(file, _)| file.stored_at_ms >= started_at_ms).count() as u64;
     let summaries = pipeline.database.due_summaries().await?.len();
     let held = usize::from(!pipeline.database.deferred().await?.is_empty());
-    let unwritten = summaries + held + pipeline.database.due_channels().await?.len();
+    let unwritten = summaries + held + pipeline.database.due_recipients().await?.len();
     let counts = pipeline.database.counts().await?;
     let scraped = totals.items_seen.saturating_sub(totals.items_refused);
     let missing = [

@@ -5,7 +5,7 @@ use std::time::Duration;
 use symphony_cluster::operate::{Cluster, History};
 use symphony_config::LeaderMails;
 use symphony_model::{
-    alert::Channel,
+    alert::Recipients,
     records::{Leader, Token},
 };
 use symphony_pipeline::{
@@ -63,5 +63,5 @@ async fn reason_of_failover(web: &WebState, cluster: &Cluster, term: u64) -> Opt
 async fn add_notice(web: &WebState, token: &Token, reason: &str) -> Result<(), DatabaseError> {
     let leader = Leader { token: token.clone(), url: web.leadership.current().leader_url.unwrap_or_default() };
     let notice = from_mail(new_leader(&leader, Some(reason)), None);
-    web.database.report(token, &format!("leader-{}", token.term), &notice, &Channel::default()).await
+    web.database.report(token, &format!("leader-{}", token.term), &notice, &Recipients::default()).await
 }

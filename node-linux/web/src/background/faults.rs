@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use symphony_cluster::operate::Cluster;
-use symphony_model::{alert::Channel, records::Token};
+use symphony_model::{alert::Recipients, records::Token};
 use symphony_pipeline::{
     faults::{ClusterHealth, FAULTS_PATH, Fault, FaultList, FaultLog, Observation, Subject, observe_every, wording},
     stages::{SOURCE_TIMEOUT, within},
@@ -90,7 +90,7 @@ impl OwnFaults {
 
         let news = self.log.due(now_ms());
         if let Some(notice) = wording::notice(&news, Some(&web.alerting.pages())) {
-            web.database.report(token, &wording::key(&notice), &notice, &Channel::default()).await?;
+            web.database.report(token, &wording::key(&notice), &notice, &Recipients::default()).await?;
             self.log.note_mail(&news, now_ms());
             self.is_unsaved = true;
         }

@@ -313,14 +313,14 @@ impl Defined {
 
     fn rule(&self, row: &Definition) -> Result<Rule, String> {
         let mut rule = AlertSettings::deserialize(&row.settings).map_err(|error| error.to_string())?.rule(0);
-        if rule.channel.webhook_url() == Some(PLACEHOLDER) {
+        if rule.recipients.webhook_url() == Some(PLACEHOLDER) {
             return Err(format!("its webhook is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
-        } else if rule.channel.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
+        } else if rule.recipients.notify.iter().any(|url| url.contains(PLACEHOLDER)) {
             return Err(format!("a channel is {PLACEHOLDER:?}, and the database has none to keep; put the URL in"));
         }
         let table = self.rule_tables.get(&row.id).cloned().unwrap_or_default();
         if table.name.is_none() {
-            rule.channel.rule.clone_from(&row.name);
+            rule.recipients.rule.clone_from(&row.name);
         }
         self.follow_renames(&mut rule);
         rule.site = self.site_of(row).map(str::to_owned);

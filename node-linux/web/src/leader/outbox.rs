@@ -10,7 +10,7 @@ mod release;
 use std::time::Duration;
 
 use symphony_config::FileMails;
-use symphony_model::{alert::Channel, records::Token};
+use symphony_model::{alert::Recipients, records::Token};
 use symphony_pipeline::preferences::MailServer;
 use symphony_store::{Bundle, DatabaseError};
 use tokio::time::Instant;
@@ -54,7 +54,7 @@ pub(crate) async fn run(web: WebState) {
 /// Turns the alerts of each channel that is due into a row of the outbox. Returns whether a webhook may have more alerts.
 async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result<bool, DatabaseError> {
     let WebState { database, alerting, .. } = web;
-    let mut due_hashes = database.due_channels().await?;
+    let mut due_hashes = database.due_recipients().await?;
     pace.remove_pausing(&mut due_hashes, Instant::now());
     if due_hashes.is_empty() {
         return Ok(false);
@@ -66,7 +66,7 @@ async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result
     // The store limits the size of a transaction, so one call may take only the first channels.
     let mut has_more = false;
     while !due_hashes.is_empty() {
-        let word = |channel: &Channel, mut bundle: Bundle| {
+        let word = |channel: &Recipients, mut bundle: Bundle| {
             let mut channel = channel.clone();
             let notices = tracked.prepare(alerting.notices(), &mut channel, &mut bundle);
             notices.alerts(&channel, bundle)

@@ -167,7 +167,7 @@ fn rule_entry(rule: &Rule, unmet: &[Need]) -> ProblemEntry {
         Some(Need::Field(_) | Need::Number(_)) => " A nested field is written as in payment.state.",
         Some(Need::Stock) | None => "",
     };
-    let name = &rule.channel.rule;
+    let name = &rule.recipients.rule;
     ProblemEntry {
         kind: ProblemKind::Rule,
         title: format!("Rule “{name}”"),

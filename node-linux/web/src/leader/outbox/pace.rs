@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use symphony_model::alert::Channel;
+use symphony_model::alert::Recipients;
 use tokio::time::Instant;
 
 /// The pauses after a bundle of alerts.
@@ -37,7 +37,7 @@ impl Pace {
     }
 
     /// Begins the pause, if any, that follows a mail or a message with this number of `alerts`.
-    pub(super) fn note_bundle(&mut self, hash: String, channel: &Channel, alerts: u64, now: Instant) {
+    pub(super) fn note_bundle(&mut self, hash: String, channel: &Recipients, alerts: u64, now: Instant) {
         let is_service = channel.destination.is_some();
         let step = match self.0.get(&hash) {
             Some(previous) if is_service => (previous.step + 1).min(STEPS.len() - 1),
@@ -59,7 +59,8 @@ mod tests {
 
     #[test]
     fn a_sale_that_is_found_item_by_item_is_a_few_messages_and_a_later_alert_leaves_at_once() {
-        let channel = Channel { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Channel::default() };
+        let channel =
+            Recipients { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Recipients::default() };
         let start = Instant::now();
         let mut pace = Pace::default();
         let mut waiting = 0;

@@ -1,7 +1,7 @@
 //! Adds what the watchlist knows to mails and messages about tracked products: their verdicts, and the names of their shops.
 //! The changes of all other items pass unchanged.
 
-use symphony_model::alert::Channel;
+use symphony_model::alert::Recipients;
 use symphony_notify::Notices;
 use symphony_store::{Bundle, DatabaseError, RunSummary, Store};
 
@@ -24,7 +24,7 @@ impl TrackedProducts {
     }
 
     /// Gives `notices` the verdicts on the changes of a bundle, and replaces the generated names of sites by their labels.
-    pub(super) fn prepare(&self, notices: Notices, channel: &mut Channel, bundle: &mut Bundle) -> Notices {
+    pub(super) fn prepare(&self, notices: Notices, channel: &mut Recipients, bundle: &mut Bundle) -> Notices {
         // A webhook gets the changes as they are stored.
         let Bundle::Mail(changes) = bundle else { return notices };
 
