@@ -87,7 +87,7 @@ impl Item {
         if let Some(version) = later_version(media_type) {
             return Err(format!(
                 "later-format: the item has version {version}, but this program reads version 1; upgrade the manager, \
-                 then run `symphony dlq replay`"
+                 then run `symphony dlq retry`"
             ));
         }
         if media_type != Self::CONTENT_TYPE && media_type != "application/json" {

@@ -34,13 +34,13 @@ const PARTS_MAX: usize = 4;
 pub struct Line<'a> {
     pub(crate) change: &'a Change,
     /// The receiver of the alert, with the limits that its rules have set.
-    channel: &'a Recipients,
+    recipients: &'a Recipients,
 }
 
 impl<'a> Line<'a> {
-    /// Returns the line of a change, for the rules of a channel.
-    pub fn new(change: &'a Change, channel: &'a Recipients) -> Self {
-        Self { change, channel }
+    /// Returns the line of a change, for the rules of these recipients.
+    pub fn new(change: &'a Change, recipients: &'a Recipients) -> Self {
+        Self { change, recipients }
     }
 
     /// Returns the title of the item, or its URL if it has no title.
@@ -96,9 +96,9 @@ impl<'a> Line<'a> {
         self.crossings().is_empty().then(|| amounts.join(", "))
     }
 
-    /// Returns the limits of the channel's rules that the change has crossed.
+    /// Returns the limits of the recipients' rules that the change has crossed.
     fn crossed_limits(&self) -> impl Iterator<Item = &NumberLimit> {
-        self.channel.limits.iter().filter(|limit| limit.is_crossed_by(&self.change.values))
+        self.recipients.limits.iter().filter(|limit| limit.is_crossed_by(&self.change.values))
     }
 
     /// Returns a part for each number that has crossed a limit, such as "temperature 28 → 31.5 (above 30)".
@@ -244,7 +244,7 @@ pub(super) mod tests {
         let euros = |text: &str| json!(text.parse::<Money>().unwrap());
         let order = |discount| json!({"total": euros("€120"), "discount": euros(discount)});
         let air = |heat: f64| json!({"a": heat, "b": heat, "c": heat, "d": heat, "room": {"heat": heat, "floor": 2}});
-        let channel = Recipients { limits: vec!["room.heat above 30".parse().unwrap()], ..Recipients::default() };
+        let recipients = Recipients { limits: vec!["room.heat above 30".parse().unwrap()], ..Recipients::default() };
         for (kind, old, new, description) in [
             (New, json!({}), order("€5"), "new, discount €5, total €120"),
             (Changed, order("€5"), order("€2"), "discount €5 → €2"),
@@ -261,7 +261,7 @@ pub(super) mod tests {
                 "room.heat 1.5 → 31.5 (above 30), a 1.5 → 31.5, b 1.5 → 31.5, and 2 more fields",
             ),
         ] {
-            assert_eq!(Line::new(&change(kind, "Record", old, new), &channel).description(), description);
+            assert_eq!(Line::new(&change(kind, "Record", old, new), &recipients).description(), description);
         }
     }
 }

@@ -60,21 +60,21 @@ impl Notices {
         Self { verdicts, ..self }
     }
 
-    /// Returns the mail, or the request to a webhook or a service, with the alerts of a channel.
-    pub fn alerts(&self, channel: &Recipients, bundle: Bundle) -> (MailText, Envelope) {
+    /// Returns the mail, or the request to a webhook or a service, with the alerts for these recipients.
+    pub fn alerts(&self, recipients: &Recipients, bundle: Bundle) -> (MailText, Envelope) {
         let changes = match bundle {
-            Bundle::Webhook(alerts) => return self.webhook_request(channel, &alerts),
+            Bundle::Webhook(alerts) => return self.webhook_request(recipients, &alerts),
             Bundle::Mail(changes) => changes,
         };
-        let draft = self.draft_changes(&changes, channel, LISTED_MAX, "/app/changes");
+        let draft = self.draft_changes(&changes, recipients, LISTED_MAX, "/app/changes");
 
-        match &channel.destination {
+        match &recipients.destination {
             Some(destination) => {
                 let subject = message_title(&draft, &changes);
                 let message = Draft { subject, ..draft }.into_message(changes.total());
                 message.to(destination)
             }
-            None => Draft { reason: reason_for_alerts(channel), ..draft }.into_mail(&channel.to),
+            None => Draft { reason: reason_for_alerts(recipients), ..draft }.into_mail(&recipients.to),
         }
     }
 
@@ -137,11 +137,11 @@ impl Notices {
     fn draft_changes(
         &self,
         changes: &ChangeSummary,
-        channel: &Recipients,
+        recipients: &Recipients,
         listed_max: usize,
         changes_page: &str,
     ) -> Draft {
-        let mut lines: Vec<_> = changes.first.iter().map(|change| Line::new(change, channel)).collect();
+        let mut lines: Vec<_> = changes.first.iter().map(|change| Line::new(change, recipients)).collect();
         // Without prices and stock, the order is: back, gone, new, changed.
         ranking::sort(&mut lines, &self.verdicts);
         lines.truncate(listed_max);
@@ -189,19 +189,20 @@ impl Notices {
     }
 
     /// Returns the request to a webhook. Its JSON has each alert as data and as a line of text.
-    fn webhook_request(&self, channel: &Recipients, alerts: &[Alert]) -> (MailText, Envelope) {
-        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, channel).to_string());
+    fn webhook_request(&self, recipients: &Recipients, alerts: &[Alert]) -> (MailText, Envelope) {
+        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, recipients).to_string());
         let lines: Vec<_> = alerts.iter().map(line).collect();
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
             json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})
         });
 
         // `json!` would copy the alerts once more, and a change can take many megabytes.
-        let members = [("rule", json!(channel.rule)), ("text", json!(lines.join("\n"))), ("alerts", entries.collect())];
+        let members =
+            [("rule", json!(recipients.rule)), ("text", json!(lines.join("\n"))), ("alerts", entries.collect())];
         let body = serde_json::Value::from_iter(members).to_string();
 
-        let subject = format!("Webhook of the rule \"{}\": {}", channel.rule, many(alerts.len() as u64, "alert"));
-        let envelope = Envelope { webhook: channel.webhook.clone(), ..Envelope::default() };
+        let subject = format!("Webhook of the rule \"{}\": {}", recipients.rule, many(alerts.len() as u64, "alert"));
+        let envelope = Envelope { webhook: recipients.webhook.clone(), ..Envelope::default() };
         (MailText { subject, body }, envelope)
     }
 
@@ -228,8 +229,8 @@ fn message_title(draft: &Draft, changes: &ChangeSummary) -> String {
 }
 
 /// Returns the sentence that names the rules behind a mail.
-fn reason_for_alerts(channel: &Recipients) -> String {
-    let mut names: Vec<_> = channel.other_rules.iter().chain([&channel.rule]).collect();
+fn reason_for_alerts(recipients: &Recipients) -> String {
+    let mut names: Vec<_> = recipients.other_rules.iter().chain([&recipients.rule]).collect();
     names.sort_unstable_by_key(|name| (name.is_empty(), *name));
 
     let source = |name: &&String| match name.as_str() {
@@ -268,8 +269,8 @@ mod tests {
     };
 
     fn mail(changes: ChangeSummary) -> (MailText, String) {
-        let channel = Recipients { rule: "tables".into(), ..Recipients::default() };
-        let (text, envelope) = Notices::new("http://pages/").alerts(&channel, Bundle::Mail(changes));
+        let recipients = Recipients { rule: "tables".into(), ..Recipients::default() };
+        let (text, envelope) = Notices::new("http://pages/").alerts(&recipients, Bundle::Mail(changes));
         (text, envelope.html.unwrap())
     }
 

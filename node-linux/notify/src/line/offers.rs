@@ -35,7 +35,7 @@ pub(super) fn first_parts(line: &Line<'_>) -> Vec<String> {
         ChangeKind::Changed => add_price_and_stock(&mut parts, values),
     }
 
-    parts.extend(describe_rivals(line.change, line.channel.rival.as_deref()));
+    parts.extend(describe_rivals(line.change, line.recipients.rival.as_deref()));
     parts
 }
 

@@ -90,8 +90,8 @@ mod tests {
     fn the_largest_fall_comes_first() {
         let changes = [("rise", "€6", 1), ("stock", "€5", 2), ("small", "€4", 1), ("large", "€1", 1)]
             .map(|(title, price, stock)| change(ChangeKind::Changed, title, offer("€5", 1), offer(price, stock)));
-        let channel = Recipients::default();
-        let mut lines: Vec<_> = changes.iter().map(|change| Line::new(change, &channel)).collect();
+        let recipients = Recipients::default();
+        let mut lines: Vec<_> = changes.iter().map(|change| Line::new(change, &recipients)).collect();
 
         sort(&mut lines, &VerdictsById::new());
         assert_eq!(lines.iter().map(Line::title).collect::<Vec<_>>(), ["large", "small", "rise", "stock"]);

@@ -51,7 +51,7 @@ pub(crate) async fn run(web: WebState) {
     }
 }
 
-/// Turns the alerts of each channel that is due into a row of the outbox. Returns whether a webhook may have more alerts.
+/// Turns due alerts into rows of the outbox, one for the same recipients. Returns whether a webhook may have more.
 async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result<bool, DatabaseError> {
     let WebState { database, alerting, .. } = web;
     let mut due_hashes = database.due_recipients().await?;
@@ -63,25 +63,25 @@ async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result
     let tracked = TrackedProducts::read(web).await?;
     let usual = usual_recipients(web).await?;
 
-    // The store limits the size of a transaction, so one call may take only the first channels.
+    // The store limits the size of a transaction, so one call may take only the first hashes.
     let mut has_more = false;
     while !due_hashes.is_empty() {
-        let word = |channel: &Recipients, mut bundle: Bundle| {
-            let mut channel = channel.clone();
-            let notices = tracked.prepare(alerting.notices(), &mut channel, &mut bundle);
-            notices.alerts(&channel, bundle)
+        let word = |recipients: &Recipients, mut bundle: Bundle| {
+            let mut recipients = recipients.clone();
+            let notices = tracked.prepare(alerting.notices(), &mut recipients, &mut bundle);
+            notices.alerts(&recipients, bundle)
         };
         let outcomes = database.bundle_alerts_for(token, &due_hashes, &usual, word).await?;
 
         for (hash, outcome) in due_hashes.drain(..outcomes.len()).zip(outcomes) {
-            let Some((channel, count)) = outcome else { continue };
+            let Some((recipients, count)) = outcome else { continue };
             metrics::counter!("symphony_alerts_total").increment(count);
 
             // Only people are spared a burst. A webhook gets its next request at once if this one was full.
-            if channel.webhook.is_some() {
+            if recipients.webhook.is_some() {
                 has_more |= count >= Bundle::WEBHOOK_ALERTS_MAX.into();
             } else {
-                pace.note_bundle(hash, &channel, count, Instant::now());
+                pace.note_bundle(hash, &recipients, count, Instant::now());
             }
         }
     }

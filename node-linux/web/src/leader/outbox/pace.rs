@@ -19,7 +19,7 @@ const BURST_STEP: usize = 1;
 /// Time without an alert, after a pause, that ends a burst.
 const QUIET: Duration = Duration::from_secs(60);
 
-/// The latest pause of each channel that is in a burst, by the hash of the channel.
+/// The latest pause of the recipients that are in a burst, by their hash.
 #[derive(Default)]
 pub(super) struct Pace(HashMap<String, Pause>);
 
@@ -30,15 +30,15 @@ struct Pause {
 }
 
 impl Pace {
-    /// Removes the channels from `due_hashes` whose pause has not ended.
+    /// Removes the recipients from `due_hashes` whose pause has not ended.
     pub(super) fn remove_pausing(&mut self, due_hashes: &mut Vec<String>, now: Instant) {
         self.0.retain(|_, pause| now < pause.end + QUIET);
         due_hashes.retain(|hash| self.0.get(hash).is_none_or(|pause| now >= pause.end));
     }
 
     /// Begins the pause, if any, that follows a mail or a message with this number of `alerts`.
-    pub(super) fn note_bundle(&mut self, hash: String, channel: &Recipients, alerts: u64, now: Instant) {
-        let is_service = channel.destination.is_some();
+    pub(super) fn note_bundle(&mut self, hash: String, recipients: &Recipients, alerts: u64, now: Instant) {
+        let is_service = recipients.destination.is_some();
         let step = match self.0.get(&hash) {
             Some(previous) if is_service => (previous.step + 1).min(STEPS.len() - 1),
             _ if alerts > 1 => BURST_STEP,
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn a_sale_that_is_found_item_by_item_is_a_few_messages_and_a_later_alert_leaves_at_once() {
-        let channel =
+        let recipients =
             Recipients { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Recipients::default() };
         let start = Instant::now();
         let mut pace = Pace::default();
@@ -71,7 +71,7 @@ mod tests {
             let mut due = vec![String::new()];
             pace.remove_pausing(&mut due, now);
             if let Some(hash) = due.pop().filter(|_| waiting > 0) {
-                pace.note_bundle(hash, &channel, std::mem::take(&mut waiting), now);
+                pace.note_bundle(hash, &recipients, std::mem::take(&mut waiting), now);
                 sent.push(second);
             }
         }

@@ -24,7 +24,7 @@ impl TrackedProducts {
     }
 
     /// Gives `notices` the verdicts on the changes of a bundle, and replaces the generated names of sites by their labels.
-    pub(super) fn prepare(&self, notices: Notices, channel: &mut Recipients, bundle: &mut Bundle) -> Notices {
+    pub(super) fn prepare(&self, notices: Notices, recipients: &mut Recipients, bundle: &mut Bundle) -> Notices {
         // A webhook gets the changes as they are stored.
         let Bundle::Mail(changes) = bundle else { return notices };
 
@@ -33,7 +33,7 @@ impl TrackedProducts {
         let notices = notices.with_verdicts(verdicts.collect());
 
         self.labels.apply_to_changes(&mut changes.first);
-        if let Some(site) = &mut channel.rival {
+        if let Some(site) = &mut recipients.rival {
             self.labels.apply_to_site(site);
         }
         notices
