@@ -91,7 +91,7 @@ fn a_second_key_of_erased_flash_is_refused() {
 }
 
 #[test]
-fn a_release_waits_for_the_told_time_and_shows_in_no_event() {
+fn a_release_waits_for_the_work_deadline_and_shows_in_no_event() {
     let mut board = Board::new();
     assert!(board.next_step().is_first());
     let lease = board.next_step();
