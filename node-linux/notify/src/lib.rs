@@ -3,7 +3,7 @@
 //! - `notices`: the wording of alerts, summaries and problems of sites. `line` describes one change, and `draft` lays a
 //!   notice out. `file_notices`: the mail about new files. `text`: helpers.
 //! - Only for prices: `product_notices` and `list_notices` word the problems of tracked products and price lists, `verdict`
-//!   says whether a price is good, and the submodules of `line` describe and rank offers.
+//!   says whether a price is good, and `line::offers` describes offers.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
 //! - `sample`, `dry_run`: try a channel or a rule.

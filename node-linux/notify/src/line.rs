@@ -1,6 +1,6 @@
 //! A change in one line, such as "Cellar: temperature 28 → 31.5 (above 30)" or "Oak table: €249 → €199, −20 %".
 //!
-//! This file has the words for any item. A record needs none of the submodules to be described:
+//! This file has the words for any item. Its submodules have the rest:
 //!
 //! - `offers`: the words for a price, the stock and the offers of rivals.
 //! - `doubts`: the warnings of the code that reads pages and price lists.

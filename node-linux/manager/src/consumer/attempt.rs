@@ -7,7 +7,8 @@
 //! 1. The leader refuses its content.
 //! 2. It has failed `deliveries_max` times. A failure may be the leader's fault, so it counts only if the leader has stored
 //!    other items in the same attempt. But the messages that wait for the bad one can use up the prefetch, and then no other
-//!    item arrives. So while messages wait for it, every failure counts once the first one has counted.
+//!    item arrives. So while messages wait for it, every failure counts once the first one has counted. The failure of a
+//!    message about a run also counts once that message is older than [`Timeouts::upload`](super::Timeouts::upload).
 //! 3. It has failed for [`Timeouts::blocking`](super::Timeouts::blocking) while messages waited for it, whether its failures
 //!    counted or not. The leader may be at fault here, so at most one message is given up in each such time.
 

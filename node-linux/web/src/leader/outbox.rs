@@ -1,7 +1,7 @@
 //! Turns waiting alerts, ended runs and new files into rows of the outbox, on the leader. Managers send the rows.
 //!
 //! The way of an alert is [`bundle_alerts`]. Before it, `pace` may delay the alert after a burst, and `release` ends the wait
-//! for the first run of a site or for the round of a shop. `products` changes only mails about tracked products.
+//! for the first run of a site or for the round of a shop. `products` adds what is known of tracked products.
 
 mod pace;
 mod products;

@@ -1,5 +1,5 @@
 //! Adds what the watchlist knows to mails and messages about tracked products: their verdicts, and the names of their shops.
-//! The changes of all other items pass unchanged.
+//! A change passes unchanged unless its site, its page or one of its rivals is a tracked product.
 
 use symphony_model::alert::Recipients;
 use symphony_notify::Notices;
