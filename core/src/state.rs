@@ -266,7 +266,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
                 origin => (DocumentVersion::FIRST, origin),
             };
             if origin == 0 {
-                // A stranger of an earlier incarnation would get requests, and its reply would decide the origin.
+                // A stranger that was admitted before the restart would get requests, and its reply would decide the origin.
                 self.peers.clear();
             }
             let (own, others) = (config.own, config.peers.clone());

@@ -166,7 +166,7 @@ impl<'a> Update<'a> {
         };
         let Some(change) = change else { return };
 
-        // After an upgrade of Symphony, a difference may only come from the new version's reading.
+        // After an upgrade of Symphony, a difference may be due to the new version's reading, and not to the source.
         let Some(mut change) = reading.judge(change) else { return };
 
         self.add_list_numbers(&mut change);

@@ -10,7 +10,8 @@ use crate::{
 /// How the rows of one list are applied to their items.
 #[derive(Default)]
 pub struct ListOptions {
-    /// The fields that hold the time at which the list was exported. A new value there is no change.
+    /// The fields that hold the time at which the list was exported. A row that differs only there is no change, and
+    /// their values are no part of a fingerprint.
     pub export_times: Vec<String>,
     /// The fields that an item keeps if its row lacks them, because their columns have damaged cells.
     pub damaged_fields: Vec<String>,

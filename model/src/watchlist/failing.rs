@@ -1,7 +1,8 @@
 //! The checks of a product that have failed since its last good one.
 //!
 //! One failure is often a slip, so it has no effect until a later check confirms it. A confirmed failure causes the notice
-//! about an outage. A page that is confirmed to be missing makes the product gone instead, which raises an alert.
+//! about an outage. If the product has had an offer, a page that is confirmed to be missing makes the product gone
+//! instead, which raises an alert.
 
 use serde::{Deserialize, Serialize};
 

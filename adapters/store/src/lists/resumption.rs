@@ -1,7 +1,8 @@
 //! Brings back the items of a feed with `changes_only` that was removed, and is added again.
 //!
-//! The removal has retired all its items. Another feed gets them back by reading its last list again. A list of changes
-//! names only a few items, and retention may have deleted the earlier lists. So the retirement itself is undone.
+//! The removal has retired all its items. A feed of whole lists gets its items back by reading its last list again.
+//! But a list of changes names only a few items, and retention may have deleted the earlier lists. So the retirement
+//! itself is undone.
 
 use serde::Deserialize;
 use symphony_model::{alert::Rules, definition::FeedTable, feed::FeedSettings, records::Token};
@@ -18,7 +19,8 @@ const LAST_LIST: &str = "
     SELECT settings, started_at_ms FROM price_lists
     WHERE feed = $1 AND started_at_ms > 0 AND state IN ('stored', 'storing', 'waiting') ORDER BY started_at_ms DESC LIMIT 1";
 
-/// Returns the next 500 items of the feed `$1` that were retired at `$2` or later. `$3` and `$4` name the last item so far.
+/// Returns the next 500 items of the feed `$1` that were retired at `$2` or later. `$3` and `$4` name the last item so
+/// far.
 const RETIRED: &str = "
     SELECT id, stored_at_ms FROM items
     WHERE site = $1 AND retired_at_ms = gone_at_ms AND retired_at_ms >= $2 AND (stored_at_ms, id) > ($3, $4)
