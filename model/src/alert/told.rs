@@ -4,7 +4,10 @@
 //!
 //! 1. It is the same event as one that was told: another rule has reported its change, or another site has seen it.
 //! 2. Its number only wobbles around a limit. `excursion` decides that.
-//! 3. It only repeats the last price of its offer. `offer_news` decides that.
+//! 3. It only repeats the last price of its offer, or a recent return to stock. `offer_news` decides that.
+//!
+//! The third case needs an alert whose events are all falls of a price, reached targets or `back_in_stock`. So an alert
+//! about a sensor's reading meets only the first two.
 //!
 //! Webhooks get all alerts.
 
@@ -43,6 +46,9 @@ pub struct News {
     /// When the change was seen. The event has happened by this time.
     at_ms: i64,
     /// The price and the stock; none if the item is gone or sold out, and in the rows of earlier releases.
+    ///
+    /// An item with neither counts as in stock, so that its `back_in_stock` can repeat an earlier one. For its other
+    /// events, this has no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     offer: Option<OfferNews>,
     /// The limits that the change has crossed.
@@ -146,8 +152,9 @@ impl News {
 
     /// Returns whether two news about one subject tell the same event.
     fn is_same_event(&self, other: &Self) -> bool {
-        // Two sites that read one page see an event at different times. It is one event if their periods overlap: one site
-        // has seen it between 8 and 10 o'clock, and the other between 9 and 11.
+        // Two sites that read one page see an event at different times. It is one event if their periods overlap: one
+        // site has seen it between 8 and 10 o'clock, and the other between 9 and 11. A new item has no `after_ms`.
+        // `None` is less than any time, so its period has no beginning.
         let do_periods_overlap = self.after_ms < Some(other.at_ms) && other.after_ms < Some(self.at_ms);
         let is_seen_twice = self.site != other.site && do_periods_overlap;
         self.outcome == other.outcome && (self.change_id == other.change_id || is_seen_twice)
@@ -215,22 +222,37 @@ pub fn share(news: &[News], told: &[Vec<&News>]) -> Vec<Share> {
 }
 
 /// Returns the state after a change, in a form that is equal for all sites that have seen the change.
+///
+/// The database has the outcomes that earlier releases have written, so their texts must not change.
 fn outcome(change: &Change) -> Value {
+    // For an item with a price or a stock, these two are the outcome, unless only other fields have changed.
+    let values = &change.values;
+    let has_price_or_stock = values.price.is_some() || values.stock.is_some() || values.old_stock.is_some();
+    if has_price_or_stock && let Some(of_offer) = offer_news::outcome(change) {
+        return of_offer;
+    }
+
     match change.kind {
-        ChangeKind::Gone => json!("gone"),
-        ChangeKind::Changed if !offer_news::has_moved(&change.values) => {
-            let fields: BTreeMap<_, _> = change.values.fields.iter().map(|(name, field)| (name, &field.new)).collect();
+        // A hash of the new values of the changed fields, such as `{"temperature":31.5}`.
+        ChangeKind::Changed => {
+            let fields: BTreeMap<_, _> = values.fields.iter().map(|(name, field)| (name, &field.new)).collect();
             json!({"fields": fnv(json!(fields).to_string().as_bytes())})
         }
-        // Without a price, all new items have the same outcome, and so have all that are back.
-        ChangeKind::New | ChangeKind::Changed | ChangeKind::Back => offer_news::outcome(change),
+        // That an item has come, returned or left is the whole event, whatever its fields are. The first two texts are
+        // those of an offer without a price.
+        ChangeKind::New => json!({"new": null}),
+        ChangeKind::Back => json!({"offer": null, "stock": "in_stock"}),
+        ChangeKind::Gone => json!("gone"),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{change::ChangedValues, stock::Stock};
+    use crate::{
+        change::{ChangedValues, FieldChange},
+        stock::Stock,
+    };
 
     /// Returns the news that a site has seen €249 on one day, and another price on a later one.
     fn fall(id: i64, site: &str, price: &str, times_ms: [i64; 2]) -> News {
@@ -249,6 +271,27 @@ mod tests {
         let kind = ChangeKind::Changed;
         let item_id = format!("{site}-1");
         Change { id, kind, item_id, site: site.into(), at_ms, stored_at_ms: 0, values }
+    }
+
+    #[test]
+    fn outcomes_have_the_texts_that_earlier_releases_have_stored() {
+        let field = FieldChange { old: Some(json!(28)), new: Some(json!(31)) };
+        let reading = ChangedValues { fields: BTreeMap::from([("t".to_owned(), field)]), ..ChangedValues::default() };
+        let in_stock = ChangedValues { stock: Some(Stock::InStock), ..reading.clone() };
+        let sold_out = ChangedValues { stock: Some(Stock::OutOfStock), ..reading.clone() };
+        let text = |kind: ChangeKind, values: &ChangedValues| {
+            let change = Change { kind, values: values.clone(), ..falling_change(1, "s", "€199", [0, 1]) };
+            outcome(&change).to_string()
+        };
+
+        let fields = json!({"fields": fnv(br#"{"t":31}"#)}).to_string();
+        for values in [&reading, &in_stock] {
+            assert_eq!(text(ChangeKind::New, values), r#"{"new":null}"#);
+            assert_eq!(text(ChangeKind::Changed, values), fields);
+            assert_eq!(text(ChangeKind::Back, values), r#"{"offer":null,"stock":"in_stock"}"#);
+            assert_eq!(text(ChangeKind::Gone, values), r#""gone""#);
+        }
+        assert_eq!(text(ChangeKind::Changed, &sold_out), r#"{"offer":null,"stock":"out_of_stock"}"#);
     }
 
     #[test]

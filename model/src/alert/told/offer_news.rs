@@ -131,16 +131,18 @@ pub fn may_repeat(events: &[Event]) -> bool {
     events.iter().all(|event| OFFER_EVENTS.contains(event))
 }
 
-/// Returns whether a change has moved the price or the stock.
-pub(super) fn has_moved(values: &ChangedValues) -> bool {
-    values.prices().is_some() || has_stock_moved(values)
-}
-
-/// Returns the offer after a change, as the outcome of its [`News`].
-pub(super) fn outcome(change: &Change) -> Value {
-    let price = change.values.price.as_ref().map(|price| (price.micros(), &price.currency));
-    let stock = stock_after(&change.values);
-    if change.kind == ChangeKind::New { json!({"new": price}) } else { json!({"offer": price, "stock": stock}) }
+/// Returns the offer after a change, as the outcome of its [`News`]. Returns none if the item is gone, or if its price
+/// and its stock have stayed the same.
+pub(super) fn outcome(change: &Change) -> Option<Value> {
+    let values = &change.values;
+    let price = values.price.as_ref().map(|price| (price.micros(), &price.currency));
+    let has_moved = values.prices().is_some() || has_stock_moved(values);
+    match change.kind {
+        ChangeKind::Gone => None,
+        ChangeKind::Changed if !has_moved => None,
+        ChangeKind::New => Some(json!({"new": price})),
+        ChangeKind::Changed | ChangeKind::Back => Some(json!({"offer": price, "stock": stock_after(values)})),
+    }
 }
 
 fn stock_after(values: &ChangedValues) -> Stock {
