@@ -98,6 +98,9 @@ pub struct Rule {
 
 /// Who gets the alerts of a rule, or a notice. It also has those settings of the rule that a mail names.
 ///
+/// Whatever names no receiver of its own goes to the *usual recipients*: the addresses and channels of the Settings
+/// page, or `mail.to` if that page has no mail server.
+///
 /// The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -80,7 +80,7 @@ pub struct Schedule {
     sites: HashMap<String, ScheduledSite>,
     schedules: HashMap<String, SiteSchedule>,
     /// The due time and the id of each active site, the earliest first.
-    queue: BTreeSet<(i64, String)>,
+    by_due_time: BTreeSet<(i64, String)>,
     scrapers: BTreeMap<String, Scraper>,
     /// Until when each host gets no request.
     rests: HashMap<String, i64>,
@@ -145,7 +145,7 @@ impl Schedule {
             }
         }
 
-        self.queue = self.sites.keys().filter_map(|id| Some((self.due_at_ms(id)?, id.clone()))).collect();
+        self.by_due_time = self.sites.keys().filter_map(|id| Some((self.due_at_ms(id)?, id.clone()))).collect();
 
         // A rest is stored with its site, but holds for the site's hosts.
         for scheduled in self.sites.values() {
@@ -278,7 +278,9 @@ impl Schedule {
             return;
         }
 
-        // If another scraper has held the site meanwhile, the queue may have that scraper's messages: no routine follows.
+        // Remember this run, so that the next one can be a routine run, which does not wait for the queue. That is
+        // wrong if another scraper has held the site meanwhile, because the queue may still have that scraper's
+        // messages.
         if let Some(started_at_ms) = ended.started_at_ms
             && self.holder(&run.site) == Some(scraper)
         {
@@ -294,7 +296,8 @@ impl Schedule {
         self.set_holder(&run.site, scraper);
         self.edit_schedule(&run.site, |schedule| {
             schedule.due_at_ms = next_run_at_ms(ended, now_ms);
-            // A run that began without a leader names no request. It serves the latest one only if it is the site's first run.
+            // A run that began without a leader names no request, so an open request stays open. The exception is a
+            // site that has served no request yet: its run serves the latest request.
             schedule.served_at_ms = ended.wanted_at_ms.or(schedule.served_at_ms).or(Some(latest_request_ms));
             schedule.is_large = ended.is_large;
             schedule.ended_run_ms = ended.started_at_ms;
@@ -349,17 +352,17 @@ impl Schedule {
         }
     }
 
-    /// Changes the schedule of a site, moves the site to its new place in the queue, and marks it as unsaved.
+    /// Changes the schedule of a site, moves the site to its new place in `by_due_time`, and marks it as unsaved.
     fn edit_schedule(&mut self, site: &str, edit: impl FnOnce(&mut SiteSchedule)) {
         if let Some(at_ms) = self.due_at_ms(site) {
-            self.queue.remove(&(at_ms, site.to_owned()));
+            self.by_due_time.remove(&(at_ms, site.to_owned()));
         }
 
         let new_schedule = || SiteSchedule { site: site.to_owned(), ..SiteSchedule::default() };
         edit(self.schedules.entry(site.to_owned()).or_insert_with(new_schedule));
 
         if let Some(at_ms) = self.due_at_ms(site) {
-            self.queue.insert((at_ms, site.to_owned()));
+            self.by_due_time.insert((at_ms, site.to_owned()));
         }
         self.unsaved.insert(site.to_owned());
     }

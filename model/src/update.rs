@@ -58,7 +58,8 @@ pub struct Arrival {
     pub reading: ItemReading,
 }
 
-/// A message with the id of another site's item. Only the later of the two states is kept.
+/// A move of an item from one site to another: a message has the id of another site's item. Only the later of the two
+/// states is kept. The two sources may just use the same ids, so the Problems page shows such moves.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ItemMove {
     /// The site of the stored item.
@@ -167,9 +168,11 @@ impl<'a> Update<'a> {
         let Some(change) = change else { return };
 
         // After an upgrade of Symphony, a difference may be due to the new version's reading, and not to the source.
+        // `judge` marks such a change. It drops a change only if an item has merely moved to another page of its list.
         let Some(mut change) = reading.judge(change) else { return };
 
         self.add_list_numbers(&mut change);
+        // The price before a correction was misread, so the item must not show it as its old price.
         if change.corrects_price()
             && let Some(state) = self.states.get_mut(&change.item_id)
         {
@@ -305,7 +308,8 @@ fn raise_alerts(alerts: &mut Vec<Raised>, change: &Change, item: &Item, rules: &
     let without_recognised = change.values.reading_changed.then(|| reading::without_recognised(change));
     let reported = without_recognised.as_ref().unwrap_or(change);
 
-    // Most items have no rule that could choose them, so these two are made on demand.
+    // Most items have no rule that could choose them. So the change is examined, and the item's text is prepared for
+    // searching, only when a rule needs that.
     let examined = LazyCell::new(|| Examined::new(reported));
     let text = LazyCell::new(|| text::searchable(item));
 

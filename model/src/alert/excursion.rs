@@ -1,8 +1,10 @@
 //! Decides whether a number that crosses its limit again is a new event, or only wobbles.
 //!
-//! An excursion begins when a number crosses its limit. It ends when the number is clearly back, or has stayed back for
-//! some time: [`SETTLED_MS`] if it jumps across the limit, and else [`CALM_MS`]. A missing value ends nothing. People are
-//! [told](super::told) of an excursion once.
+//! An excursion begins when a number crosses its limit. It ends when the number is clearly back, by the [`margin`], or
+//! has stayed back for some time. A missing value ends nothing. People are [told](super::told) of an excursion once.
+//!
+//! That time is [`CALM_MS`] for a number that creeps across its limit, and [`SETTLED_MS`] for one that *jumps*: its
+//! values on the two sides of the limit are more than the margin apart, or it is a flag with the values 0 and 1.
 //!
 //! For `above 100`, the readings 101, 97, 102 are one excursion, and 101, 90, 102 are two.
 //!
@@ -36,7 +38,7 @@ pub(super) struct Excursion {
     crossing_id: i64,
     /// The earliest known change of the excursion.
     first: BeyondLimit,
-    /// Whether the history has shown the end of the excursion before this one.
+    /// Whether `first` is known to be the start, because the history has shown that the previous excursion had ended.
     is_start_known: bool,
 }
 
@@ -77,13 +79,14 @@ impl Excursion {
             self.is_start_known = self.is_ended_by(numbers.old, number, change.at_ms);
         }
 
-        // In a list whose rows come and go, a row that returns has no old number. It continues no earlier excursion.
+        // A feed with `rows_come_and_go` takes a row that reappears in its list for a new event, such as the next alarm
+        // of a pump. That change has the kind `Back` and no old number, and begins an excursion.
         if change.kind == ChangeKind::Back && numbers.old.is_none() {
             self.is_start_known = true;
         }
     }
 
-    /// Returns whether a `number` that was within the limit at `at_ms` has ended the excursion before this one. `old` is the
+    /// Returns whether a `number` that was within the limit at `at_ms` has ended the previous excursion. `old` is the
     /// number before it.
     fn is_ended_by(&self, old: Option<f64>, number: f64, at_ms: i64) -> bool {
         let Some(level) = self.limit.level() else { return false };
@@ -116,7 +119,9 @@ impl Excursion {
         if change_id >= self.crossing_id || self.is_undecided() {
             return false;
         }
-        // An excursion may be longer than the history that is read. Had it ended before, its new start would have been told.
+        // The history is read only until it shows that the crossing continues an excursion, so the start may be
+        // unknown. Every earlier crossing counts then, although it may belong to a previous excursion. That loses no
+        // alert: the crossing that has begun this excursion was told too.
         !self.is_start_known || change_id >= self.first.change_id
     }
 }

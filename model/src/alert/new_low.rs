@@ -10,8 +10,8 @@ use crate::{change::Change, item::Money};
 const RECOVERY_PERCENT: i64 = 1;
 const RECOVERY_MIN: i64 = 20_000;
 
-/// Returns whether a price has come below the target, or is the lowest since the prices did. For a target of 100, the prices
-/// 110, 95, 97, 90 meet it at 95 and at 90.
+/// Returns whether a price is below the target, and lower than all prices since the last one at or above the target.
+/// For a target of 100, the prices 110, 95, 97, 90 meet it at 95 and at 90.
 pub(super) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
     price < target && is_lowest_since(price, target, earlier)
 }

@@ -28,7 +28,8 @@ pub(crate) struct PriceMove {
     price: Option<Limit>,
     /// The earlier amounts in the currency of `price`, the latest first.
     earlier: Vec<i64>,
-    /// How many of the earlier amounts date from since the present target was set. Older ones cannot have reached it.
+    /// How many of the first amounts in `earlier` have held since the present target was set. An older amount does not
+    /// count as having reached that target, even if it is below it.
     seen_by_target: usize,
     /// The size of the fall from the last price, in hundredths of a percent and rounded down; none if it has not fallen.
     fall: Option<i64>,
@@ -79,8 +80,10 @@ impl OfferMove {
         }
     }
 
-    /// Returns whether the offer can be bought again. A stock that becomes unknown is no return, unless
-    /// [`implied_stock`](crate::change::ChangedValues::implied_stock) knows better.
+    /// Returns whether the offer can be bought again.
+    ///
+    /// A stock that becomes unknown is no return. But if a page has only dropped its "Sold out", `stock` is `InStock`
+    /// here: see [`implied_stock`](crate::change::ChangedValues::implied_stock).
     fn is_back_in_stock(&self, rule: &Rule) -> bool {
         match (self.old_stock, self.stock) {
             // A person who waits for the stock wants to order. A webhook gets no event here, as in earlier releases.

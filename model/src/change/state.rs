@@ -39,13 +39,15 @@ pub struct ItemState {
     pub item: Item,
     /// When that content was stored, by the database's clock.
     pub stored_at_ms: i64,
-    /// Number of the messages that have changed the item.
+    /// Number of the messages that have replaced the content. Each message id counts once, so a
+    /// [repeated](MessageKind::Repeated) message that brings an earlier content back adds nothing.
     pub revision: i64,
     /// The results of earlier messages.
     pub notes: Notes,
     /// What differs from the stored row.
     pub dirty: Dirty,
-    /// A hash of the keys in that row, by which the store sees whether their indexes change. None without a row.
+    /// A hash of the indexed columns of the stored row, such as the site and the title. While it stays the same, the
+    /// store does not write these columns, which spares their indexes. None without a row.
     pub stored_keys: Option<u64>,
 }
 
@@ -93,6 +95,8 @@ impl ItemState {
 
         let mut values = self.compared_with(&item);
         if is_back {
+            // In a return, `retired` says that the item is only tracked again: it was retired, and has not left its
+            // site.
             values.retired = self.notes.retired_at_ms.take() == ended_gone_at_ms;
         }
 
@@ -190,7 +194,8 @@ impl ItemState {
 
     /// Takes the content of a message.
     fn replace(&mut self, item: Item, kind: MessageKind, now_ms: i64) {
-        // A confirmation from the future would refuse states again when the clock comes near it.
+        // An accepted message is earlier than the confirmation only if the clock was set back after that confirmation.
+        // If the confirmation stayed, it would refuse messages again when the clock comes near its time.
         self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > item.scraped_at_ms);
         if kind == MessageKind::New {
             self.revision += 1;

@@ -2,7 +2,7 @@
 //!
 //! | difference | storing the list | result |
 //! |---|---|---|
-//! | grave | would likely put a wrong price on an item, or part items from their histories | the list is held |
+//! | grave | would likely put a wrong price on an item, or separate items from their histories | the list is held |
 //! | slight | might do so | the list is stored, with a notice |
 //!
 //! New prices, goods that come and go, and a new date in a title are no differences.
@@ -95,6 +95,8 @@ pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) 
         return ListJudgement::Hold { grave, slight, missing };
     }
 
+    // Earlier releases marked no item as gone while a row lacked its key, so a feed may still have items that left its
+    // lists long ago. These leftovers go with this list. They raise no alerts, so the notice tells of them.
     if items.leftovers > 0 {
         let reason =
             format!("items that earlier lists have dropped are now gone, without alerts ({})", items.leftovers);
@@ -179,9 +181,11 @@ fn compare_sheets(
             predecessor = vanished.next();
         }
 
-        // Known goods on a new sheet have had the terms of the last list's first sheet, such as net prices.
-        let former_sheet = predecessor.or(has_known_goods.then_some(last));
-        let former_outline = former_sheet.and_then(|sheet| sheet.outline.as_ref());
+        // The titles of a sheet state the terms of its prices, such as "net" or "per 100". The old terms are those of
+        // the predecessor. Known goods without one have had the terms of the last list's first sheet, which is `last`
+        // itself. New goods have had no terms, so nothing can differ.
+        let sheet_of_old_terms = predecessor.or(has_known_goods.then_some(last));
+        let old_terms = sheet_of_old_terms.and_then(|sheet| sheet.outline.as_ref()).map(|outline| &outline.terms);
 
         // A new sheet is compared with itself, so that its columns show no difference.
         let before = predecessor.unwrap_or(now);
@@ -194,7 +198,8 @@ fn compare_sheets(
             continue;
         }
         if let Some((old_outline, outline)) = before.outline.as_ref().zip(now.outline.as_ref()) {
-            titles::compare(&pair, &former_outline.unwrap_or(outline).terms, &outline.terms, findings);
+            let old_terms = old_terms.unwrap_or(&outline.terms);
+            titles::compare(&pair, old_terms, &outline.terms, findings);
             rivals::compare_columns(old_outline, outline, &pair.moves, findings);
         }
 

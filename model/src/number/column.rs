@@ -1,8 +1,11 @@
 //! The columns of a table that hold numbers.
 //!
-//! An item keeps the texts of its cells, and its feed remembers how each column is read. A cell such as `1.250` is ambiguous:
-//! it means 1.25 or 1250, depending on the decimal separator of its column. A column that has such cells and no known
-//! separator has a problem, which the user is asked to solve.
+//! An item keeps the texts of its cells, and its feed remembers how each column is read. A cell such as `1.250` is
+//! ambiguous: it means 1.25 or 1250, depending on the decimal separator of its column. A column that has such cells and
+//! no known separator has a problem, which the user is asked to solve.
+//!
+//! The sheets of a list share their columns. So a column can have both a problem from one sheet, and a separator from
+//! the others.
 
 use std::{collections::BTreeMap, ops::Range};
 
@@ -41,7 +44,9 @@ pub struct NumberColumn {
     /// Whether the column has an ambiguous cell, such as `1.250`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_decimal: bool,
-    /// Whether such a cell has meant thousands, in any list since the column has had its separator.
+    /// Whether such a cell has meant thousands, in any list since the column has had its separator. Only then does the
+    /// next list inherit a separator that makes thousands of its ambiguous cells. Otherwise the supplier has more
+    /// likely changed the notation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_thousands: bool,
     /// Whether a cell may have decimal places.
@@ -191,8 +196,10 @@ impl ListNumbers {
         // The list before has no columns if an earlier release has read it.
         let Some(column) = self.old.0.get(field) else { return &self.new };
 
-        // A value from the period of a problem is read as the rules have read it then: without its column. With its true
-        // number, a value beyond a limit would count as reported, although the rules have missed it.
+        // A limit raises an alert only when a number crosses it, so the old number must be within the limit. During a
+        // problem, the rules have read the cells without their column, and may have missed a crossing. If such an old
+        // value got its true number now, it would be beyond the limit already, and the alert would never come. So it is
+        // read as the rules have read it then.
         let is_from_problem =
             column.problem_ms.as_ref().zip(at_ms).is_some_and(|(period, at_ms)| period.contains(&at_ms));
         // If only some sheets have the problem, the others give the column a separator, and the rules have used that.

@@ -21,12 +21,12 @@ impl Schedule {
         let mut started = Vec::new();
         let mut large_slots = poll.large_slots;
         let mut next_at_ms = i64::MAX;
-        for (due_at_ms, id) in &self.queue {
+        for (due_at_ms, id) in &self.by_due_time {
             if *due_at_ms > now_ms || started.len() >= poll.slots {
                 next_at_ms = next_at_ms.min(*due_at_ms);
                 break;
             }
-            // A site stays in the queue during its run.
+            // A site stays due during its run.
             let Some(scheduled) = self.sites.get(id).filter(|_| !running_sites.contains(id)) else { continue };
 
             // A site that cannot start for one of these reasons does not delay the other sites of its hosts.

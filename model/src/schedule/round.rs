@@ -70,7 +70,7 @@ impl Schedule {
         let hosts: HashSet<_> = ended.iter().copied().flat_map(hosts_of).collect();
 
         // The other members are the sites of these hosts that are due now or in a moment.
-        let due = self.queue.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + GAP_MS);
+        let due = self.by_due_time.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + GAP_MS);
         let neighbours = due.map(|(_, site)| site).filter(|site| hosts_of(site).any(|host| hosts.contains(host)));
 
         let member = |site: &String| {

@@ -1,10 +1,21 @@
 //! The alert that a check raises about a tracked product's next offer.
 //!
-//! The product's offer is that of its chosen variant, or else the best of its variants. So it can move although its item has
-//! not changed, and the alert compares it with the product's history. [`OfferMove`] then decides the events, as it does for
-//! rules and watches.
+//! - The product's *offer* is the price and stock of its chosen variant, or else of the best of its variants. Each
+//!   variant is an item. The product's *history* has a *step* for each offer that it has had.
+//! - A *move* leads from the last offer to the next. [`OfferMove`] decides its events, as it does for rules and
+//!   watches.
+//! - The *cause* is the stored change of an item that has made the offer move.
+//! - An alert is *for people* unless it goes to a webhook. People get fewer falls: ignored, misread and briefly doubted
+//!   prices are left out (see `exclusion`), and the [`Verdict`] decides whether a price is a deal.
 //!
-//! The `cause` of an alert is the stored change of an item that has made the offer move.
+//! The offer can move although its item has not changed. For example, a shirt without a chosen variant costs €40 in
+//! size S and €50 in size M, and S sells out:
+//!
+//! 1. The next offer is M for €50. M has no change, so `cause_of` returns the change of S.
+//! 2. `move_to` compares €50 with the history, and finds a rise from €40.
+//! 3. `events` returns `price_rose`, if the product's rule asks for a rise of that size.
+//! 4. The cause says "S is sold out", which does not explain that event. So `offer_change` makes up the change "M, €40
+//!    → €50" for the alert to show. It is stored only with the alert.
 
 use super::{
     check_log::{Effect, LoggedCheck, split_after},
@@ -53,7 +64,8 @@ impl Product {
         let (up_to_check, _) = split_after(check.changes, logged.last_change_id);
         let (of_earlier_checks, of_this_check) = split_after(up_to_check, self.log().end());
 
-        // An earlier check may have stored the offer without trusting it.
+        // An earlier check may have stored the item's change and then failed, so that it has added nothing to the
+        // history (`Effect::Nothing`). The cause is then among the changes of that check.
         let cause = self.cause_of(offer, of_this_check).or_else(|| self.cause_of(offer, of_earlier_checks));
         if offer.is_some() && cause.is_some_and(|change| change.values.correction) {
             logged.effect = Effect::Corrects;
@@ -69,6 +81,8 @@ impl Product {
             }
         }
 
+        // Without a chosen variant, another item gives the history prices of several variants. `replay` must know that
+        // when a variant is chosen. The log notes it, because retention deletes the changes that show it.
         let is_other_item = offer.zip(self.summary.offer.as_ref()).is_some_and(|(new, old)| new.item_id != old.item_id);
         if is_other_item && self.summary.variant.is_none() {
             self.log().mixes_variants = true;
@@ -91,8 +105,8 @@ impl Product {
             return has_left.then(|| raise(rule, cause, vec![Event::Gone]));
         };
 
-        // For people, only the prices that count are compared, and the verdict decides which falls matter. A webhook gets the
-        // plain moves.
+        // For people, the ignored, misread and briefly doubted prices are left out, and the verdict decides which falls
+        // matter. A webhook gets the plain moves.
         let step = PriceStep::new(Some(offer), cause.at_ms);
         let is_for_people = rule.is_for_people();
         let earlier = if is_for_people { self.history.counted_before(&step) } else { self.history.all_before(&step) };
@@ -114,8 +128,9 @@ impl Product {
 
         let mut offer_change = offer_change(offer, &moved, earlier.old_price(), cause, check);
         if is_for_people {
-            // `old_at_ms` begins the period by which another site's report is recognised as the same event. The item has the
-            // time of its last change there. The last good check gives a shorter period.
+            // `told` takes the reports of two sites for one event if their periods from `old_at_ms` to `at_ms` overlap.
+            // In the cause, `old_at_ms` is the time of the item's previous change, which may be months ago. The last
+            // good check has still seen the old offer, so the period begins with that check.
             let last_good_at_ms =
                 self.summary.last_good_at_ms(check.previous_at_ms).filter(|at_ms| *at_ms < cause.at_ms);
             let change = offer_change.get_or_insert_with(|| cause.clone());
@@ -129,8 +144,9 @@ impl Product {
 
     /// Returns the events of a move that the check reports. The rule has raised its other events with the item's change.
     fn events(&self, rule: &Rule, moved: &OfferMove, cause: &Change, check: &Check<'_>) -> Vec<Event> {
-        // A renumbered variant, or a product that has moved, has a new item. Its change had no earlier state to compare with,
-        // so the check decides all events.
+        // A product can continue in a new item: its chosen variant is renumbered, or the user has confirmed that a new
+        // address shows the same product. The change of that item had no earlier state to compare with, so the check
+        // decides all events.
         let continues_product = self.summary.variant.is_some() || self.is_read_at_confirmed_address(check.result);
         let is_new_item = cause.kind == ChangeKind::New && continues_product;
         let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
@@ -159,7 +175,7 @@ impl Product {
     /// Lets the [`Verdict`] decide which falls of the move to the next `step` are events.
     fn judge(&self, prices: PriceMove, step: &PriceStep, rule: &Rule, check: &Check<'_>) -> PriceMove {
         if self.history.would_ignore(step) {
-            // A price that does not count raises no event about prices.
+            // An ignored price raises no event about prices.
             return PriceMove::default();
         }
 
@@ -173,7 +189,9 @@ impl Product {
 
         let recent = history.recent_range(step.at_ms);
         let target = rule.target.as_ref().map(Limit::price);
-        prices.judged_by(|price| Verdict::new(price, target.as_ref(), recent.as_ref(), 0).is_deal())
+        // Whether a price is a deal does not depend on how long prices were observed.
+        let seen_ms = 0;
+        prices.judged_by(|price| Verdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal())
     }
 
     /// Returns whether the next `step` makes a product buyable that has shown no price, whatever its page says of the stock.
@@ -201,7 +219,7 @@ impl Product {
             Some(_) => ChangeKind::Changed,
         };
 
-        // A price counts only while the product can be bought.
+        // The price of a sold-out offer is not compared, because nobody can buy at it.
         let price = offer.price.as_ref().filter(|_| !offer.is_sold_out);
         let prices = price.map(|price| earlier.move_to(price)).unwrap_or_default();
 
@@ -257,10 +275,14 @@ fn offer_change(
     Some(Change { kind, item_id: offer.item_id.clone(), values, ..cause.clone() })
 }
 
-/// Returns an alert for the recipients of the product's rule.
+/// Returns an alert for the recipients of the product's rule, or for the usual recipients.
 ///
-/// The webhook of a rule that follows each variant gets no event that the rule has not asked for. The alert then goes to the
-/// usual recipients, as it does for a product without a rule.
+/// | the product's rule | the events that come here | who gets them |
+/// |---|---|---|
+/// | follows the whole product | all that the check decides | the rule's recipients |
+/// | follows each variant, for people | the product is gone or back | the rule's recipients |
+/// | follows each variant, for a webhook | the same | the usual recipients: the webhook has not asked for them |
+/// | none: an empty rule stands in | the same | the usual recipients |
 fn raise(rule: &Rule, change: &Change, events: Vec<Event>) -> Raised {
     let usual = Rule { scope: Scope::Product, ..Rule::default() };
     let takes_alert = rule.scope == Scope::Product || (rule.scope == Scope::Variants && rule.is_for_people());

@@ -20,14 +20,16 @@ const CHECKS_MAX: u32 = 12;
 
 /// A series of failed checks.
 ///
-/// The database stores this as JSON. Release 0.2.2 reads the same JSON, and writes it without the members that have a default.
+/// The database stores this as JSON. Release 0.2.2 reads the same JSON, and drops the members that it does not know
+/// when it writes the row. Those members therefore need a default.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Failing {
     /// The failure of the latest check.
     pub(super) failure: Failure,
     /// Start of the last check before the series.
     pub(super) last_good_at_ms: Option<i64>,
-    /// Start of the first check of the series. It moves to each check with which the page begins to be missing.
+    /// Start of the first check of the series. If the cause changes to a missing page, this becomes the start of that
+    /// check.
     #[serde(default)]
     pub(super) since_ms: i64,
     /// Number of the failed checks, up to [`CHECKS_MAX`].
@@ -36,7 +38,8 @@ pub(crate) struct Failing {
     /// [`TrackedSite::wanted_at_ms`] at the latest check. If the next check has another value, a user has asked for it.
     #[serde(default)]
     wanted_at_ms: i64,
-    /// Whether a later check has [confirmed](Self::is_confirmed_by) the failure. Further checks of a gone product reset this.
+    /// Whether a later check has [confirmed](Self::is_confirmed_by) the failure, so that the notice about an outage is
+    /// due. It is false again from the check after the one that has found the product gone.
     #[serde(rename = "is_repeated")]
     pub(super) is_confirmed: bool,
     /// Whether the product counts as gone: its page is confirmed to be missing, or the page lacks the chosen variant.
@@ -104,6 +107,9 @@ impl Failing {
     /// Continues the series with another failure.
     pub(super) fn followed_by(self, next: FailedCheck) -> Self {
         let is_gone = next.failure.cause == ProblemCause::VariantGone || self.is_missing_again(&next);
+
+        // A product that is gone already is expected to fail, so its further failures must cause no notice about an
+        // outage.
         let is_confirmed = !self.is_gone && (self.is_confirmed || self.is_confirmed_by(&next));
 
         // A missing page needs a confirmation of its own, so its wait starts anew. Otherwise the start stays, unless the clock
