@@ -39,10 +39,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         // announcement of the document's version tells them: see `note_timeout`. A node with a known promise stays
         // silent, because its program may still work under a lease from before the restart.
         if !self.state().promise.is_known() {
-            // The peers wait for the announcement, so it is repeated without a backoff.
+            // `announce_version` counts each announcement as a round without a quorum, and a high count lengthens the
+            // rounds. These announcements must not slow down the campaign that follows the promise.
             self.rounds.without_quorum = 0;
             self.announce_version();
         }
+        // This replaces the timer of `announce_version`: the peers wait, so the announcement has no backoff.
         self.restart_election_timer();
     }
 
