@@ -5,7 +5,8 @@
 //! | about a new item | its site's first run | all items of a new site |
 //! | of a tracked product | its shop's round of checks | a sale of several products |
 //!
-//! The question whether a page still shows a tracked product waits for the round too.
+//! If the page of a tracked product shows a similar title at a lower price, a notice asks the user whether that is the
+//! same product. This *question* waits for the shop's round too.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ use crate::store::Store;
 use crate::watchlist::run::Products;
 use crate::watchlist::same_product::{self, Questions};
 
-/// An alert is due when it is raised, so `due_at_ms` tells since when it waits. Only a rule's `digest` makes it later.
+/// Returns for each site since when its first deferred alert has waited. No column has the time of raising, so
+/// `due_at_ms` stands in: it is that time, plus the `digest` of the alert's rule if there is one.
 const DEFERRED: &str =
     "SELECT held_for AS site, MIN(due_at_ms) AS since_ms FROM alerts WHERE held_for > '' GROUP BY held_for";
 
@@ -68,6 +70,8 @@ impl Store {
         let mut sites = self.sites_after_first_run(deferred, products).await?;
         let rounds = self.ended_rounds(products, &deferred.alerts, &deferred.questions).await?;
         sites.extend_from_slice(&rounds.sites);
+        // The question about a removed product belongs to no round. `send_questions` must drop it even if no wait has
+        // ended.
         if sites.is_empty() && !rounds.has_obsolete_question {
             return Ok(());
         }

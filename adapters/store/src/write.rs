@@ -40,7 +40,8 @@ impl Write {
         self.end(statement).await
     }
 
-    /// Commits a transaction that has run the dialect's `raise_memory`, and restores the usual settings.
+    /// Commits a long transaction that has given itself more of the database's memory, with the statement
+    /// `raise_memory` of its dialect. Restores the usual settings.
     pub(crate) async fn commit_long(self) -> Result<(), DatabaseError> {
         let statement = self.session.dialect.commit_long;
         self.end(statement).await

@@ -1,6 +1,9 @@
 //! Promotion: a new leader raises the fence to its term, and every older leader is refused from then on.
 //!
 //! The fence also names the cluster that owns the database, because the terms of two clusters cannot be compared.
+//!
+//! A *recovery* (`symphony member recover`) restarts a cluster that has lost its majority. The cluster keeps its name,
+//! gets another origin, and jumps to a much higher term. It must be able to take over the database of its former self.
 
 use serde::Deserialize;
 use symphony_model::{
@@ -56,6 +59,8 @@ impl Store {
     ///
     /// A node must not act as leader before this returns. Repeating the call with the same token is harmless. The same
     /// transaction adds `mail` to the outbox, once for each term.
+    ///
+    /// This waits for the transactions of a frozen leader. Web nodes therefore call [`Self::take_over`] instead.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
@@ -178,9 +183,10 @@ impl Owner {
         }
         let has_same_name = self.cluster.rsplit_once('/').is_some_and(|(owner_name, _)| owner_name == name);
 
-        // A recovery moves the term to the next billion. Two recoveries that take their terms from the date may fall into
-        // the same billion. Any higher term then comes from the later one, because no cluster holds an election each
-        // microsecond.
+        // A recovery jumps at least to the next billion above the terms that its node knows, so it usually shows as a
+        // later billion. A node that has missed a recovery relies on the date in microseconds, and two dates that are
+        // minutes apart may lie in the same billion. So above a term from a date, any higher term counts. The owner's
+        // elections raise its term far more slowly than the date rises, so a later recovery has the higher term.
         let fence_term = Term(self.term);
         let is_later_billion = term.recoveries() > fence_term.recoveries();
         let is_later_date = fence_term >= DATED_TERM_MIN && term > fence_term;

@@ -56,8 +56,8 @@ impl Store {
         self.store_content(token, file, mailing).await
     }
 
-    /// Works like [`Store::store_file`], but adds `mail` only after a day without such a file. Otherwise the file waits for
-    /// [`Store::close_file_digest`].
+    /// Works like [`Store::store_file`], but adds `mail` only if this function has stored no other new file for a day.
+    /// Otherwise the file waits for the shared mail of [`Store::close_file_digest`].
     pub async fn store_file_for_digest(
         &self,
         token: &Token,

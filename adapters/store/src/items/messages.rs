@@ -1,7 +1,8 @@
-//! Stores the items that come from the queue, or by HTTP. One transaction takes a batch of messages through these steps:
+//! Stores the items that come from the queue, or by HTTP. One transaction takes a batch of messages through four
+//! stages:
 //!
 //! 1. [`inbox`] stores the ids of the messages, and recognises those that were received before.
-//! 2. [`Steps`] reads the stored items, a few at a time.
+//! 2. [`Steps`] reads the stored items, a few at a time. Each such *step* also passes the next two stages.
 //! 3. The model's [`Update`] applies the messages, which gives changes and alerts.
 //! 4. [`update::save`] writes items, changes and alerts.
 
@@ -34,8 +35,12 @@ struct Pending {
     message: Message,
 }
 
-/// An entry for each applied message, by its place. If the message was outdated, the entry has the time of the newer state.
-type NewerTimes = BTreeMap<usize, Option<i64>>;
+/// What the sender of a message is told. If the message was dropped as outdated, this is the time of its item's newer
+/// state. Otherwise it is none.
+type Answer = Option<i64>;
+
+/// The answers to the messages that were applied, by their places. An exact repetition or a conflict has no entry.
+type Answers = BTreeMap<usize, Answer>;
 
 /// The part of a message that its receipt needs.
 struct Sent {
@@ -49,7 +54,7 @@ struct BatchResult {
     receipts: Vec<Receipt>,
     /// The values of [`Received::newer_at_ms`] that have changed, by the ids of their messages. The inbox keeps them, so
     /// that a repeated message gets the same receipt.
-    inbox_times: BTreeMap<String, Option<i64>>,
+    inbox_times: BTreeMap<String, Answer>,
 }
 
 impl Store {
@@ -89,9 +94,9 @@ impl Store {
             }
         }
         warn_of_wrong_times(&pending, write.now_ms);
-        let newer_times = Box::pin(apply_in_steps(&mut write, pending, rules)).await?;
+        let answers = Box::pin(apply_in_steps(&mut write, pending, rules)).await?;
 
-        let BatchResult { receipts, inbox_times } = BatchResult::new(sent, received, &newer_times);
+        let BatchResult { receipts, inbox_times } = BatchResult::new(sent, received, &answers);
         inbox::note_outdated(&mut write, &inbox_times).await?;
         write.commit().await?;
 
@@ -122,28 +127,29 @@ impl Pending {
 
 impl BatchResult {
     /// Makes a receipt for each message. `sent` and `received` are in the order of the batch.
-    fn new(sent: Vec<Sent>, received: Vec<Received>, newer_times: &NewerTimes) -> Self {
+    fn new(sent: Vec<Sent>, received: Vec<Received>, answers: &Answers) -> Self {
         let mut result = Self::default();
         for (place, (Sent { id, scraped_at_ms }, received)) in sent.into_iter().zip(received).enumerate() {
-            // The first copy of a duplicate may be in this very batch. The inbox does not have its time yet.
+            // The first copy of a duplicate may be in this very batch. The inbox does not have its answer yet.
             let in_batch = result.inbox_times.get(&id).copied().filter(|_| received.outcome == Outcome::Duplicate);
-            let known_ms = in_batch.unwrap_or(received.newer_at_ms);
+            let first_answer = in_batch.unwrap_or(received.newer_at_ms);
             // A message that was not applied gets the answer that its first copy has got.
-            let newer_at_ms = newer_times.get(&place).copied().unwrap_or(known_ms);
+            let answer = answers.get(&place).copied().unwrap_or(first_answer);
 
-            // A repetition with another time can bring a dropped item in, but does not undo one that was stored.
-            let may_replace_known = received.kind == Some(MessageKind::New) || newer_at_ms.is_none();
-            if newer_at_ms != known_ms && may_replace_known {
-                result.inbox_times.insert(id.clone(), newer_at_ms);
+            // The inbox keeps the answer to the first copy. A repetition with another time is applied too. If it is
+            // accepted, the message no longer counts as outdated. If it is outdated, the inbox stays as it is.
+            let may_change_inbox = received.kind == Some(MessageKind::New) || answer.is_none();
+            if answer != first_answer && may_change_inbox {
+                result.inbox_times.insert(id.clone(), answer);
             }
-            result.receipts.push(Receipt::new(id, received.outcome, scraped_at_ms, newer_at_ms));
+            result.receipts.push(Receipt::new(id, received.outcome, scraped_at_ms, answer));
         }
         result
     }
 }
 
 /// Applies the messages a few at a time, so that neither they nor their stored items exceed [`Weight::STEP_MAX`].
-async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules) -> Result<NewerTimes, DatabaseError> {
+async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules) -> Result<Answers, DatabaseError> {
     // The messages about one item may fall into several steps, so they are sorted by their times first.
     let mut remaining = VecDeque::new();
     for mut of_item in group_by_item(pending).into_values() {
@@ -152,7 +158,7 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
     }
 
     // The outer loop limits the weight of the messages, and the inner loop the weight of their stored items.
-    let mut newer_times = NewerTimes::new();
+    let mut answers = Answers::new();
     while !remaining.is_empty() {
         let len = count_fitting(&remaining);
         let mut taken = group_by_item(remaining.drain(..len));
@@ -160,13 +166,14 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
         let mut steps = Steps::new(taken.keys().cloned());
         while let Some(Step { ids, update }) = steps.next(write, rules).await? {
             let groups = ids.iter().filter_map(|id| taken.remove(id)).collect();
-            newer_times.extend(apply(write, update, groups).await?);
+            answers.extend(apply(write, update, groups).await?);
         }
     }
-    Ok(newer_times)
+    Ok(answers)
 }
 
-/// Returns how many of the first messages fit into one step. A message that is too heavy has a step of its own.
+/// Returns how many of the first messages are light enough to be taken together. A message that is too heavy is taken
+/// alone.
 fn count_fitting(messages: &VecDeque<Pending>) -> usize {
     let mut weight = Weight::default();
     let fitting = messages.iter().take_while(|pending| {
@@ -185,11 +192,7 @@ fn group_by_item(messages: impl IntoIterator<Item = Pending>) -> BTreeMap<String
 }
 
 /// Applies messages to an update, and saves the update. Each of the `groups` has the messages about one item.
-async fn apply(
-    write: &mut Write,
-    mut update: Update<'_>,
-    groups: Vec<Vec<Pending>>,
-) -> Result<NewerTimes, DatabaseError> {
+async fn apply(write: &mut Write, mut update: Update<'_>, groups: Vec<Vec<Pending>>) -> Result<Answers, DatabaseError> {
     let places: Vec<_> = groups.iter().flatten().map(|pending| pending.place).collect();
     let mut arrivals: Vec<Vec<Arrival>> = Vec::with_capacity(groups.len());
     for group in groups {
@@ -206,7 +209,7 @@ async fn apply(
     let names = names::for_messages(write, &sites).await?;
     update.follow_renames(&names);
 
-    let mut newer_times = Vec::new();
+    let mut answers = Vec::new();
     for mut of_item in arrivals {
         // The site gets its present name only now, because the inbox needs the hash of the message as it was sent.
         for Arrival { item, .. } in &mut of_item {
@@ -215,11 +218,11 @@ async fn apply(
 
         let is_site_removed = of_item.iter().all(|Arrival { item, .. }| names.is_late(&item.site, item.scraped_at_ms));
         let times = if is_site_removed { update.apply_late_messages(of_item) } else { update.apply_messages(of_item) };
-        newer_times.extend(times);
+        answers.extend(times);
     }
 
     update::save(write, update).await?;
-    Ok(places.into_iter().zip(newer_times).collect())
+    Ok(places.into_iter().zip(answers).collect())
 }
 
 /// Logs the new message that is furthest in the future, and the first with a time in seconds, if there are any.

@@ -88,6 +88,8 @@ impl Steps {
         if self.ids.is_empty() {
             return Ok(None);
         }
+        // The lock keeps other transactions from changing items. With it comes the id of the latest change, from which
+        // the update numbers its own.
         let last_id = history::lock(write).await?;
 
         let len = self.len.min(self.ids.len());

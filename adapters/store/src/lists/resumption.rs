@@ -41,7 +41,8 @@ struct RetiredRow {
 impl Store {
     /// Undoes the retirement of the items of a feed with `changes_only`, in short transactions.
     ///
-    /// Call it before the lists of the feed get its new settings, because that erases the mark of the removal.
+    /// A removal leaves a mark in the settings that are stored with the feed's lists: see `removed_feed`. Call this
+    /// before [`Store::renew_price_lists`], which replaces those settings, and so erases the mark.
     pub async fn resume_feed(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
         if !feed.changes_only {
             return Ok(());
@@ -81,7 +82,9 @@ impl Store {
 
 /// Returns whether a feed is removed. The transaction must hold the lock of the changes.
 async fn is_removed(write: &mut Write, feed: &str) -> Result<bool, DatabaseError> {
-    // A message with the earliest possible time is late for every removal, and undoes none.
+    // `for_messages` answers for messages, and takes one from after a removal as proof that the source is still read:
+    // it then lifts the removal. So this asks about an imagined message with the earliest possible time. That precedes
+    // any removal, so `is_late` only tells whether there is one.
     let names = names::for_messages(write, &[(feed, i64::MIN)]).await?;
     Ok(names.is_late(feed, i64::MIN))
 }

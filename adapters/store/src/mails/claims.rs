@@ -4,6 +4,9 @@
 //! sends the row. That time also identifies the claim, so a process whose claim was taken over cannot record a failure.
 //!
 //! A digest is several mails that are sent as one. Their column `digest` has the id of the first.
+//!
+//! A row with the column `webhook` is an HTTP request. Despite its name, that column has the [`HttpTarget`] of any
+//! request: the URL of a webhook, or the JSON that describes a notification service.
 
 use std::time::Duration;
 
@@ -29,8 +32,8 @@ const CLAIM: &str = "
 
 /// Claims up to `$3` HTTP requests, for receivers that are not paused.
 ///
-/// A webhook has up to 8 requests in progress, and a notification service one. So the rows of each receiver are numbered,
-/// those in progress first. Only the stored [`HttpTarget`] of a webhook begins with `http`, because it is the URL.
+/// A webhook has up to 8 requests in progress, and a notification service one. So the rows of each receiver are
+/// numbered, those in progress first. A target that begins with `http` is a URL, and thus a webhook.
 ///
 /// Two processes may choose the same rows. The UPDATE repeats the conditions, so that only one of them gets each row.
 const CLAIM_REQUESTS: &str = "
@@ -189,8 +192,8 @@ impl Store {
         Ok(Some(ClaimedDigest { id, mails: claimed(rows), claim }))
     }
 
-    /// Returns how to send a mail, and the addresses for which the server has accepted it in an earlier attempt. The id of a
-    /// digest gives the same for that digest.
+    /// Returns how to send a mail, and the addresses for which the server has accepted it in an earlier attempt. For a
+    /// digest, pass the digest's id, which is that of its first mail.
     pub async fn mail_envelope(&self, id: i64) -> Result<(Envelope, Vec<String>), DatabaseError> {
         let row = self.read("SELECT recipients, html, webhook, accepted_for FROM mails WHERE id = $1", &[&id]).await?;
         let EnvelopeRow { recipients, html, webhook, accepted_for } = row.first()?.unwrap_or_default();

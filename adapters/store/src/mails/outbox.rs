@@ -29,7 +29,8 @@ const INSERT: &str = "
     INSERT INTO mails (key, subject, body, due_at_ms, created_at_ms, term, recipients, html, webhook)
     VALUES ($1, $2, $3, $4, $4, $5, NULLIF($6, ''), NULLIF($7, ''), NULLIF($8, '')) ON CONFLICT (key) DO NOTHING";
 
-/// Those who get a row of one notice. Each [`Receiver`] is the end of the key of its row.
+/// Those who get one notice, each in a row of its own. The column `key` of such a row ends with the text of its
+/// [`Receiver`], such as `-to-1`, so that the rows of one notice have different keys.
 pub(crate) type Receivers = BTreeMap<Receiver, Recipients>;
 
 impl Store {

@@ -41,7 +41,8 @@ impl ProductRun<'_> {
             items.clear();
         }
 
-        // The history is that of the chosen variant, so a new choice derives it again from the stored changes.
+        // The user may have asked for a variant, or the product's address may name one. Only a check finds the item of
+        // that variant. The history is that of the chosen variant, so it is then derived again from the stored changes.
         if let Some(variant) = product.variant_to_adopt(self.site, self.result, &items) {
             let facts = row::facts(&mut write.session, name, product.first_change_id()).await?;
             product.choose_variant(Some(variant.clone()), &facts);
@@ -51,20 +52,23 @@ impl ProductRun<'_> {
         let changes = row::changes(&mut write.session, name, product.last_change_id()).await?;
         let alerts = product.check(&self.inputs(previous_at_ms, &items, &changes));
 
-        // Reaching a changed target is news, even at a price that was reported for the old target.
+        // Reaching a changed target is news, even at a price that was reported for the old target. A first target needs
+        // no such step: a reached target never counts as a repetition of news that was about no target.
         if before.target().is_some() && product.target() != before.target() {
             let ids: Vec<_> = items.iter().map(|item| item.id.as_str()).collect();
             offers::forget_news(write, &ids).await?;
         }
         after_check::insert(write, &alerts).await?;
 
-        // A watch belongs to an item, and a product at a new address may have new items.
+        // The user may have given the product a new address, or have answered that a page shows the same product. This
+        // is then the first good check since. The product may have new items now, so the watches move to those.
         if before.is_read_at_confirmed_address(self.result) {
             same_product::move_watches(write, &before, &product, &items).await?;
         }
 
         // A similar title at a lower price may be a sale or another product. Only the user can tell.
-        if product.note_possible_sale(&before.summary, write.now_ms) {
+        let must_ask = product.note_possible_sale(&before.summary, write.now_ms);
+        if must_ask {
             product.ask_about_sale(write.now_ms);
             same_product::defer_question(write, self.site).await?;
         }
