@@ -243,7 +243,7 @@ fn stateless_context(
     let fetcher = Arc::new(Fetcher::new(site, plan, tls, Arc::default())?);
     let browser = site.browser.then(|| Browser::new(browser, &fetcher, site.concurrency));
     Ok(VisitContext {
-        saves_writes: false,
+        avoids_cache_writes: false,
         has_former_cache: false,
         plan: Arc::clone(plan),
         fetcher,

@@ -107,14 +107,14 @@ impl Freshness {
     }
 }
 
-/// Returns the `lastmod` of a page.
-pub(super) fn modified_at_ms(target: &Target) -> Option<i64> {
+/// Returns the `lastmod` that a sitemap gives for a page.
+pub(super) fn sitemap_time_ms(target: &Target) -> Option<i64> {
     if let Via::Sitemap(at_ms) = target.via { at_ms } else { None }
 }
 
 /// Returns whether the sitemap says that the page has not changed since it has last answered.
 fn is_unchanged_by_sitemap(target: &Target, page: &CachedPage) -> bool {
-    modified_at_ms(target).is_some_and(|at_ms| page.modified_at_ms == Some(at_ms) && at_ms <= page.answered_at_ms())
+    sitemap_time_ms(target).is_some_and(|at_ms| page.modified_at_ms == Some(at_ms) && at_ms <= page.answered_at_ms())
 }
 
 fn values(content: &PageContent) -> impl Iterator<Item = ValuesHash> {

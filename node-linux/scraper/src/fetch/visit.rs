@@ -15,7 +15,7 @@ use self::prices::DropCheck;
 use super::{
     browser::{Browser, RenderError, Rendered, TabPermit},
     client::{FetchOutcome, Fetcher, Redirect, Resource},
-    freshness::{Freshness, modified_at_ms},
+    freshness::{Freshness, sitemap_time_ms},
     frontier::{Target, Via},
     price_drops::PriceDrops,
     rate_limit::Paused,
@@ -43,8 +43,8 @@ pub(crate) struct VisitContext {
     pub(crate) cache_check: CacheCheck,
     /// Whether pages are compared with the cache of another version of the reader.
     pub(crate) has_former_cache: bool,
-    /// Whether a page is written to the cache only if that saves a later request. This is set for routine runs.
-    pub(crate) saves_writes: bool,
+    /// Whether a page is written to the cache only if that spares a later request. This is set for routine runs.
+    pub(crate) avoids_cache_writes: bool,
     pub(crate) price_drops: Option<PriceDrops>,
     /// None unless the site has `browser = true`.
     pub(crate) browser: Option<Browser>,
@@ -163,13 +163,14 @@ async fn fetch_and_extract(
     let requested_at_ms = reply.requested_at_ms;
 
     let outcome = match (reply.outcome, known) {
-        (FetchOutcome::NotModified, Known::Cached(page)) if modified_at_ms(&target).is_none() => {
+        // No sitemap gives a time for this page, so the cache has nothing to note.
+        (FetchOutcome::NotModified, Known::Cached(page)) if sitemap_time_ms(&target).is_none() => {
             unchanged(page.content, requested_at_ms)
         }
         // The 304 confirms the sitemap's time. The cache notes that, so that the sitemap can spare the next request.
         (FetchOutcome::NotModified, Known::Cached(page)) => {
             let confirmed_at_ms = Some(requested_at_ms);
-            let page = CachedPage { modified_at_ms: modified_at_ms(&target), confirmed_at_ms, ..page };
+            let page = CachedPage { modified_at_ms: sitemap_time_ms(&target), confirmed_at_ms, ..page };
             let context = Arc::clone(context);
             let write = move || {
                 let content = write_to_cache(&context, &request.target, page);
@@ -238,6 +239,7 @@ async fn load_cached(context: &Arc<VisitContext>, request: &VisitRequest) -> Opt
         let page: CachedPage = context.cache.as_ref()?.load(page_id, line)?;
         let has_needed_links = page.content.explored || !explore;
         let may_replace_response = uses_cache && has_needed_links && context.cache_check.allows(page_id, &page.content);
+        // A page that the user has named expires sooner than one that the crawl has found: see `freshness`.
         let is_named_by_user = target.via == Via::Start || context.plan.products_only;
 
         Some(if !may_replace_response {
@@ -282,7 +284,9 @@ fn extract_and_cache(
 
     // A difference from the cached page may show that the site's sitemap or validators are stale.
     match &known {
+        // This request had validators, and the site has sent the page all the same. So they have hidden no change.
         Known::Cached(before) => context.freshness.audit(target, before, &content, None),
+        // This request had none. If other content comes with the old validators, a 304 would have hidden it.
         Known::Expired(before) | Known::Untrusted(before) => {
             context.freshness.audit(target, before, &content, Some(&page.validators));
         }
@@ -304,25 +308,27 @@ fn extract_and_cache(
     let page = CachedPage {
         validators: page.validators,
         // A page without items may be a notice of maintenance, for which the sitemap's time says nothing.
-        modified_at_ms: modified_at_ms(target).filter(|_| content.has_items()),
+        modified_at_ms: sitemap_time_ms(target).filter(|_| content.has_items()),
         fetched_at_ms: at_ms,
         confirmed_at_ms: None,
         wanted_at_ms: context.freshness.wanted_at_ms(),
+        // Hashes of the body and of its items. By them, a later version of the reader tells whether the page has
+        // changed, or only its reading.
         evidence: PageDigest::new(&page.body, &content, context.has_former_cache),
         content,
     };
-    if context.saves_writes && is_cached_already(context, target, known, &page) {
+    if context.avoids_cache_writes && is_cached_already(context, target, known, &page) {
         return Break(VisitOutcome::Fetched(page.content));
     }
     Break(VisitOutcome::Fetched(write_to_cache(context, target, page)))
 }
 
-/// Returns whether writing a page to the cache would save no more requests than the entry that the cache has.
+/// Returns whether writing a page to the cache would spare no more requests than the entry that the cache has.
 fn is_cached_already(context: &VisitContext, target: &Target, known: Known, page: &CachedPage) -> bool {
     match known {
         Known::Expired(before) => before.equals_later(page),
-        // Without validators and a sitemap, a cached page saves no request.
-        Known::Nothing if page.validators.is_empty() && modified_at_ms(target).is_none() => {
+        // Without validators and a sitemap, a cached page spares no request.
+        Known::Nothing if page.validators.is_empty() && sitemap_time_ms(target).is_none() => {
             context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, page))
         }
         Known::Nothing | Known::Cached(_) | Known::Untrusted(_) | Known::FirstResponse(_) => false,

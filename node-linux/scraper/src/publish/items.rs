@@ -29,8 +29,8 @@ use crate::{
     },
 };
 
-/// Most items that wait between the crawl and the broker, and most items in a batch. If more pile up, the crawl waits.
-pub(crate) const QUEUE_MAX: usize = 256;
+/// Most items in a batch. As many may wait between the crawl and the publisher. If more pile up, the crawl waits.
+pub(crate) const BATCH_LEN_MAX: usize = 256;
 
 /// Longest time for which items are collected. Each batch costs a sync of the journal and one of the queue.
 const LINGER: Duration = Duration::from_millis(100);
@@ -61,20 +61,20 @@ enum Accepted {
 }
 
 impl Publisher<'_> {
-    /// Publishes the items of a crawl in batches, until the channel `queue` is closed and empty, or until [`GRACE`] after a
+    /// Publishes the items of a crawl in batches, until their channel is closed and empty, or until [`GRACE`] after a
     /// shutdown. Returns the broker's response to each item that it has confirmed or made a dead letter.
     pub(crate) async fn drain(
         &self,
         journal: &mut Journal,
-        mut queue: mpsc::Receiver<Publication>,
+        mut from_differ: mpsc::Receiver<Publication>,
     ) -> io::Result<Vec<Confirmation>> {
         let mut confirmations = Vec::new();
         let mut batch = Vec::new();
-        while queue.recv_many(&mut batch, QUEUE_MAX).await > 0 {
+        while from_differ.recv_many(&mut batch, BATCH_LEN_MAX).await > 0 {
             let fill = async {
-                while batch.len() < QUEUE_MAX {
-                    let free = QUEUE_MAX - batch.len();
-                    if queue.recv_many(&mut batch, free).await == 0 {
+                while batch.len() < BATCH_LEN_MAX {
+                    let free = BATCH_LEN_MAX - batch.len();
+                    if from_differ.recv_many(&mut batch, free).await == 0 {
                         break;
                     }
                 }
@@ -106,7 +106,7 @@ impl Publisher<'_> {
             .map(|publication| async move { (publication, self.until_confirmed(publication).await) })
             .collect();
         // Confirmations that arrive together share a write to the journal.
-        let mut unconfirmed = unconfirmed.ready_chunks(QUEUE_MAX);
+        let mut unconfirmed = unconfirmed.ready_chunks(BATCH_LEN_MAX);
 
         let grace = async {
             self.shutdown.cancelled().await;
@@ -128,9 +128,9 @@ impl Publisher<'_> {
             journal.sent(&sent).await?;
             for (_, confirmation) in sent {
                 self.meter.confirmed();
-                match confirmation.queued_at_ms {
-                    Ok(_) => self.meter.published(),
-                    Err(_) => self.meter.refused(),
+                match &confirmation.outcome {
+                    Ok(_queued_at_ms) => self.meter.published(),
+                    Err(_dead_letter_reason) => self.meter.refused(),
                 }
                 confirmations.push(confirmation);
             }
@@ -153,7 +153,7 @@ impl Publisher<'_> {
                     if self.is_failing.swap(false, Ordering::Relaxed) {
                         tracing::info!("the broker takes messages again");
                     }
-                    let queued_at_ms = match accepted {
+                    let outcome = match accepted {
                         Accepted::Queued => Ok(now_ms()),
                         Accepted::DeadLetter(fault) => {
                             let Item { id: item, url, .. } = &publication.item;
@@ -161,7 +161,7 @@ impl Publisher<'_> {
                             Err(fault.into())
                         }
                     };
-                    return Confirmation { id, queued_at_ms };
+                    return Confirmation { id, outcome };
                 }
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no confirmation in time".to_owned(),

@@ -19,7 +19,7 @@ use symphony_protocols::{
 };
 use thiserror::Error;
 
-use super::items::{QUEUE_MAX, body};
+use super::items::{BATCH_LEN_MAX, body};
 use crate::{
     hash::Hash128,
     state::{
@@ -64,7 +64,7 @@ pub(crate) async fn publish(
     let wanted = items.iter().map(|(id, _)| *id).collect();
     let seen = Arc::new(task::blocking(move || EarlierItems::find(&folder, &wanted)).await??);
     let mut published = 0;
-    for batch in items.chunks(QUEUE_MAX) {
+    for batch in items.chunks(BATCH_LEN_MAX) {
         let seen = Arc::clone(&seen);
         let batch = batch.to_vec();
         let read = move || batch.iter().filter_map(|(id, last)| message(&seen, *id, last)).collect();

@@ -1,12 +1,30 @@
 //! Makes the ledger agree with the database before a run. So a run publishes what the database lacks, whichever scraper
 //! had the site before, and whatever was lost or restored since.
 //!
-//! The queue keeps the order of messages. Once the start of the run is stored, every earlier message is stored or lost,
-//! and the database is what the run must compare with. A routine run need not wait, because its grant has the baseline.
+//! - The *ledger* has the last state that this scraper has published of each item. It is kept in the site's *folder* on
+//!   this scraper's disk.
+//! - The *baseline* lists the site's items that the database has and that are not gone, each with its id and its time
+//!   of scraping.
+//! - The *notes* are what the site's last run has left in the database for the next one. They say which version of the
+//!   reader has read the items, and have a *hint* for an item whose page or alias cannot be told from the item.
+//! - An item that has moved to another URL keeps its id. Its *alias* is the id that the new URL would give it.
 //!
-//! Without a leader, a run compares with the ledger in its folder. It then cannot tell the database that an item has moved to
-//! another URL. If another scraper takes the site before the next run with a leader, that scraper may report the item as gone,
-//! and as new.
+//! For example, this scraper has read a site at 8:00, and another scraper at 9:00. [`Baseline::adopt`] then finds:
+//!
+//! | item | ledger | baseline | what happens to the ledger | so the run |
+//! |---|---|---|---|---|
+//! | lamp | 8:00 | 8:00 | nothing | publishes it only if it has changed since |
+//! | chair | 8:00 | 9:00 | it gets the stored item | compares it with the state of 9:00 |
+//! | sofa | none | 9:00 | it gets the stored item | does not take it for new |
+//! | table | 8:00 | none | the item is marked as gone | publishes it again if it finds it |
+//!
+//! The baseline must not lack messages that are still in the queue. So the run first publishes its start, and waits
+//! until that is stored. The queue keeps the order, so every earlier message is stored or lost by then. A routine run
+//! need not wait, because its grant has the baseline.
+//!
+//! Without a leader, a run compares with the ledger as the folder has it. It then cannot leave a new alias in the
+//! notes. If another scraper takes the site before the next run with a leader, that scraper may report the moved item
+//! as gone, and as new.
 
 mod tracked_product;
 
@@ -52,8 +70,8 @@ const FIRST_WAIT_SHARE: f32 = 0.7;
 /// How a run reaches the database.
 pub(crate) struct Comparison {
     pub(crate) leader: Leader,
-    /// Longest wait for each step, after which the run compares with its folder. None if the folder may be outdated, so that
-    /// the run must wait for the leader.
+    /// Longest wait for each step, after which the run compares with the ledger as the folder has it. None if that
+    /// ledger may be stale, so that the run must wait for the leader.
     pub(crate) timeout: Option<Duration>,
     /// Whether the run covers all items of the site. A one-off run covers only those behind its start pages, because
     /// another run may read other pages under the same site name.
@@ -101,6 +119,7 @@ impl Baseline<'_> {
             }
 
             let Some(after) = next else { break };
+            // The leader checks `started_at_ms` only for the first page, which waits for the start of the run.
             let request = WorkRequest::Baseline { site: self.site(), started_at_ms: 0, after: Some(after) };
             let Some(WorkAnswer::Baseline(page)) = self.ask(&request).await else { return Ok(None) };
             items = page.items;
@@ -108,7 +127,8 @@ impl Baseline<'_> {
         }
 
         let has_lost_items = self.mark_unstored_as_gone(&mut opened.ledger, &stored_ids);
-        // Another scraper of this version may have read the outdated items already, which only the notes can tell.
+        // The folder calls an item outdated if only another version of the reader has read it. Another scraper may have
+        // read it with this version since, which only the notes can tell.
         let needs_notes = has_lost_items || !differing_ids.is_empty() || opened.upgrade.has_outdated_items();
         if needs_notes && !self.adopt_notes_and_items(opened, differing_ids, now_ms).await? {
             return Ok(None);
@@ -220,11 +240,11 @@ impl Baseline<'_> {
             notes.as_deref().and_then(Notes::parse).unwrap_or_default();
         opened.history.adopt(stored_routes);
 
-        // The notes say which version of the reader has read each item. Without notes, the folder knows that better for the
-        // items that it has.
-        let in_ledger = opened.ledger.present().map(|(id, _)| *id).filter(|_| notes.is_some());
+        // Decide which items are outdated. If there are notes, they decide for all items. Without notes, the items that
+        // are taken from the database count as outdated, and the others stay as the folder has recorded them.
+        let decided_by_notes = opened.ledger.present().map(|(id, _)| *id).filter(|_| notes.is_some());
         let differing = ids.iter().filter_map(|id| id.parse::<Hash128>().ok());
-        opened.upgrade.adopt(&reader, differing.chain(in_ledger));
+        opened.upgrade.adopt(&reader, differing.chain(decided_by_notes));
 
         ids.sort_unstable();
         let mut rest = ids.as_slice();
@@ -273,8 +293,9 @@ impl Baseline<'_> {
             return false;
         }
 
-        // A run without a leader has taken this moved item for a new one, and has published it under its alias. The leader
-        // has stored it under its old id, so the ledger's entry for the alias is wrong.
+        // A run without a leader may have taken this moved item for a new one, and published it under its alias. The
+        // leader has stored it under its old id, so the ledger's entry for the alias is wrong. The baseline lacks that
+        // id, so `mark_unstored_as_gone` has marked the entry. An entry that is not gone is another item, and stays.
         if let Some(alias) = sighting.alias.as_deref()
             && ledger.published.get(alias).is_some_and(|published| published.gone)
         {

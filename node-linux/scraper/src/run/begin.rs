@@ -8,7 +8,7 @@ use symphony_protocols::{task, unix_time::now_ms};
 use super::{SiteRunner, baseline::Compared};
 use crate::{
     publish::{
-        items::{Publisher, QUEUE_MAX},
+        items::{BATCH_LEN_MAX, Publisher},
         run_messages::RunReporter,
     },
     state::{
@@ -155,7 +155,7 @@ impl SiteRunner {
     async fn send_pending(&self, publisher: &Publisher<'_>, opened: &mut Opened) -> io::Result<bool> {
         let pending: Vec<_> = opened.ledger.pending.values().cloned().collect();
         self.meter.waiting(pending.len());
-        for batch in pending.chunks(QUEUE_MAX) {
+        for batch in pending.chunks(BATCH_LEN_MAX) {
             tracing::info!(site = self.plan.name, items = batch.len(), "sending what an earlier run left over");
             let mut confirmations = Vec::new();
             if !publisher.publish(&mut opened.journal, batch, &mut confirmations).await? {

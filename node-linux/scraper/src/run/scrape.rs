@@ -26,7 +26,7 @@ use crate::{
         findings::{Findings, Severity},
         statistics::Statistics,
     },
-    publish::items::{Publisher, QUEUE_MAX},
+    publish::items::{BATCH_LEN_MAX, Publisher},
     state::{
         backlog::Backlog,
         cache_check::CacheCheck,
@@ -196,7 +196,7 @@ impl SiteRunner {
             cache: Some(cache),
             cache_check,
             has_former_cache,
-            saves_writes: self.job.routine.is_some(),
+            avoids_cache_writes: self.job.routine.is_some(),
             price_drops,
             browser: self
                 .plan
@@ -225,7 +225,7 @@ impl SiteRunner {
     ) -> io::Result<Option<Differ>> {
         // Each stage ends when the one before it has ended, or when the one after it has failed.
         let (sender, mut receiver) = mpsc::channel(PAGES_QUEUED_MAX);
-        let (queue, queued) = mpsc::channel(QUEUE_MAX);
+        let (to_publisher, from_differ) = mpsc::channel(BATCH_LEN_MAX);
         let crawling = async {
             let sender = sender;
             while let Some(page_items) = crawl.next().await {
@@ -246,14 +246,14 @@ impl SiteRunner {
         let diffing = task::blocking(move || {
             while let Some(message) = receiver.blocking_recv() {
                 match message {
-                    Continue(page_items) => differ.compare_page(page_items, &queue)?,
-                    Break(pages) => differ.compare_postponed(&pages, &queue)?,
+                    Continue(page_items) => differ.compare_page(page_items, &to_publisher)?,
+                    Break(pages) => differ.compare_postponed(&pages, &to_publisher)?,
                 }
             }
             io::Result::Ok(differ)
         });
 
-        let ((), differ, confirmations) = tokio::join!(crawling, diffing, publisher.drain(journal, queued));
+        let ((), differ, confirmations) = tokio::join!(crawling, diffing, publisher.drain(journal, from_differ));
         let confirmations = confirmations?;
         if self.job.stop.is_cancelled() {
             return Ok(None);

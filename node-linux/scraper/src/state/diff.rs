@@ -1,7 +1,26 @@
-//! Compares the items of a run with the ledger: each is new, changed, unchanged or a duplicate.
+//! Compares the items of a run with the ledger, and passes the new and the changed ones to the publisher.
 //!
-//! Most items are published at once. Some wait in a file until the end of the crawl, because the other pages decide
-//! what they mean: see [`postponed`].
+//! - The *ledger* has the last published state of each item.
+//! - A *sighting* is an item as one page shows it. Only the first sighting of an item in a run counts.
+//! - The *values* of an item are its fields, without the two that say where each value was found and which are in
+//!   doubt.
+//! - The id of a found item comes from its key or its URL. A known item keeps the id under which it is published, and
+//!   the id with which it was found is then its *alias*.
+//! - A *correction* is a difference that comes from another way of reading the site. Its message says so, and the
+//!   leader raises no alert.
+//!
+//! Most items are compared at once. Some wait in a file until the end of the crawl, because the other pages decide what
+//! they mean: see [`postponed`].
+//!
+//! For example, the ledger has a lamp for €20, a chair for €50, and a sofa at `/sofa`:
+//!
+//! | the run finds | result |
+//! |---|---|
+//! | the lamp for €20 | unchanged: no message |
+//! | the chair for €45 | changed: a message |
+//! | a table | new: a message |
+//! | the lamp once more | repeated: only counted, and with a warning if its values differ |
+//! | the sofa at `/couch` | postponed; if `/sofa` no longer shows it, it keeps its id and gets an alias |
 
 mod postponed;
 
@@ -71,10 +90,12 @@ pub(crate) struct RunDiff {
     pub(crate) findings: Findings,
 }
 
-/// An item with what is known of its page. The flags are those of [`PageItems`].
+/// An item with what is known of its page. The flags about the page are those of [`PageItems`].
 #[derive(Serialize, Deserialize)]
 struct Candidate {
     found: FoundItem,
+    /// Whether the item is the variant that the user has chosen by the URL of the first page.
+    is_chosen_variant: bool,
     #[serde(rename = "place")]
     page_id: PageId,
     is_paged: bool,
@@ -83,8 +104,8 @@ struct Candidate {
     was_overlooked: bool,
 }
 
-/// Leads to the publisher.
-type Queue = mpsc::Sender<Publication>;
+/// The channel that leads to the publisher.
+type ToPublisher = mpsc::Sender<Publication>;
 
 impl Differ {
     pub(crate) fn new(
@@ -121,7 +142,7 @@ impl Differ {
     }
 
     /// Compares the items of a page, and sends those that must be published.
-    pub(crate) fn compare_page(&mut self, page_items: PageItems, queue: &Queue) -> io::Result<()> {
+    pub(crate) fn compare_page(&mut self, page_items: PageItems, to_publisher: &ToPublisher) -> io::Result<()> {
         let PageItems {
             page_id,
             is_paged,
@@ -139,12 +160,13 @@ impl Differ {
 
         let is_first_page = self.item_pages.is_empty();
         let is_page_of_one_variant = items.len() == 1 && variant_pages.iter().any(|other| *other != page_id);
-        let has_unnamed = items.iter().any(|found| !found.is_named);
+        let has_unselected = items.iter().any(|found| !found.is_named);
 
         for mut found in items {
-            // Only the first page is the one that the user has chosen. Its URL names a variant if the other variants have
-            // pages of their own, or if it selects some of the variants on the page, but not all.
-            found.is_named = is_first_page && (is_page_of_one_variant || (found.is_named && has_unnamed));
+            // Only the URL of the first page comes from the user. It chooses a variant if the other variants have pages
+            // of their own, or if it selects some of the variants on the page, but not all.
+            let is_selected_by_url = found.is_named;
+            let is_chosen_variant = is_first_page && (is_page_of_one_variant || (is_selected_by_url && has_unselected));
 
             // A variant that once shared its identifier with others keeps the more specific id that it got then.
             if let Some(refined) = found.refined.filter(|id| self.diff.ledger.knows(*id)) {
@@ -154,13 +176,14 @@ impl Differ {
                 continue;
             }
 
-            let candidate = Candidate { found, page_id, is_paged, is_discovered, is_unlinked, was_overlooked };
+            let candidate =
+                Candidate { found, is_chosen_variant, page_id, is_paged, is_discovered, is_unlinked, was_overlooked };
             match self.reason_to_postpone(&candidate)? {
                 Some(reason) => {
                     let span = self.spool.push(&serde_json::to_vec(&candidate)?)?;
                     self.postponed.push(Postponed { reason, span });
                 }
-                None => self.accept(candidate, None, queue)?,
+                None => self.accept(candidate, None, to_publisher)?,
             }
         }
         Ok(())
@@ -173,8 +196,14 @@ impl Differ {
     }
 
     /// Records an item unless this run has seen its id, and sends it if it is new or changed. `other_id` replaces its own id.
-    fn accept(&mut self, candidate: Candidate, other_id: Option<Hash128>, queue: &Queue) -> io::Result<()> {
-        let Candidate { mut found, page_id, is_paged, is_discovered, was_overlooked, .. } = candidate;
+    fn accept(
+        &mut self,
+        candidate: Candidate,
+        other_id: Option<Hash128>,
+        to_publisher: &ToPublisher,
+    ) -> io::Result<()> {
+        let Candidate { mut found, is_chosen_variant, page_id, is_paged, is_discovered, was_overlooked, .. } =
+            candidate;
         let RunDiff { ledger, seen, upgrade, statistics, findings, named_variant, .. } = &mut self.diff;
 
         // A known item keeps the id under which it is published. Its own id is then remembered as an alias.
@@ -183,13 +212,14 @@ impl Differ {
         let id = other_id.or_else(published_id).unwrap_or(own_id);
         let alias = (id != own_id).then_some(own_id);
 
-        // The leader must know whether a difference comes from the site, or from another way of reading it.
+        // The leader must know whether a difference comes from the site, or from another way of reading it. A late find
+        // is an item that only seems new or back, because an earlier release has overlooked it or taken it for gone.
         let is_correction = self.is_correction || upgrade.is_late_find(id, ledger, was_overlooked, is_discovered);
         let cause_by_upgrade = upgrade.cause(id, &found, page_id, ledger);
         let cause = if is_correction { Some(Cause::Reader) } else { cause_by_upgrade };
 
         found.rename(id);
-        if found.is_named && named_variant.is_none() {
+        if is_chosen_variant && named_variant.is_none() {
             *named_variant = Some(id);
         }
         self.identities.note(&found, page_id);
@@ -224,7 +254,7 @@ impl Differ {
         self.meter.waiting(1);
 
         // Sending fails only if the publisher has ended, and the publisher reports why.
-        queue.blocking_send(publication).map_err(|_| io::ErrorKind::Interrupted.into())
+        to_publisher.blocking_send(publication).map_err(|_| io::ErrorKind::Interrupted.into())
     }
 
     /// Records an item in the ledger, and counts it as new, changed or unchanged. Returns its message, if it needs one.
@@ -244,12 +274,14 @@ impl Differ {
         let was_listed = before.and_then(|before| before.sighting.as_ref()).is_some_and(|old| old.listed);
         let may_move = sighting.listed || was_listed || has_canonical;
 
-        // An automatic item with the same values on the same page can differ only in its sources or doubts, provided that its
-        // title is one of those values. It is published then, but counted as unchanged.
+        // In `Mode::Automatic`, an item also records where each value was found, and which values are in doubt. If only
+        // that differs, the item is published, but counted as unchanged. Equal values prove an equal title only if the
+        // title comes from a field.
         let present = before.filter(|before| !before.gone).and_then(|before| before.sighting.as_ref());
+        let is_title_a_field = self.plan.title.is_some() || item.fields.contains_key("name");
         let has_same_values = self.plan.mode == Mode::Automatic
             && present.is_some_and(|old| old.page_id == sighting.page_id && old.values == sighting.values)
-            && (self.plan.title.is_some() || item.fields.contains_key("name"));
+            && is_title_a_field;
 
         let mut publication = match ledger.record(id, item, sighting, may_move) {
             ItemDiff::Unchanged => {
@@ -275,7 +307,9 @@ impl Differ {
             }
         };
 
-        // If the ledger may differ from the database, the leader must repeat the decision about a move.
+        // With `may_move`, the ledger has ignored the same values on another page. If the ledger may differ from the
+        // database, this message may still differ from the stored item only in its URL. The leader then needs the flag,
+        // to ignore that too.
         publication.reading.uncompared = self.is_uncompared;
         publication.reading.may_move = may_move && self.is_uncompared;
         Some(publication)

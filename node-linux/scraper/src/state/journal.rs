@@ -70,7 +70,7 @@ impl Journal {
         let mut lines = Vec::new();
         for (publication, confirmation) in batch {
             let mut published = Published::from_publication(publication);
-            published.confirm(confirmation.queued_at_ms.clone());
+            published.confirm(confirmation.outcome.clone());
             push(&mut lines, &Line::Sent(Sent::new(confirmation.id, &published)))?;
         }
         files::append(&self.file, lines, false).await
@@ -268,7 +268,7 @@ mod tests {
     };
 
     fn confirmed(publication: &Publication) -> [(&Publication, Confirmation); 1] {
-        [(publication, Confirmation { id: publication.id(), queued_at_ms: Ok(1) })]
+        [(publication, Confirmation { id: publication.id(), outcome: Ok(1) })]
     }
 
     #[test]
@@ -322,7 +322,7 @@ mod tests {
         }
         let [waiting, large] = ["waiting", "large"].map(|key| publication(&mut ledger, item(key, "1", 0)));
         journal.sending(&[waiting]).await.unwrap();
-        journal.sent(&[(&large, Confirmation { id: large.id(), queued_at_ms: Err("too long".into()) })]).await.unwrap();
+        journal.sent(&[(&large, Confirmation { id: large.id(), outcome: Err("too long".into()) })]).await.unwrap();
         let page = |after| read_confirmed(folder.path(), &|id| Some(id) > after, 3).unwrap();
         let pages = std::iter::successors(Some(page(None)), |before| Some(page(Some(before.next?))));
         let read: Vec<_> = pages.flat_map(|page| page.items).map(|(id, it)| (id, it.message_id)).collect();

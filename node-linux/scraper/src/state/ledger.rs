@@ -100,8 +100,8 @@ pub(crate) struct Publication {
 #[derive(Debug)]
 pub(crate) struct Confirmation {
     pub(crate) id: Hash128,
-    /// When it was confirmed, or why it is a dead letter.
-    pub(crate) queued_at_ms: Result<i64, Box<str>>,
+    /// The time at which the queue has taken the message, or why the message is a dead letter.
+    pub(crate) outcome: Result<i64, Box<str>>,
 }
 
 /// Difference between an item and its last published state.
@@ -182,12 +182,12 @@ impl Ledger {
     }
 
     /// Records the broker's response.
-    pub(crate) fn confirm(&mut self, Confirmation { id, queued_at_ms }: Confirmation) {
+    pub(crate) fn confirm(&mut self, Confirmation { id, outcome }: Confirmation) {
         if let Some(pending) = self.pending.get(&id) {
             self.insert(id, Published::from_publication(pending));
         }
         if let Some(published) = self.published.get_mut(&id) {
-            published.confirm(queued_at_ms);
+            published.confirm(outcome);
         }
     }
 
@@ -235,9 +235,9 @@ impl Published {
         }
     }
 
-    pub(crate) fn confirm(&mut self, queued_at_ms: Result<i64, Box<str>>) {
-        self.queued_at_ms = queued_at_ms.as_ref().ok().copied();
-        self.refused = queued_at_ms.err();
+    pub(crate) fn confirm(&mut self, outcome: Result<i64, Box<str>>) {
+        self.queued_at_ms = outcome.as_ref().ok().copied();
+        self.refused = outcome.err();
     }
 }
 

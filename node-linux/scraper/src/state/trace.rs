@@ -108,8 +108,8 @@ mod tests {
         let (mut journal, mut ledger) = Journal::open(&folder).unwrap();
         let publications = ["sent", "waiting", "large"].map(|key| publication(&mut ledger, item(key, "Title", 7)));
         journal.sending(&publications).await.unwrap();
-        let confirmed = Confirmation { id: id("sent"), queued_at_ms: Ok(8) };
-        let refused = Confirmation { id: id("large"), queued_at_ms: Err("too long".into()) };
+        let confirmed = Confirmation { id: id("sent"), outcome: Ok(8) };
+        let refused = Confirmation { id: id("large"), outcome: Err("too long".into()) };
         journal.sent(&[(&publications[0], confirmed), (&publications[2], refused)]).await.unwrap();
         let steps = async |state, key| steps(state, &id(key).to_string()).await;
 

@@ -6,7 +6,7 @@ use std::{collections::HashMap, io, mem};
 
 use url::Url;
 
-use super::{Candidate, Differ, Queue, RunDiff};
+use super::{Candidate, Differ, RunDiff, ToPublisher};
 use crate::{
     extract::content::{FoundItem, Placement},
     hash::{Hash128, PageId, ValuesHash},
@@ -120,7 +120,7 @@ impl Differ {
     }
 
     /// Compares the postponed items at the end of a crawl, and sends those that must be published.
-    pub(crate) fn compare_postponed(&mut self, pages: &PageStates, queue: &Queue) -> io::Result<()> {
+    pub(crate) fn compare_postponed(&mut self, pages: &PageStates, to_publisher: &ToPublisher) -> io::Result<()> {
         let earlier = self.diff.seen.earlier(&mem::take(&mut self.damaged))?;
         let mut postponed = mem::take(&mut self.postponed);
         postponed.sort_by_key(|item| item.reason);
@@ -129,7 +129,7 @@ impl Differ {
             let mut candidate: Candidate = serde_json::from_slice(&self.spool.read(span)?)?;
             match self.decide(reason, &mut candidate, &earlier, pages) {
                 Decision::Skip => {}
-                Decision::Accept { id } => self.accept(candidate, id, queue)?,
+                Decision::Accept { id } => self.accept(candidate, id, to_publisher)?,
             }
         }
         Ok(())
