@@ -1,5 +1,23 @@
-//! Parses the heading of a price, such as "Dealer price net per 100": who pays it, with or without tax, and for how
-//! many pieces.
+//! Reads the words that a price list has about its prices: above all the heading of a column of prices.
+//!
+//! - The *kind* says whose price it is, such as a dealer's or the recommended one.
+//! - The *tax* says whether the price is net or gross.
+//! - The *scale* says how an amount relates to the price of one piece: it may be in cents, or for 100 pieces.
+//! - A *qualifier* is a word for "with" or "without". Only the words before it say what the column holds.
+//! - The *rank* orders the columns of a list, so that the price that the buyer most likely pays comes first.
+//!
+//! For example, [`words`] splits "Dealer price net per 100" into five words in lower case. [`PriceHeading::parse`]
+//! looks them up in the lists below: "dealer" gives the kind `Trade`, "net" the tax, and "per 100" the scale. So the
+//! cell `250.00` means 2.50 for one piece. "Old price" and "Price increase" are refused, because they are not today's
+//! price.
+//!
+//! The same lists serve to read three other kinds of text:
+//!
+//! | text | example | functions |
+//! |---|---|---|
+//! | the *unit* of a price, in a cell of its own | "per 100 pcs" | [`pieces_of_unit`] |
+//! | the *suffix* that follows an amount in its cell | "/100 m net" | [`starts_suffix`], [`pieces_of_suffix`] |
+//! | a *sentence* in a title or a note | "All prices incl. VAT" | [`tax_of_sentence`], [`Scale::from_sentence`] |
 
 use std::{collections::HashSet, ops::RangeInclusive, sync::LazyLock};
 
@@ -10,6 +28,9 @@ use crate::vocabulary::{MEASURES, OTHER_UNITS, PIECES, is_in, is_unit};
 
 /// Most words of a heading. A longer text is a sentence.
 const WORDS_MAX: usize = 12;
+
+/// Bytes that a heading may have for each of these words. A longer text is refused before it is split.
+const BYTES_PER_WORD_MAX: usize = 30;
 
 /// The numbers that a heading means as years, and not as quantities.
 const YEARS: RangeInclusive<u32> = 1990..=2100;
@@ -28,7 +49,7 @@ const PRICE: &str = "prices price preise preis prijzen prijs prix precio precios
 const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo стоимость вартість ek hek vk vp uvp evp rrp \
                                srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
 
-/// The words of each kind. The first kind that occurs counts.
+/// The words of each kind. If a heading has words of several kinds, the kind that comes first in this table counts.
 static KINDS: [(PriceKind, Phrases); 10] = [
     (
         PriceKind::Recommended,
@@ -195,7 +216,7 @@ impl PriceHeading {
 
     /// Reads a heading. Returns none if it is not that of a price which holds today.
     pub(crate) fn parse(heading: &str) -> Option<Self> {
-        if heading.len() >= 30 * WORDS_MAX {
+        if heading.len() >= BYTES_PER_WORD_MAX * WORDS_MAX {
             return None;
         }
         let words = words(heading);
@@ -227,7 +248,8 @@ impl PriceHeading {
         if let Some(discount_at) = words.iter().position(|word| is_in(DISCOUNT, word))
             && kind != Some(PriceKind::List)
         {
-            // "Discount price", "Price after discount" and "Prix remisé" are prices, but "Price discount" is none.
+            // "Discount price", "Price after discount" and "Prix remisé" are prices, but "Price discount" is none. The
+            // words have lost their accents, so the adjective "remisé" looks like the noun "remise" here.
             let price_at = words.iter().position(|word| is_in(PRICE, word))?;
             let is_sale = price_at > discount_at || qualifier_at < discount_at || words.get(discount_at)? == "remise";
             if !is_sale {
@@ -238,14 +260,17 @@ impl PriceHeading {
 
         let tax = Tax::from_words(&words)?;
 
-        // A heading without the word "price" must point to a price in another way. "Sale" alone may head a column of flags, and
-        // "Net kg" one of weights.
+        // A heading without the word "price" must point to a price in another way. These do not:
+        // - a bare one, such as "Amount" or "New", which names no kind, tax or currency;
+        // - "Sale" alone, which may head a column of flags;
+        // - "Net kg", which may head one of weights.
         let is_money = has_price || sign.is_some() || has(SHORT_FOR_PRICE);
         let is_per_measure = has(MEASURES);
         let is_bare = kind.is_none() && tax == Tax::Unstated && sign.is_none() && !has(SHORT_FOR_PRICE);
         let is_flag = !is_money
             && matches!(kind, Some(PriceKind::Sale | PriceKind::Own | PriceKind::Selling | PriceKind::Measure));
-        if !has_price && (is_bare || is_flag || (is_per_measure && !is_money)) {
+        let is_weight = is_per_measure && !is_money;
+        if !has_price && (is_bare || is_flag || is_weight) {
             return None;
         }
 
@@ -344,8 +369,11 @@ pub(crate) fn pieces_of_unit(text: &str) -> Option<u32> {
     let words: Vec<_> = words.iter().map(String::as_str).skip_while(|word| is_in(PER, word)).collect();
     let is_word = |word: &&str| word.chars().next().is_some_and(char::is_alphabetic);
     match words.split_first().and_then(|(first, rest)| Some((count_of(first)?, rest))) {
+        // "100 g" is the size of one piece, and not 100 pieces.
         Some((_, [unit, ..])) if is_in(MEASURES, unit) => Some(1),
+        // Only words may follow the count, as in "100 pcs".
         Some((count, rest)) => rest.iter().all(is_word).then_some(count.max(1)),
+        // A unit without a count, such as "m", is one piece.
         None => words.iter().all(is_word).then_some(1),
     }
 }
@@ -358,16 +386,22 @@ pub(crate) fn starts_suffix(word: &str) -> bool {
 
 /// Reads what follows the amount of a price as a number of pieces. Returns none if it has an unknown word.
 pub(crate) fn pieces_of_suffix(suffix: &str) -> Option<u32> {
+    // A suffix is a unit and then words about tax, as in "per 100 pcs excl. 19 % VAT". Either part may be missing.
     let words = words(suffix);
     let is_about_tax = |word: &&String| [NET, GROSS, WITH, WITHOUT, TAX].iter().any(|list| is_in(list, word));
     let (unit, tax) = words.split_at(words.iter().position(|word| is_about_tax(&word)).unwrap_or(words.len()));
+
+    // The second part may have a rate, but no other word or number. A currency would begin another price.
     let is_rate = |word: &String| word == "percent" || count_of(word).is_some();
     let has_rate = tax.iter().any(|word| word == "percent");
-    let is_plain = tax.iter().all(|word| is_about_tax(&word) || (has_rate && is_rate(word)));
+    let is_only_tax = tax.iter().all(|word| is_about_tax(&word) || (has_rate && is_rate(word)));
+    let pieces = pieces_of_unit(&unit.join(" ")).filter(|_| is_only_tax && currency_in(suffix).is_none())?;
+
+    // "5/7" may be two prices. So a count without a word such as "pcs" must be large and round. The divisors of a
+    // million serve as the round numbers: 100, 250, 500 and 1000 are among them, but 120 and 199 are not.
     let has_unit = unit.iter().any(|word| is_unit(word));
-    let pieces = pieces_of_unit(&unit.join(" ")).filter(|_| is_plain && currency_in(suffix).is_none())?;
-    // "5/7" may be two prices.
-    let is_clear = has_unit || unit.is_empty() || pieces >= 100 && 1_000_000_u32.is_multiple_of(pieces);
+    let is_round = pieces >= 100 && 1_000_000_u32.is_multiple_of(pieces);
+    let is_clear = has_unit || unit.is_empty() || is_round;
     is_clear.then_some(pieces)
 }
 
@@ -391,15 +425,18 @@ pub(crate) fn is_about_prices(words: &[String]) -> bool {
     words.iter().any(|word| is_in(PRICE, word))
 }
 
-/// Returns what a sentence says about tax. The word nearest to "VAT" counts, as in "incl. VAT, plus shipping".
+/// Returns what a sentence says about tax.
+///
+/// The nearest qualifier among the four words before "VAT" counts, as in "incl. VAT, plus shipping". Without one, the
+/// nearest among the three words after it counts, as in "VAT not included". Without that, "net" or "gross" decides.
 pub(crate) fn tax_of_sentence(words: &[String]) -> Option<Tax> {
     let nearest = || {
-        let tax = words.iter().position(|word| is_in(TAX, word))?;
-        let near = words.iter().enumerate().filter(|(at, _)| (tax.saturating_sub(4)..=tax + 3).contains(at));
+        let tax_at = words.iter().position(|word| is_in(TAX, word))?;
+        let near = words.iter().enumerate().filter(|(at, _)| (tax_at.saturating_sub(4)..=tax_at + 3).contains(at));
         let qualifiers = near.filter(|(_, word)| {
             is_in(WITH, word) || is_in(WITHOUT, word) || is_in("include includes exclude excludes", word)
         });
-        let (at, word) = qualifiers.min_by_key(|(at, _)| (*at > tax, at.abs_diff(tax)))?;
+        let (at, word) = qualifiers.min_by_key(|(at, _)| (*at > tax_at, at.abs_diff(tax_at)))?;
         let is_negated = words.get(at.wrapping_sub(1)).is_some_and(|before| is_in("not no non nicht", before));
         let is_without = is_in(WITHOUT, word) || word.starts_with("excl");
         Some(if is_without == is_negated { Tax::Gross } else { Tax::Net })
@@ -413,7 +450,7 @@ pub(crate) fn is_about_tax(words: &[String]) -> bool {
     words.iter().any(|word| is_in(TAX, word))
 }
 
-/// Returns the first kind of price that some words name.
+/// Returns the kind of price that some words name. Of several, the one that comes first in [`KINDS`] counts.
 pub(crate) fn kind_in(words: &[String]) -> Option<PriceKind> {
     let text = words.join(" ");
     KINDS.iter().find(|(_, phrases)| phrases.occur_in(&text)).map(|(kind, _)| *kind)
@@ -426,7 +463,10 @@ pub(crate) fn is_about_sale(words: &[String]) -> bool {
         || words.iter().any(|word| is_in(DISCOUNT, word))
 }
 
-/// Returns whether a heading with a word for a price is about something else than today's price.
+/// Returns whether a heading is about something else than today's price, as "Old cost" is.
+///
+/// The caller has found a word for a price in it, which [`PRICE`] may lack. With "price" in front, the heading is not
+/// refused for that lack, but only for its other words.
 pub(crate) fn denies_price(heading: &str) -> bool {
     PriceHeading::parse(&format!("price {heading}")).is_none()
 }
@@ -476,7 +516,7 @@ fn count_of(word: &str) -> Option<u32> {
 /// Returns the folded words of a text, without its currencies. "netPrice" and "Listenpreis" are two words each, "1.000"
 /// and "R.R.P." are one, and "/" counts as one.
 pub(crate) fn words(text: &str) -> Vec<String> {
-    // Google's prefix is no gram.
+    // The headings of a Google Merchant feed begin with "g:", which must not be read as the unit gram.
     let chars: Vec<_> = text.strip_prefix("g:").unwrap_or(text).chars().collect();
     let is_digit = |at: usize| chars.get(at).is_some_and(char::is_ascii_digit);
     let is_letter = |at: usize| chars.get(at).is_some_and(|char| char.is_alphabetic());
@@ -490,8 +530,11 @@ pub(crate) fn words(text: &str) -> Vec<String> {
             '.' if is_initial(at.wrapping_sub(1)) && is_initial(at + 1) => continue,
             '%' => spaced.push_str(" percent "),
             '/' => spaced.push_str(" / "),
+            // The units "m2" and "m³" are one word each.
             '²' | '³' | '2' | '3' if last == 'm' && !is_digit(at + 1) => spaced.push(char),
+            // Punctuation separates words, but a combining accent belongs to its letter.
             _ if !char.is_alphanumeric() && !('\u{300}'..='\u{36f}').contains(&char) => spaced.push(' '),
+            // "100pcs" is two words.
             _ if char.is_numeric() != last.is_numeric() => spaced.extend([' ', char]),
             // "MwSt" is one word.
             _ if last.is_lowercase() && char.is_uppercase() && !spaced.ends_with("Mw") => spaced.extend([' ', char]),
