@@ -40,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) use self::upload::{Timeouts, Uploader};
 use self::{
-    batch::{Batch, BatchEnd, Reader},
+    batch::{Batch, BatchEnd, Batcher},
     unacknowledged::Unacknowledged,
     upload::Uploaded,
 };
@@ -113,7 +113,7 @@ impl QueueConsumer {
         tracing::info!("this manager consumes the queue");
         self.set_consuming(true);
 
-        let mut reader = Reader::new(consumer, self.prefetch);
+        let mut batcher = Batcher::new(consumer, self.prefetch);
         let mut unacknowledged = Unacknowledged::default();
         let check = self.uploader.check.clone();
         let backlog = self.backlog.clone();
@@ -123,16 +123,16 @@ impl QueueConsumer {
         tokio::select! {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
-            () = self.upload_from(&mut reader, &mut unacknowledged, shutdown) => {}
+            () = self.upload_from(&mut batcher, &mut unacknowledged, shutdown) => {}
             never = standby::claim(&check), if is_shared => match never {},
             () = standby::cut_off(&check, &backlog), if is_shared => {
                 tracing::warn!("no leader is ready for this manager: leaving the queue to others");
             }
         }
 
-        // The reader is closed before the messages return to the queue, because it would get them again.
+        // The batcher is closed before the messages return to the queue, because it would get them again.
         let mut deliveries = unacknowledged.into_deliveries();
-        deliveries.extend(reader.close());
+        deliveries.extend(batcher.close());
         acknowledge::requeue_all(deliveries).await;
 
         self.backlog.set(0);
@@ -148,7 +148,7 @@ impl QueueConsumer {
     /// Leaves the messages that are not stored in `unacknowledged`.
     async fn upload_from(
         &mut self,
-        reader: &mut Reader,
+        batcher: &mut Batcher,
         unacknowledged: &mut Unacknowledged,
         shutdown: &CancellationToken,
     ) {
@@ -157,7 +157,7 @@ impl QueueConsumer {
             let Batch { items, end, .. } = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return,
-                batch = reader.next_batch() => batch,
+                batch = batcher.next_batch() => batch,
                 // Without new messages, an empty batch starts the next attempt at the earlier ones.
                 () = async { sleep(retry.next_wait()).await }, if !unacknowledged.is_empty() => Batch::default(),
             };
@@ -179,14 +179,14 @@ impl QueueConsumer {
                 if items.is_empty() {
                     continue;
                 }
-                self.upload_overlapping(items, reader, unacknowledged, shutdown).await
+                self.upload_overlapping(items, batcher, unacknowledged, shutdown).await
             } else {
                 unacknowledged.push_items(items);
                 if let Some(run) = run {
                     unacknowledged.push_run(run);
                 }
                 // Messages about runs that follow each other can share a request.
-                while let Some(run) = reader.next_run() {
+                while let Some(run) = batcher.next_run() {
                     unacknowledged.push_run(run);
                 }
 

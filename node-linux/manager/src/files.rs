@@ -7,6 +7,7 @@
 //! 3. `fetch` downloads those files, and `upload` sends each to the leader.
 //! 4. `skipped` shows the operator what cannot be fetched.
 //! 5. `cleanup` deletes old files from the server once they are stored. `report` recognises the scraper's own files.
+//!    Any other file is compared with its stored copy first, and is fetched again if the two differ.
 
 mod cleanup;
 mod fetch;
@@ -88,7 +89,7 @@ pub(crate) struct Files {
 /// Result of a cycle.
 enum CycleOutcome {
     /// Every file is delivered or has failed.
-    NothingNew,
+    NothingPending,
     /// Some files wait for the next cycle, which therefore comes sooner.
     Pending,
 }
@@ -148,7 +149,7 @@ impl Files {
             }
 
             let pause = match result {
-                Ok(CycleOutcome::NothingNew) => self.every,
+                Ok(CycleOutcome::NothingPending) => self.every,
                 Ok(CycleOutcome::Pending) => second_listing_after,
                 Err(error) => {
                     self.log_failure(&error);
@@ -188,6 +189,8 @@ impl Files {
 
         // If `ftp.folder` could not be listed, the cleanup would take all its files for gone.
         if scan.failure.is_none() {
+            // Before it deletes a file, the cleanup may find that the content has changed although size and time have
+            // not. No listing shows that, so such a file is fetched here.
             let rewritten = self.cleanup.run(ftp, &scan, &self.database, &leader.token).await?;
             for file in rewritten {
                 self.fetch_and_upload(ftp, &file).await?;
@@ -233,7 +236,8 @@ impl Files {
             reasons.insert(file.path, reason.to_owned());
         }
 
-        // A file that is not done yet stays in the list if it is there. Another manager may know why it cannot be fetched.
+        // A file that is shown as skipped stays so until it is done, even if this manager has no reason for it. Another
+        // manager may know why it cannot be fetched.
         let undecided: HashSet<_> =
             waiting.into_iter().chain(&scan.unfinished).map(|file| file.path.as_str()).collect();
         self.skipped.show(&scan.root, reasons, &undecided, &self.database, token).await

@@ -82,8 +82,8 @@ impl LeaderSearch {
         }
 
         let mut responses: FuturesUnordered<_> = self.web.iter().map(|url| self.client.leader(url)).collect();
-        // All nodes are asked at once, and the first news ends the search. So a node that is frozen or gone does not delay the
-        // discovery of its successor.
+        // All nodes are asked at once, and the first answer that changes the known leader ends the search. So a node
+        // that is frozen or gone does not delay the discovery of its successor.
         while self.known_leader.current() == before
             && let Some(response) = responses.next().await
         {

@@ -111,6 +111,8 @@ impl<'a> Line<'a> {
 
         let crossing = |(path, limits): (&str, Vec<_>)| {
             let field = self.change.values.field(path)?;
+            // An item that is new or back shows its first number alone. If a present item gains the field, that is a
+            // change, and the line says that the number was missing.
             let is_first_value = self.change.kind != ChangeKind::Changed && field.old.is_none();
             let number = if is_first_value { describe_field(path, field.new) } else { describe_change(path, field) };
             Some(format!("{number} ({})", limits.join(", ")))

@@ -217,8 +217,10 @@ impl Notices {
     }
 }
 
-/// Returns the title of a message with several changes, such as "3 changes: Cellar, and more". A subject that begins with
-/// a verdict, or that counts new items, serves as the title too.
+/// Returns the title of a message with several changes, such as "3 changes: Cellar, and more". A subject that begins
+/// with a verdict, or that counts new items, serves as the title too.
+///
+/// For a single change without a verdict, [`Draft::into_message`] ignores this title, and takes that of the item.
 fn message_title(draft: &Draft, changes: &ChangeSummary) -> String {
     match draft.entries.first() {
         Some(first) if first.verdict.is_none() && !is_all_new(changes) => {

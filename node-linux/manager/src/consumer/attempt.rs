@@ -1,5 +1,9 @@
-//! One attempt to upload all unacknowledged messages. If a request fails because of one message, the messages that need not
-//! wait for that one are stored all the same.
+//! One attempt to upload all unacknowledged messages.
+//!
+//! Related messages must be stored in their order, so a message *waits* for some earlier ones ([`Blockers`]). An item
+//! waits for those with its item id or message id, and for those about a run of its site. A message about a run waits
+//! for all of its site. If a request fails because of one message, the messages that do not wait for it are stored all
+//! the same.
 //!
 //! A batch that is refused or fails is split in halves until the bad message is alone. That message becomes a dead letter in
 //! one of three ways:

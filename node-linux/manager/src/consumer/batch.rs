@@ -31,14 +31,14 @@ pub(super) enum BatchEnd {
 }
 
 /// A consumer and the batch that it has read so far. A cancelled call loses no message.
-pub(super) struct Reader {
+pub(super) struct Batcher {
     consumer: Box<dyn Consumer>,
     pub(super) batch: Batch,
     /// Number of items in a full batch.
     len_max: usize,
 }
 
-impl Reader {
+impl Batcher {
     pub(super) fn new(consumer: Box<dyn Consumer>, prefetch: u16) -> Self {
         // The prefetch must have room for two batches, so that their uploads can overlap.
         let len_max = usize::from(prefetch).div_ceil(2).min(ItemsRequest::ENTRIES_MAX);

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     QueueConsumer,
-    batch::{Batch, Reader},
+    batch::{Batch, Batcher},
     entry::Entry,
     unacknowledged::Unacknowledged,
     upload::Uploaded,
@@ -32,7 +32,7 @@ impl QueueConsumer {
     pub(super) async fn upload_overlapping(
         &mut self,
         batch: Vec<Entry>,
-        reader: &mut Reader,
+        batcher: &mut Batcher,
         unacknowledged: &mut Unacknowledged,
         shutdown: &CancellationToken,
     ) -> Uploaded {
@@ -66,12 +66,12 @@ impl QueueConsumer {
                     may_overlap &= left.is_empty();
                     unacknowledged.parts.extend(left.parts);
                 }
-                () = reader.fill(), if may_overlap && in_flight.len() == 1 => {
-                    // A batch that may not overlap stays in the reader, and the caller takes it next.
-                    let ids = Ids::from_batch(&reader.batch.items);
-                    may_overlap = reader.batch.end.is_none() && ids.is_disjoint(&latest_ids);
+                () = batcher.fill(), if may_overlap && in_flight.len() == 1 => {
+                    // A batch that may not overlap stays in the batcher, and the caller takes it next.
+                    let ids = Ids::from_batch(&batcher.batch.items);
+                    may_overlap = batcher.batch.end.is_none() && ids.is_disjoint(&latest_ids);
                     if may_overlap {
-                        let Batch { items, .. } = std::mem::take(&mut reader.batch);
+                        let Batch { items, .. } = std::mem::take(&mut batcher.batch);
                         latest_ids = ids;
                         backlog += items.len();
                         in_flight.push_back(upload(items));

@@ -82,8 +82,10 @@ pub(super) async fn cut_off(check: &WriteCheck, backlog: &Backlog) {
     }
 }
 
-/// Claims the queue until dropped. A frozen predecessor may keep the lock for a while, which only delays the takeover
-/// from dead consumers.
+/// Holds [`CLAIM`] until dropped, which shows the standby managers that the queue's consumer is alive.
+///
+/// A frozen predecessor may keep the lock for a while. The standby managers then see a claim all the same. If the
+/// consumers are dead, those managers only take the queue over later.
 pub(super) async fn claim(check: &WriteCheck) -> Infallible {
     // This variable only keeps the lock.
     let mut _claim = None;
@@ -186,7 +188,8 @@ impl QueuePoller<'_> {
         Ok(is_free)
     }
 
-    /// Returns false only if it is certain that no manager claims the queue.
+    /// Returns whether a manager holds [`CLAIM`]. An error or a timeout counts as a claim. Without a database, there
+    /// are no claims, so the stall alone decides.
     async fn is_claimed(&self) -> bool {
         let Some(database) = &self.check.database else { return false };
         !matches!(timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await, Ok(Ok(Some(_))))

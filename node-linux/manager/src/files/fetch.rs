@@ -67,7 +67,8 @@ impl Files {
 
     /// Fetches and uploads a file within [`FILE_TIMEOUT`], and records a failure in the listings.
     async fn transfer(&mut self, ftp: &mut FtpClient, file: &RemoteFile) -> Result<(), TransferError> {
-        // Each further interruption counts against the file, so it is not tried again during an outage.
+        // A file that is interrupted too often loses its place. One long outage must not cause that, so an interrupted
+        // file is tried again only when the leader can write.
         if self.listings.was_interrupted(file) && !self.write_check().passes().await {
             self.known_leader.request_search();
             return Err(TransferError::Leader("none is ready, or the database does not commit".into()));
@@ -100,7 +101,7 @@ impl Files {
     }
 
     fn cycle_outcome(&self, listing: &[RemoteFile]) -> CycleOutcome {
-        if self.listings.knows_all(listing) { CycleOutcome::NothingNew } else { CycleOutcome::Pending }
+        if self.listings.knows_all(listing) { CycleOutcome::NothingPending } else { CycleOutcome::Pending }
     }
 
     /// Returns whether the file is done: stored, or given up.

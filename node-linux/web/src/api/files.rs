@@ -89,7 +89,9 @@ async fn store(
     Authorized(fence, form): Authorized<Multipart>,
 ) -> Result<Response, Problem> {
     let _permit = UPLOADS.acquire().await;
-    let file = upload::read(form, headers.contains_key(FORMAT_HEADER)).await?;
+    // A sender that names its format may be a later version, so unknown parts of its form are ignored.
+    let names_format = headers.contains_key(FORMAT_HEADER);
+    let file = upload::read(form, names_format).await?;
 
     let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     let is_list = defined.feeds.is_path_of_list(&file.path);
@@ -112,6 +114,7 @@ async fn store(
     match outcome {
         Outcome::Stored => Ok((StatusCode::CREATED, [(header::LOCATION, location)], response).into_response()),
         Outcome::Duplicate => Ok(response.into_response()),
+        // `Outcome` also serves items, whose message ids can conflict. The store never returns this for a file.
         Outcome::Conflict => {
             Err(Problem::content(StatusCode::UNPROCESSABLE_ENTITY, "this key was used before for another file"))
         }

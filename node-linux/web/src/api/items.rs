@@ -91,7 +91,8 @@ async fn store(web: &WebState, fence: &Token, mut batch: MessageBatch) -> Result
     if batch.is_empty() {
         return Ok(Vec::new());
     }
-    // This asks a long import to take shorter steps, so that it does not hold up the items.
+    // The leader may be storing a long price list. This flag makes it take shorter steps, so that it does not hold up
+    // the items that arrive here, whether a scraper or another publisher has sent them.
     web.has_scraped_items.store(true, Ordering::Relaxed);
 
     let failed = |error| failure::write_failed(web, fence, &error);

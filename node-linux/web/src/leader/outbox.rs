@@ -54,6 +54,7 @@ pub(crate) async fn run(web: WebState) {
 /// Turns due alerts into rows of the outbox, one for the same recipients. Returns whether a webhook may have more.
 async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result<bool, DatabaseError> {
     let WebState { database, alerting, .. } = web;
+    // The store identifies recipients by a hash. The alerts with the same hash are bundled together.
     let mut due_hashes = database.due_recipients().await?;
     pace.remove_pausing(&mut due_hashes, Instant::now());
     if due_hashes.is_empty() {
@@ -74,14 +75,15 @@ async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result
         let outcomes = database.bundle_alerts_for(token, &due_hashes, &usual, word).await?;
 
         for (hash, outcome) in due_hashes.drain(..outcomes.len()).zip(outcomes) {
-            let Some((recipients, count)) = outcome else { continue };
-            metrics::counter!("symphony_alerts_total").increment(count);
+            // There is no outcome if no alert was waiting for these recipients any more.
+            let Some((recipients, alert_count)) = outcome else { continue };
+            metrics::counter!("symphony_alerts_total").increment(alert_count);
 
             // Only people are spared a burst. A webhook gets its next request at once if this one was full.
             if recipients.webhook.is_some() {
-                has_more |= count >= Bundle::WEBHOOK_ALERTS_MAX.into();
+                has_more |= alert_count >= Bundle::WEBHOOK_ALERTS_MAX.into();
             } else {
-                pace.note_bundle(hash, &recipients, count, Instant::now());
+                pace.note_bundle(hash, &recipients, alert_count, Instant::now());
             }
         }
     }
