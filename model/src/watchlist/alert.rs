@@ -55,18 +55,23 @@ impl Product {
 
     /// Adds the offer after a check to the history, and returns the alerts about that step. Without an offer, the product is
     /// gone.
+    ///
+    /// `logged` is the entry of this check for the product's log of checks. The entry names the last change of the
+    /// check, and says whether the offer follows the last one or corrects it.
     pub(super) fn advance(
         &mut self,
         offer: Option<&ProductOffer>,
         mut logged: LoggedCheck,
         check: &Check<'_>,
     ) -> Vec<Raised> {
+        // The log ends with the last change of the check before, so the changes after that end belong to this check.
         let (up_to_check, _) = split_after(check.changes, logged.last_change_id);
         let (of_earlier_checks, of_this_check) = split_after(up_to_check, self.log().end());
 
         // An earlier check may have stored the item's change and then failed, so that it has added nothing to the
         // history (`Effect::Nothing`). The cause is then among the changes of that check.
         let cause = self.cause_of(offer, of_this_check).or_else(|| self.cause_of(offer, of_earlier_checks));
+        // A correction replaces the last price of the history. A product that is gone has no price to put there.
         if offer.is_some() && cause.is_some_and(|change| change.values.correction) {
             logged.effect = Effect::Corrects;
         }
@@ -81,8 +86,9 @@ impl Product {
             }
         }
 
-        // Without a chosen variant, another item gives the history prices of several variants. `replay` must know that
-        // when a variant is chosen. The log notes it, because retention deletes the changes that show it.
+        // If the offer passes to another item while no variant is chosen, the history has prices of several variants.
+        // `replay` must know of that mixture when a variant is chosen. The log notes the mixture, because retention
+        // deletes the changes that show it.
         let is_other_item = offer.zip(self.summary.offer.as_ref()).is_some_and(|(new, old)| new.item_id != old.item_id);
         if is_other_item && self.summary.variant.is_none() {
             self.log().mixes_variants = true;
@@ -143,6 +149,16 @@ impl Product {
     }
 
     /// Returns the events of a move that the check reports. The rule has raised its other events with the item's change.
+    ///
+    /// Only a rule that follows the whole product leaves events to the check:
+    ///
+    /// | event | decided here |
+    /// |---|---|
+    /// | `target`, `any_fall`, `price_rose`, `back_in_stock` ([`Event::PER_PRODUCT`]) | always |
+    /// | `price_fell` | for people, or if the product continues in a new item |
+    /// | `out_of_stock` | only if the product continues in a new item |
+    ///
+    /// The return of a gone product is reported for any rule.
     fn events(&self, rule: &Rule, moved: &OfferMove, cause: &Change, check: &Check<'_>) -> Vec<Event> {
         // A product can continue in a new item: its chosen variant is renumbered, or the user has confirmed that a new
         // address shows the same product. The change of that item had no earlier state to compare with, so the check
@@ -163,7 +179,8 @@ impl Product {
         }
 
         // A product that was reported as gone fires `back_in_stock` when it returns, even if the rule does not ask for that.
-        // If it returns sold out, a rule with `out_of_stock` fires that instead.
+        // If it returns sold out, a rule with `out_of_stock` fires that instead. That event usually comes with the
+        // item's change, and is then missing from `events`, so the move is asked.
         let has_returned = moved.kind == ChangeKind::Back && !moved.is_resumed;
         let is_return_reported = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);
         if has_returned && !is_return_reported {
@@ -227,7 +244,8 @@ impl Product {
         let own_values = (cause.item_id == offer.item_id).then_some(&cause.values);
         let stock = offer.stock.or_else(|| own_values?.implied_stock());
 
-        // The last offer may have named no stock. The item remembers its stock over such a time.
+        // The last offer may have named no stock. The item remembers its stock over such a time. The remembered stock
+        // counts only if both offers are that item, and the next offer names its stock again.
         let remembered = own_values.and_then(|values| values.old_stock).filter(|_| offer.stock.is_some());
         let old_stock = before.and_then(|before| {
             let is_same_item = before.item_id == offer.item_id;

@@ -35,7 +35,8 @@ const BYTES_PER_WORD_MAX: usize = 30;
 /// The numbers that a heading means as years, and not as quantities.
 const YEARS: RangeInclusive<u32> = 1990..=2100;
 
-/// Words that are also found inside others, as in "Listenpreis".
+/// Words that are also found inside others, as in "Listenpreis". The first that a word contains counts, so "prices"
+/// must precede "price".
 const ROOTS: [&str; 9] = ["prices", "price", "preise", "preis", "prijzen", "prijs", "prix", "precios", "precio"];
 
 /// Other headings that are written as one word.
@@ -50,6 +51,9 @@ const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo ст�
                                srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
 
 /// The words of each kind. If a heading has words of several kinds, the kind that comes first in this table counts.
+///
+/// `List` has two entries, on either side of the buyer's kinds. So "Dealer base price" is a list price, but "Dealer
+/// list price" is a trade price. A final `*` matches any ending of a word.
 static KINDS: [(PriceKind, Phrases); 10] = [
     (
         PriceKind::Recommended,
@@ -189,7 +193,8 @@ pub(crate) struct PriceHeading {
     pub(crate) sign: Option<Sign>,
     pub(crate) scale: Scale,
     pub(crate) number: HeadingNumber,
-    /// Whether it has more words than its kind needs.
+    /// Whether it has a filler or a word for pieces, as "Standard price" and "Unit price" do. Among otherwise equal
+    /// columns, such a heading ranks last.
     pub(crate) is_wordy: bool,
 }
 
@@ -262,7 +267,8 @@ impl PriceHeading {
 
         // A heading without the word "price" must point to a price in another way. These do not:
         // - a bare one, such as "Amount" or "New", which names no kind, tax or currency;
-        // - "Sale" alone, which may head a column of flags;
+        // - "Sale", "Customer", "Sales" or "Comparison" without a currency or a short word for a price, because such a
+        //   column may have flags, names or counts;
         // - "Net kg", which may head one of weights.
         let is_money = has_price || sign.is_some() || has(SHORT_FOR_PRICE);
         let is_per_measure = has(MEASURES);
@@ -274,6 +280,8 @@ impl PriceHeading {
             return None;
         }
 
+        // A price of no particular kind ranks lower if its heading names a weight or volume ("Price per kg"), another
+        // unit ("Price per box"), or has an unknown word. The foreign half of "Hinta / Price" is no such word.
         let has_unknown = has_unknown && !has_known_half(heading);
         let kind = match kind {
             None | Some(PriceKind::Plain) if is_per_measure => PriceKind::Measure,
@@ -281,7 +289,8 @@ impl PriceHeading {
             kind => kind.unwrap_or(PriceKind::Plain),
         };
 
-        // "From 5 €" is a cell, and no heading.
+        // A tier needs a word for a price or for its tax. A currency is not enough: "From 5 €" is a cell, and no
+        // heading.
         let number = HeadingNumber::from_words(&words, scale);
         if matches!(number, HeadingNumber::Tier(_)) && !has_price && !has(SHORT_FOR_PRICE) && tax == Tax::Unstated {
             return None;
@@ -318,6 +327,8 @@ impl Tax {
     /// Reads the words of a heading. Returns none for the heading of the tax itself, such as "VAT".
     fn from_words(words: &[String]) -> Option<Self> {
         let has = |list| words.iter().any(|word| is_in(list, word));
+        // "Net" or "gross" decides, unless the heading has both or neither. Then a word for the tax decides: "excl.
+        // VAT" is net, and "incl. VAT" is gross. "Price VAT" has no qualifier, and counts as gross too.
         Some(match (has(NET), has(GROSS), has(TAX)) {
             (true, false, _) => Self::Net,
             (false, true, _) => Self::Gross,
@@ -405,7 +416,8 @@ pub(crate) fn pieces_of_suffix(suffix: &str) -> Option<u32> {
     is_clear.then_some(pieces)
 }
 
-/// Returns whether a heading says that its amounts are thousands.
+/// Returns whether a heading says that its amounts are thousands, as "Price in thousands" does. In "Price per
+/// thousand", the word counts pieces instead.
 pub(crate) fn is_in_thousands(heading: &str) -> bool {
     Scale::from_heading(heading).per.is_none() && words(heading).iter().any(|word| is_in(THOUSANDS, word))
 }
@@ -439,6 +451,7 @@ pub(crate) fn tax_of_sentence(words: &[String]) -> Option<Tax> {
         let (at, word) = qualifiers.min_by_key(|(at, _)| (*at > tax_at, at.abs_diff(tax_at)))?;
         let is_negated = words.get(at.wrapping_sub(1)).is_some_and(|before| is_in("not no non nicht", before));
         let is_without = is_in(WITHOUT, word) || word.starts_with("excl");
+        // "Included" and "not excluded" are gross. "Excluded" and "not included" are net.
         Some(if is_without == is_negated { Tax::Gross } else { Tax::Net })
     };
     let plain = |word: &String| [(NET, Tax::Net), (GROSS, Tax::Gross)].into_iter().find(|(list, _)| is_in(list, word));
@@ -486,7 +499,8 @@ fn money_word(word: &str) -> Option<Sign> {
     currency_of_word(word).filter(|_| !is_in("peso pesos", &fold(word)))
 }
 
-/// Returns whether a heading in two languages has a known one, as "Hinta / Price".
+/// Returns whether a heading in two languages ends with a known one, as "Hinta / Price" does. That half must have the
+/// word for "price", and no unknown word.
 fn has_known_half(heading: &str) -> bool {
     let is_price = |half: &str| {
         let words = words(half);

@@ -128,6 +128,7 @@ pub(crate) async fn visit(context: Arc<VisitContext>, request: VisitRequest) -> 
     };
 
     let mut cost = Cost::default();
+    // This makes at most two requests, because `check_drops` asks for no further response after a `FirstResponse`.
     loop {
         match fetch_and_extract(&context, request.clone(), known, &mut cost).await {
             Break(outcome) => return Visit { target, outcome, retries: cost.retries, bytes: cost.bytes },
@@ -296,7 +297,8 @@ fn extract_and_cache(
     match prices::check_drops(context, &known, &mut content) {
         DropCheck::Passed => {}
         DropCheck::NeedsSecondResponse => return Continue(content),
-        // The content lacks the withheld items, so it is not cached.
+        // Only the second response shows the fall of some items, so `check_drops` has taken those items out. The
+        // content is incomplete, and is not cached.
         DropCheck::Withheld => {
             if let Some(cache) = &context.cache {
                 cache.forget(target.page_id);
@@ -311,6 +313,7 @@ fn extract_and_cache(
         modified_at_ms: sitemap_time_ms(target).filter(|_| content.has_items()),
         fetched_at_ms: at_ms,
         confirmed_at_ms: None,
+        // The request for a run that this fetch has served. Another request, as by "Check now", expires the page.
         wanted_at_ms: context.freshness.wanted_at_ms(),
         // Hashes of the body and of its items. By them, a later version of the reader tells whether the page has
         // changed, or only its reading.
@@ -326,8 +329,12 @@ fn extract_and_cache(
 /// Returns whether writing a page to the cache would spare no more requests than the entry that the cache has.
 fn is_cached_already(context: &VisitContext, target: &Target, known: Known, page: &CachedPage) -> bool {
     match known {
+        // A page expires once in each period, and the periods count from the cached `fetched_at_ms`. A routine run
+        // knows the start of the previous run, and so whether this period has had its full fetch. An equal page
+        // therefore needs no new time.
         Known::Expired(before) => before.equals_later(page),
-        // Without validators and a sitemap, a cached page spares no request.
+        // Without validators and a sitemap, a cached page spares no request. The cache then keeps only the page's
+        // `evidence`, which is written again if the items differ or the entry is a day old.
         Known::Nothing if page.validators.is_empty() && sitemap_time_ms(target).is_none() => {
             context.cache.as_ref().is_some_and(|cache| cache.has_recent_equal(target.page_id, page))
         }

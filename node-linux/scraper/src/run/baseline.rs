@@ -7,6 +7,8 @@
 //!   of scraping.
 //! - The *notes* are what the site's last run has left in the database for the next one. They say which version of the
 //!   reader has read the items, and have a *hint* for an item whose page or alias cannot be told from the item.
+//! - The *routes* say which page has led to which. The folder keeps the routes of earlier runs as the `history`, and
+//!   the notes have a copy for other scrapers.
 //! - An item that has moved to another URL keeps its id. Its *alias* is the id that the new URL would give it.
 //!
 //! For example, this scraper has read a site at 8:00, and another scraper at 9:00. [`Baseline::adopt`] then finds:
@@ -256,7 +258,9 @@ impl Baseline<'_> {
             // The items come in the order of their ids, and a large response lacks the last ones. So the next request begins
             // after the last item that has come.
             let answered = match items.last() {
+                // The minimum of one id keeps the loop going forward, whatever the response has.
                 Some(last) => rest.partition_point(|id| *id <= last.id).max(1),
+                // The database has none of the items that this request has asked for.
                 None => IDS_MAX,
             };
             rest = rest.get(answered..).unwrap_or_default();
@@ -269,6 +273,8 @@ impl Baseline<'_> {
                 }
             }
 
+            // The ledger has only hashes. The whole items go into the folder's file of seen items, from which a run
+            // restores a field that has vanished.
             let folder = self.runner.folder.clone();
             task::blocking(move || seen::add_earlier(&folder, &adopted)).await??;
         }
@@ -284,9 +290,12 @@ impl Baseline<'_> {
         let plan = &self.runner.plan;
 
         let known = ledger.published.get(&id);
+        // Without a hint in the notes, the ledger's last sighting tells the item's page and alias. Without that
+        // sighting too, the item counts as found at its own URL, with no alias.
         let hint = hint.or_else(|| known?.sighting.as_ref().map(Hint::from_sighting));
         let sighting = hint.unwrap_or_else(|| Hint::usual(plan)).sighting(item);
 
+        // A one-off run covers the items of its ledger, and those whose routes begin at one of its start pages.
         let is_covered =
             self.comparison.owns_site || known.is_some() || history.leads_to(sighting.page_id, &plan.start);
         if !is_covered {
@@ -314,7 +323,8 @@ impl Baseline<'_> {
     fn adopt_gone_aliases(&self, ledger: &mut Ledger, hints: BTreeMap<Hash128, Hint>, now_ms: i64) {
         for (id, hint) in hints {
             if hint.alias.is_some() && !ledger.published.contains_key(&id) {
-                // The baseline has no gone items, so an empty item stands in for the content.
+                // The baseline has no gone items, so an empty item stands in for the content. The time of the last
+                // message is not known either. The next message must be later than that time, so 0 sets no bound.
                 let item = Item {
                     id: id.to_string(),
                     site: String::new(),

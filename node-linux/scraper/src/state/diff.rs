@@ -53,19 +53,24 @@ use crate::{
 };
 
 /// Compares the items of one run, page by page. All functions block.
+///
+/// The fields from `lost_fields` to `item_pages` serve the decisions about postponed items. `reason_to_postpone` in
+/// [`postponed`] fills those fields during the crawl.
 pub(crate) struct Differ {
     plan: Arc<SitePlan>,
     meter: Meter,
     /// The file with the postponed items.
     spool: Spool,
     postponed: Vec<Postponed>,
+    /// Counts the known items that lack a field, to tell whether the site's layout has changed.
     lost_fields: LostFields,
+    /// Recognises a known product at another URL: after a move, or in another language.
     identities: Identities,
     /// Known items that have lost a field.
     damaged: HashSet<Hash128>,
     /// What the pages with the same canonical link have shown, by the id that the link gives.
     duplicates: HashMap<Hash128, Duplicates>,
-    /// Pages that have shown an item of their own.
+    /// Pages that have shown an item of their own. The set stays empty for a site that is read by selectors.
     item_pages: HashSet<PageId>,
     /// The missing items that a second crawl looks for. That crawl ignores all other items.
     pub(crate) only: Option<HashSet<Hash128>>,
@@ -154,10 +159,12 @@ impl Differ {
             variant_pages,
         } = page_items;
 
+        // If another version of the reader has read this page, a new item on a variant's page may be due to that.
         self.diff.upgrade.note_variants(page_id, &variant_pages);
         let ledger = &self.diff.ledger;
         self.diff.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
 
+        // The loop below adds this page to `item_pages`, through `reason_to_postpone`.
         let is_first_page = self.item_pages.is_empty();
         let is_page_of_one_variant = items.len() == 1 && variant_pages.iter().any(|other| *other != page_id);
         let has_unselected = items.iter().any(|found| !found.is_named);
@@ -222,6 +229,7 @@ impl Differ {
         if is_chosen_variant && named_variant.is_none() {
             *named_variant = Some(id);
         }
+        // A postponed item may turn out to be this offer in another language.
         self.identities.note(&found, page_id);
 
         let FoundItem { item, placement, canonical, .. } = found;
@@ -233,7 +241,8 @@ impl Differ {
         };
         let sighting = Sighting::new(&item, page_id, is_listed, alias);
 
-        // The first sighting of an item in a run counts. A later one with other values is only reported.
+        // The first sighting of an item in a run counts. A later one with other values is only reported. A mere
+        // mention in a list is no conflict, because the item's own page takes precedence.
         if let Some(first) = seen.values(id) {
             statistics.items_repeated += 1;
             if first != sighting.values && placement != Placement::Mentioned {

@@ -1,4 +1,7 @@
 //! Turns the files of feeds into items, on the leader.
+//!
+//! Each cycle has two steps. [`find_lists`] adds the new files of the feeds to a queue of lists in the database. Then
+//! `import` checks the next list of that queue, and stores its items. The other submodules serve `import`.
 
 mod compare;
 mod former;
@@ -22,19 +25,22 @@ use crate::{WebState, definitions::Feeds};
 /// Time between searches for lists. A file that this node stores starts one at once.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Longest time between the time of a stored file and its commit, in milliseconds.
+/// Longest time between the time of a stored file and its commit, in milliseconds. A file is visible only after its
+/// commit, so each search looks back this far.
 const COMMIT_MS: i64 = 120_000;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
-/// The search for files in one term, for one set of feeds. It begins with the oldest, so a new feed finds the files that came before it.
+/// The search for files in one term, for one set of feeds. The search begins with the oldest file, so a new feed finds
+/// the files that came before the feed.
 struct Search {
     token: Token,
     feeds: Arc<Feeds>,
+    /// The next cycle reads the files that were stored at this time or later.
     since_ms: i64,
     /// The steps of the clock so far. After another one, a new file may have a time before `since_ms`.
     clock_steps: u64,
-    /// The files since then that are known.
+    /// The files from `since_ms` on that this search has added to the queue already.
     seen: HashSet<FetchedFile>,
     /// The day, counted from 1970, on which the dates of the stored lists were last checked.
     dates_checked_on: Option<i64>,
@@ -52,11 +58,13 @@ pub(crate) async fn run(web: WebState) {
                 continue;
             }
         };
+        // The result says whether a list was waiting.
         let cycle = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             find_lists(&web, &feeds, &token, &mut search).await?;
             let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
-            // A list that was begun on an earlier day is completed as of that day.
+            // A list that was begun on an earlier day is completed as of that day. A date in the list may have passed
+            // since, so the next cycle checks the dates again.
             if let Some(search) = search.as_mut().filter(|_| next.list.state == ListState::Storing) {
                 search.dates_checked_on = None;
             }
@@ -65,9 +73,11 @@ pub(crate) async fn run(web: WebState) {
         let begun = std::time::Instant::now();
         let has_worked = cycle.await;
         if matches!(has_worked, Ok(false)) {
+            // The search that began at `begun` has found no list left to read. `symphony dev` waits for that.
             web.lists_read.send_replace(Some(begun));
         }
         if matches!(has_worked, Ok(true)) {
+            // The reading of a list is a run, so the outbox may have a summary or alerts to send.
             web.alerting.run_ended.notify_one();
             task.run_again_now();
         }
@@ -75,6 +85,9 @@ pub(crate) async fn run(web: WebState) {
     }
 }
 
+/// Fills the queue of lists: with new files, and with earlier lists that must be read again.
+///
+/// `search` remembers the progress between cycles. Another term, other feeds or a step of the clock begin a new search.
 async fn find_lists(
     WebState { database, config, clock_steps, .. }: &WebState,
     feeds: &Arc<Feeds>,
@@ -86,6 +99,8 @@ async fn find_lists(
     let search = match search {
         Some(search) if search.token == *token && Arc::ptr_eq(&search.feeds, feeds) => search,
         _ => {
+            // The settings of the feeds may have changed. So the managers get the present links to fetch, a feed that
+            // was added again gets its items back, and the lists that were read with other settings are read again.
             database.define_links(token, &feeds.links(&config.api.reach())).await?;
             for feed in feeds.active() {
                 database.resume_feed(token, feed).await?;
@@ -106,6 +121,7 @@ async fn find_lists(
     }
 
     let now_ms = database.now_ms().await?;
+    // A list may have dates, such as the end of a sale. Once a day, the lists in which a date has come are read again.
     let today = Some(now_ms / DAY_MS);
     if search.dates_checked_on != today {
         for feed in feeds.active() {
@@ -114,6 +130,8 @@ async fn find_lists(
         search.dates_checked_on = today;
     }
 
+    // The files come in pages, the oldest first. Each page begins at the time at which the page before has ended,
+    // because several files may have that time.
     let committed_until_ms = now_ms - COMMIT_MS;
     let mut from_ms = search.since_ms;
     loop {
@@ -127,10 +145,12 @@ async fn find_lists(
                 search.seen.insert(file);
             }
         }
+        // A page that ends at the time of its beginning is the last one.
         if std::mem::replace(&mut from_ms, last_ms) == last_ms {
             break;
         }
     }
+    // A file with a later time may still be uncommitted. The next cycle reads that period again, and skips the `seen`.
     search.since_ms = committed_until_ms;
     search.seen.retain(|file| file.stored_at_ms >= committed_until_ms);
     Ok(())
