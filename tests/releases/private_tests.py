@@ -38,7 +38,7 @@ def leave_out(source: Path, tests: list[Target], skipped: set[str]) -> list[Targ
 
 
 def private_paths(source: Path) -> re.Pattern[str]:
-    """Returns a pattern for paths such as `symphony_store::Store` and `symphony_raft::{Node, supervisor::WorkDeadline}`."""
+    """Returns a pattern for paths such as `symphony_store::Store` and `symphony_raft::{Node, supervisor::ToldTime}`."""
     patterns = []
     for library in targets(source):
         if library.kind != "lib" or library.folder.is_relative_to(source / "tests"):
