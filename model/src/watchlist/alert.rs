@@ -45,6 +45,8 @@ impl Product {
         let is_other =
             |change: &Change| change.item_id != *variant && !is_same_title(&self.summary.title, &change.values.title);
 
+        // An alert has the product's name in `variant_of` if its rule follows the whole product, and has raised an
+        // event that is about one variant.
         for alert in alerts.iter_mut().filter(|alert| alert.offer.variant_of.as_deref() == Some(name)) {
             if changes.iter().find(|change| change.id == alert.change_id).is_some_and(is_other) {
                 alert.events.retain(|event| !Event::PER_VARIANT.contains(event));
@@ -107,6 +109,8 @@ impl Product {
     /// Returns the alert about an offer that is not in the history yet. Without an offer, the product is gone.
     fn alert(&self, rule: &Rule, offer: Option<&ProductOffer>, cause: &Change, check: &Check<'_>) -> Option<Raised> {
         let Some(offer) = offer else {
+            // A retired item is gone only because nobody reads it any more, so it may still be on sale. A product that
+            // is gone already is not reported again.
             let has_left = cause.kind == ChangeKind::Gone && !cause.values.retired && !self.history.is_gone();
             return has_left.then(|| raise(rule, cause, vec![Event::Gone]));
         };
@@ -120,7 +124,8 @@ impl Product {
         if is_for_people {
             moved.prices = self.judge(moved.prices, &step, rule, check);
             if self.gets_price(&step, cause, check) {
-                // A price that appears is reported as a return to stock.
+                // A price that appears is reported as a return to stock. So the move is rewritten as a change from
+                // "sold out" to the page's stock, or to "in stock" if the page names none.
                 moved.kind = ChangeKind::Changed;
                 moved.old_stock = Some(Stock::OutOfStock);
                 moved.stock = moved.stock.or(Some(Stock::InStock));
@@ -134,9 +139,10 @@ impl Product {
 
         let mut offer_change = offer_change(offer, &moved, earlier.old_price(), cause, check);
         if is_for_people {
-            // `told` takes the reports of two sites for one event if their periods from `old_at_ms` to `at_ms` overlap.
-            // In the cause, `old_at_ms` is the time of the item's previous change, which may be months ago. The last
-            // good check has still seen the old offer, so the period begins with that check.
+            // The offer has moved at some time between `old_at_ms` and `at_ms`. The filter in `alert::told` takes the
+            // alerts of two sites for one event if these periods overlap, so the period must be short. The cause's
+            // period begins with the item's previous change, which may be months ago. The last good check has still
+            // seen the old offer, so the period begins there instead.
             let last_good_at_ms =
                 self.summary.last_good_at_ms(check.previous_at_ms).filter(|at_ms| *at_ms < cause.at_ms);
             let change = offer_change.get_or_insert_with(|| cause.clone());
@@ -162,7 +168,7 @@ impl Product {
     fn events(&self, rule: &Rule, moved: &OfferMove, cause: &Change, check: &Check<'_>) -> Vec<Event> {
         // A product can continue in a new item: its chosen variant is renumbered, or the user has confirmed that a new
         // address shows the same product. The change of that item had no earlier state to compare with, so the check
-        // decides all events.
+        // also decides `price_fell` and `out_of_stock`.
         let continues_product = self.summary.variant.is_some() || self.is_read_at_confirmed_address(check.result);
         let is_new_item = cause.kind == ChangeKind::New && continues_product;
         let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
@@ -178,9 +184,10 @@ impl Product {
             events.retain(|event| !matches!(event, Event::AnyFall | Event::PriceFell | Event::Target));
         }
 
-        // A product that was reported as gone fires `back_in_stock` when it returns, even if the rule does not ask for that.
-        // If it returns sold out, a rule with `out_of_stock` fires that instead. That event usually comes with the
-        // item's change, and is then missing from `events`, so the move is asked.
+        // The return of a gone product is always reported, unless it is back only because the user tracks it again
+        // (`is_resumed`). If no other event reports the return, `back_in_stock` does, even if the rule does not ask for
+        // it. `out_of_stock` reports a product that returns sold out. The item's change usually raises that event, so
+        // `events` lacks it, and `is_raised` must tell.
         let has_returned = moved.kind == ChangeKind::Back && !moved.is_resumed;
         let is_return_reported = events.contains(&Event::BackInStock) || is_raised(&Event::OutOfStock);
         if has_returned && !is_return_reported {

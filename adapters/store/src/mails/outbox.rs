@@ -16,8 +16,9 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
-/// The SQL condition for a row of `mails` that a user has asked for: an alert, or a notice with a recipient of its
-/// own. If nobody tries to send such a row, the row counts as stuck, and does not expire like the other untried mails.
+/// The SQL condition for a row of `mails` that a user has asked for: an alert, a mail to named addresses, or any row
+/// for a channel or a webhook. If nobody tries to send such a row, the row counts as stuck, and does not expire like
+/// the other untried mails.
 ///
 /// The condition is a macro so that `concat!` can put it into a constant.
 macro_rules! is_asked_for {
@@ -75,8 +76,8 @@ pub(crate) async fn report(
 /// Returns the mail and the notification services by which a problem reaches the recipients `to`. `usual` are the channels
 /// of the Settings page.
 ///
-/// A webhook gets no notices. If `to` has a webhook, the notice is mailed instead: to the addresses of `to`, or else to
-/// the usual addresses.
+/// A webhook gets no notices. The part of `to` that has a webhook becomes the mail, because `Notice::to` drops the
+/// webhook. That mail goes to the addresses of `to`, or else to the usual addresses.
 pub(crate) fn receivers(to: &Recipients, usual: &[UsualChannel]) -> Receivers {
     // A notice is not collected into a digest, so the time for collecting is zero.
     let parts = to.split(usual.iter().filter(|it| it.problems), Duration::ZERO);

@@ -3,7 +3,7 @@
 //! - The *kind* says whose price it is, such as a dealer's or the recommended one.
 //! - The *tax* says whether the price is net or gross.
 //! - The *scale* says how an amount relates to the price of one piece: it may be in cents, or for 100 pieces.
-//! - A *qualifier* is a word for "with" or "without". Only the words before it say what the column holds.
+//! - A *qualifier* is a word for "with" or "without". A word of `NO_PRICE` refuses a heading only before it.
 //! - The *rank* orders the columns of a list, so that the price that the buyer most likely pays comes first.
 //!
 //! For example, [`words`] splits "Dealer price net per 100" into five words in lower case. [`PriceHeading::parse`]
@@ -46,7 +46,7 @@ const COMPOUNDS: [(&str, &str); 6] =
 const PRICE: &str = "prices price preise preis prijzen prijs prix precio precios prezzo prezzi preco precos cena ceny \
                      цена цены ціна ціни";
 
-/// Words that are only said of prices, if no unknown word stands beside them.
+/// Words that can stand for "price", such as "RRP". They count only if no unknown word stands beside them.
 const SHORT_FOR_PRICE: &str = "cost tarif tarifa tariffa coste costo custo стоимость вартість ek hek vk vp uvp evp rrp \
                                srp msrp pvp pvpr pvd ppc ррц ht ttc puht";
 
@@ -239,8 +239,8 @@ impl PriceHeading {
         let sign = currency_in(heading);
         let scale = Scale::from_words(&words);
 
-        // Only the words before "with" or "without" say what the column holds, so "Price without shipping" is a price. Beside
-        // a tax, a percentage is its rate.
+        // A word of `NO_PRICE` counts only before "with" or "without", so "Price without shipping" is a price. Beside a
+        // tax, a percentage is its rate.
         let qualifier_at =
             words.iter().position(|word| is_in(WITH, word) || is_in(WITHOUT, word)).unwrap_or(words.len());
         let subject = words.iter().take(qualifier_at).filter(|word| *word != "percent" || !has(TAX));
@@ -358,7 +358,8 @@ impl Scale {
             let before = at.checked_sub(1).map_or("", word);
             let after = word(at + 1);
             let count = count_of(word(at)).filter(|count| *count > 1 && !YEARS.contains(count))?;
-            // "Price 100 pcs" may hold from 100 pieces on, and "Price 01/10" from a day.
+            // A count needs a word for "per" before it, because "Price 100 pcs" may be a tier. After "/", it must also
+            // be at least 100 or have a unit, because "Price 01/10" may name a date. "Per 100 g" counts no pieces.
             let is_per = is_in(PER, before) && (before != "/" || count >= 100 || is_unit(after));
             (is_per && !is_in(MEASURES, after)).then_some(count)
         });
@@ -489,7 +490,8 @@ pub(crate) fn split_words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|char: char| char.is_whitespace() || "()[]（）_-/,.:;*".contains(char)).filter(|word| !word.is_empty())
 }
 
-/// Returns the currency that a word is. Abbreviations such as "Fr" or "Rs" may mean anything in a heading.
+/// Returns the currency that a word is. Signs with another meaning, such as "ALL", do not count. Nor do words of one or
+/// two ASCII letters, such as "Fr" or "Rs", which may mean anything in a heading.
 pub(crate) fn currency_of_word(word: &str) -> Option<Sign> {
     Sign::whole(word).filter(|sign| !sign.is_weak() && (word.len() > 2 || !word.chars().all(char::is_alphabetic)))
 }

@@ -156,6 +156,7 @@ async fn fetch_and_extract(
         None => None,
     };
 
+    // A visit has cookies of its own if it must not change those of the run, such as the choice of a currency.
     let with_own_cookies = target.cookies.clone().map(|cookies| context.fetcher.with_cookies(cookies));
     let fetcher = with_own_cookies.as_ref().unwrap_or(&context.fetcher);
     let reply = fetcher.get(&target.url, &validators, Resource::Page).await;
@@ -239,6 +240,8 @@ async fn load_cached(context: &Arc<VisitContext>, request: &VisitRequest) -> Opt
     let read = move || {
         let page: CachedPage = context.cache.as_ref()?.load(page_id, line)?;
         let has_needed_links = page.content.explored || !explore;
+        // A cached page cannot replace the response in a second crawl, or if it lacks the links that the search needs.
+        // Nor can it if it disagrees with the ledger, because it may only repeat what is published.
         let may_replace_response = uses_cache && has_needed_links && context.cache_check.allows(page_id, &page.content);
         // A page that the user has named expires sooner than one that the crawl has found: see `freshness`.
         let is_named_by_user = target.via == Via::Start || context.plan.products_only;
@@ -313,7 +316,8 @@ fn extract_and_cache(
         modified_at_ms: sitemap_time_ms(target).filter(|_| content.has_items()),
         fetched_at_ms: at_ms,
         confirmed_at_ms: None,
-        // The request for a run that this fetch has served. Another request, as by "Check now", expires the page.
+        // When a user last asked for a run, as by "Check now". If a user asks again, the time differs, and the page
+        // expires.
         wanted_at_ms: context.freshness.wanted_at_ms(),
         // Hashes of the body and of its items. By them, a later version of the reader tells whether the page has
         // changed, or only its reading.
@@ -329,9 +333,9 @@ fn extract_and_cache(
 /// Returns whether writing a page to the cache would spare no more requests than the entry that the cache has.
 fn is_cached_already(context: &VisitContext, target: &Target, known: Known, page: &CachedPage) -> bool {
     match known {
-        // A page expires once in each period, and the periods count from the cached `fetched_at_ms`. A routine run
-        // knows the start of the previous run, and so whether this period has had its full fetch. An equal page
-        // therefore needs no new time.
+        // Writing an equal page would only renew `fetched_at_ms`, from which the periods of `freshness` count. A
+        // routine run needs no new time: the page expires only if a new period has begun since the previous run, whose
+        // start it knows.
         Known::Expired(before) => before.equals_later(page),
         // Without validators and a sitemap, a cached page spares no request. The cache then keeps only the page's
         // `evidence`, which is written again if the items differ or the entry is a day old.

@@ -209,7 +209,8 @@ impl Baseline<'_> {
     /// Returns whether the ledger may keep its state of an item that the database has with this time of scraping.
     fn ledger_agrees(&self, opened: &Opened, id: Hash128, scraped_at_ms: i64) -> bool {
         let Some(known) = opened.ledger.published.get(&id).filter(|known| !known.gone) else { return false };
-        // The latest state is a dead letter, so the database cannot have it.
+        // The latest state is a dead letter, so the database has an older one. The ledger keeps its state, or every run
+        // would publish that dead letter again.
         if known.refused.is_some() {
             return true;
         }
@@ -351,7 +352,8 @@ impl Baseline<'_> {
             scraped_at_ms: if is_ahead(item.scraped_at_ms, now_ms) { now_ms } else { item.scraped_at_ms },
             queued_at_ms: None,
             refused: None,
-            // The present run has not seen the item yet, so this time lies in the past of this machine too.
+            // This run has not seen the item yet. So the time must be earlier than this machine's clock, even if the
+            // database's clock is ahead: `Ledger::forget` takes only an earlier time for "not seen".
             seen_at_ms: now_ms.min(symphony_protocols::unix_time::now_ms() - 1),
             gone: false,
             sighting: None,
@@ -360,8 +362,8 @@ impl Baseline<'_> {
 
     /// Returns a substitute for the id of an item's last message, which the baseline does not tell.
     ///
-    /// The id of the next message is derived from it: see [`Ledger::record`]. It is the same in every run, so a state that
-    /// the database never takes is published under one message id.
+    /// [`Ledger::record`] derives the id of the next message from the substitute. The substitute is the same in every
+    /// run, so a state that the database never takes is always published under the same message id.
     fn substitute_message_id(&self, scraped_at_ms: Option<i64>) -> Hash128 {
         Hash128::digest(&(&self.runner.plan.name, scraped_at_ms))
     }

@@ -54,8 +54,8 @@ use crate::{
 
 /// Compares the items of one run, page by page. All functions block.
 ///
-/// The fields from `lost_fields` to `item_pages` serve the decisions about postponed items. `reason_to_postpone` in
-/// [`postponed`] fills those fields during the crawl.
+/// The fields from `lost_fields` to `item_pages` gather what the crawl has shown so far. The module [`postponed`]
+/// decides by them what a postponed item means.
 pub(crate) struct Differ {
     plan: Arc<SitePlan>,
     meter: Meter,
@@ -72,7 +72,8 @@ pub(crate) struct Differ {
     duplicates: HashMap<Hash128, Duplicates>,
     /// Pages that have shown an item of their own. The set stays empty for a site that is read by selectors.
     item_pages: HashSet<PageId>,
-    /// The missing items that a second crawl looks for. That crawl ignores all other items.
+    /// An item is gone only if a second crawl of the same run misses it too. During that crawl, this set has the items
+    /// that the first one has missed, and all other items are ignored.
     pub(crate) only: Option<HashSet<Hash128>>,
     /// Whether messages tell the leader that the ledger may differ from the database.
     pub(crate) is_uncompared: bool,
@@ -159,19 +160,22 @@ impl Differ {
             variant_pages,
         } = page_items;
 
-        // If another version of the reader has read this page, a new item on a variant's page may be due to that.
+        // An earlier version of the reader may have missed the variants of this page. `upgrade` notes their pages, so
+        // that a new item there can count as a correction.
         self.diff.upgrade.note_variants(page_id, &variant_pages);
         let ledger = &self.diff.ledger;
         self.diff.unreadable.extend(incomplete.into_iter().filter(|id| ledger.published.contains_key(id)));
 
-        // The loop below adds this page to `item_pages`, through `reason_to_postpone`.
+        // No page has shown an item of its own while `item_pages` is empty. `reason_to_postpone` adds this page in the
+        // loop below, so the test must come first.
         let is_first_page = self.item_pages.is_empty();
         let is_page_of_one_variant = items.len() == 1 && variant_pages.iter().any(|other| *other != page_id);
         let has_unselected = items.iter().any(|found| !found.is_named);
 
         for mut found in items {
-            // Only the URL of the first page comes from the user. It chooses a variant if the other variants have pages
-            // of their own, or if it selects some of the variants on the page, but not all.
+            // Only the check of a tracked product uses the chosen variant. Its first page is the URL that the user has
+            // entered. That URL chooses a variant if the other variants have pages of their own, or if it selects some
+            // of the variants on the page, but not all.
             let is_selected_by_url = found.is_named;
             let is_chosen_variant = is_first_page && (is_page_of_one_variant || (is_selected_by_url && has_unselected));
 
@@ -233,6 +237,7 @@ impl Differ {
         self.identities.note(&found, page_id);
 
         let FoundItem { item, placement, canonical, .. } = found;
+        // An item in a list may move to another page of the list, and that is no change: see `may_move` below.
         let is_listed = match placement {
             Placement::Page => false,
             // One page of a longer list may have a single item.
@@ -283,9 +288,9 @@ impl Differ {
         let was_listed = before.and_then(|before| before.sighting.as_ref()).is_some_and(|old| old.listed);
         let may_move = sighting.listed || was_listed || has_canonical;
 
-        // In `Mode::Automatic`, an item also records where each value was found, and which values are in doubt. If only
-        // that differs, the item is published, but counted as unchanged. Equal values prove an equal title only if the
-        // title comes from a field.
+        // An item may differ only in the two fields that say where its values were found and which are in doubt. It is
+        // then published, but in `Mode::Automatic` the statistics count it as unchanged. The hash of the values leaves
+        // out the title, so it proves an equal title only if the title comes from a field.
         let present = before.filter(|before| !before.gone).and_then(|before| before.sighting.as_ref());
         let is_title_a_field = self.plan.title.is_some() || item.fields.contains_key("name");
         let has_same_values = self.plan.mode == Mode::Automatic
@@ -316,9 +321,9 @@ impl Differ {
             }
         };
 
-        // With `may_move`, the ledger has ignored the same values on another page. If the ledger may differ from the
-        // database, this message may still differ from the stored item only in its URL. The leader then needs the flag,
-        // to ignore that too.
+        // The ledger ignores an item that has only moved to another page. But if the ledger was not compared with the
+        // database, this message may differ from the stored item only in its URL. `reading.may_move` lets the leader
+        // ignore that difference.
         publication.reading.uncompared = self.is_uncompared;
         publication.reading.may_move = may_move && self.is_uncompared;
         Some(publication)

@@ -63,8 +63,8 @@ pub(crate) async fn run(web: WebState) {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             find_lists(&web, &feeds, &token, &mut search).await?;
             let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
-            // A list that was begun on an earlier day is completed as of that day. A date in the list may have passed
-            // since, so the next cycle checks the dates again.
+            // The storing of this list was interrupted. `import` completes it as it was begun, even if a date in the
+            // list has passed since. So the next cycle checks the dates again.
             if let Some(search) = search.as_mut().filter(|_| next.list.state == ListState::Storing) {
                 search.dates_checked_on = None;
             }
@@ -150,7 +150,8 @@ async fn find_lists(
             break;
         }
     }
-    // A file with a later time may still be uncommitted. The next cycle reads that period again, and skips the `seen`.
+    // A file with a time after `committed_until_ms` may still be uncommitted. So the next cycle reads that period
+    // again, and skips the files in `seen`.
     search.since_ms = committed_until_ms;
     search.seen.retain(|file| file.stored_at_ms >= committed_until_ms);
     Ok(())
