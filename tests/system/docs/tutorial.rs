@@ -176,9 +176,9 @@ fn visit_further_pages(browser: &mut Browser) {
     browser.follow("import addresses from a file or from changedetection.io");
 }
 
-/// Returns the text of a button or link, which the tutorial must name in bold.
+/// Returns the text of a button or link, which the tutorial's page must name in bold.
 fn named(words: &str) -> &str {
-    assert!(read_tutorial().text.contains(&format!("**{words}**")), "the tutorial does not name {words:?}");
+    assert!(Page::read(TUTORIAL).text.contains(&format!("**{words}**")), "{TUTORIAL} does not name {words:?}");
     words
 }
 
