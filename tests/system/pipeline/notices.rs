@@ -225,9 +225,11 @@ impl Installation {
         })
         .await;
         if broken == Part::Standby {
-            let port = format!(":{}", site.standby_port);
-            until("the standby in the list", async || {
-                site.preference("replicas").await.filter(|it| it.contains(&port))
+            // The leader lists each manager after its own time. If only the standby were listed, the other manager would
+            // count as its replacement, and nothing would be lost.
+            until("both managers in the list", async || {
+                let listed: Vec<Value> = serde_json::from_str(&site.preference("replicas").await?).ok()?;
+                (listed.len() == 2).then_some(())
             })
             .await;
         }
