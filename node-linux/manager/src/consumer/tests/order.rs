@@ -66,12 +66,13 @@ async fn a_bad_item_that_holds_others_back_is_given_up_without_further_traffic()
 async fn while_no_item_is_stored_only_one_at_a_time_is_given_up_for_those_that_wait() {
     let messages = [state("a", "a", "x"), state("b", "b", "x"), state("alone", "c", "y"), runs::run("x")];
     let timeouts = Timeouts { blocking: Duration::from_secs(3), ..long() };
+    let began_at = tokio::time::Instant::now();
     let (running, web) = consumer(&messages, &["a", "b", "alone"], timeouts).await;
-    eventually(async || !running.broker.rejected().is_empty()).await;
-    let posts = web.posts().len();
-    // The rest of this attempt.
-    eventually(async || web.posts()[posts..].iter().any(|(_, ids)| ids == &["alone"])).await;
-    assert_eq!((running.broker.rejected().len(), stored(&web).len()), (1, 0));
+
+    // Each of the two takes a time of its own. A busy machine only makes that longer.
+    eventually(async || running.broker.rejected().len() >= 2).await;
+    assert!(began_at.elapsed() >= 2 * timeouts.blocking);
+
     eventually(async || stored(&web) == ["x"]).await;
     assert!(running.broker.rejected().keys().eq(["a", "b"]));
     running.stop().await;
