@@ -85,9 +85,10 @@ impl Item {
         let mut parts = lower_case.split(';').map(str::trim);
         let media_type = parts.next().unwrap_or_default();
         if let Some(version) = later_version(media_type) {
+            // The id of the problem about these dead letters is a hash of these words, so they keep the command's old name.
             return Err(format!(
                 "later-format: the item has version {version}, but this program reads version 1; upgrade the manager, \
-                 then run `symphony dlq retry`"
+                 then run `symphony dlq replay`"
             ));
         }
         if media_type != Self::CONTENT_TYPE && media_type != "application/json" {
