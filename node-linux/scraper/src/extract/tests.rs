@@ -24,7 +24,7 @@ fn content(toml: &str, url: &str, body: &str) -> PageContent {
     let page = FetchedPage::new(body.into(), None);
     let request = Request { plan: &plan, url: &url, page_url: &url, explore: true, scraped_at_ms: 7 };
     // The result must not depend on the machine's speed.
-    let never = Deadline::after(std::time::Duration::from_secs(24 * 3600));
+    let never = Deadline::after(Duration::from_hours(24));
     extract_until(&request, &page, never).unwrap()
 }
 
