@@ -1,4 +1,4 @@
-//! Runs a [`Node`] on a thread of its own, with a socket, a clock and a state file.
+//! Runs a [`Node`](symphony_raft::Node) on a thread of its own, with a socket, a clock and a state file.
 //!
 //! The thread does nothing else, so a stuck broker, database or mail server never delays a heartbeat. The rest of the
 //! program watches a [`Status`] and sends [`Command`]s.
@@ -200,7 +200,7 @@ impl Commander {
         self.ask(|answer| Request::View { answer }).await
     }
 
-    /// Changes the members, the shared value, or both: see [`Node::change`]. Refuses with
+    /// Changes the members, the shared value, or both: see [`symphony_raft::Node::change`]. Refuses with
     /// [`ChangeError::InProgress`] if the document is no longer `base`, so that no other change is overwritten.
     ///
     /// It neither waits for a majority, nor for a new leader to be ready. [`Self::write_value`] does both.

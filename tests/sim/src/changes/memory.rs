@@ -1,6 +1,6 @@
 //! Clusters in which a node loses a part of its memory.
 //!
-//! A seed chooses how the cluster was [founded](Founding), and [which memory](Loss) which node loses. A node with an
+//! A seed chooses how the cluster was founded (`Founding`), and which memory (`Loss`) which node loses. A node with an
 //! outdated state may lead until it hears the others, so the usual invariants leave it out. It must retire soon after,
 //! and no other node may. Former members come back too, and must do no harm.
 
