@@ -241,7 +241,7 @@ async fn load_cached(context: &Arc<VisitContext>, request: &VisitRequest) -> Opt
         let page: CachedPage = context.cache.as_ref()?.load(page_id, line)?;
         let has_needed_links = page.content.explored || !explore;
         // A cached page cannot replace the response in a second crawl, or if it lacks the links that the search needs.
-        // Nor can it if it disagrees with the ledger, because it may only repeat what is published.
+        // The cached page must also agree with the ledger, because only a new response may publish a change.
         let may_replace_response = uses_cache && has_needed_links && context.cache_check.allows(page_id, &page.content);
         // A page that the user has named expires sooner than one that the crawl has found: see `freshness`.
         let is_named_by_user = target.via == Via::Start || context.plan.products_only;
