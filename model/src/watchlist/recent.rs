@@ -31,7 +31,7 @@ pub struct PriceRange {
 pub(super) struct RecentPrices {
     pub(super) range: PriceRange,
     /// When the product could first be bought in this currency.
-    first_at_ms: i64,
+    pub(super) first_at_ms: i64,
     /// The part of the last 90 days that lies in gaps, or has had no offer or a price that does not count.
     unseen_ms: i64,
 }

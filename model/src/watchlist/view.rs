@@ -90,7 +90,7 @@ pub struct ProductView {
     /// The lowest price for which it could be bought.
     pub lowest: Option<Money>,
     /// Whether the price is good; null if the product cannot be bought now, if the price is ignored or that of a used piece,
-    /// and in the first days at a price that has replaced one at which the product was sold out.
+    /// and in the first days of a product that was added while sold out and has returned at another price.
     pub verdict: Option<Verdict>,
     /// What is reported.
     pub alert: ProductAlert,
@@ -254,9 +254,17 @@ impl ProductView {
         let verdict = Verdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms);
 
         // Sold out at €499 and back at €1,299: either price may be the odd one, and there is no third to compare with.
-        let is_first_offer = observed.is_some_and(|(recent, at_ms)| recent.has_only_first_price(at_ms));
-        let is_undecided = is_first_offer && self.old_price.is_some();
+        let is_undecided = observed.is_some_and(|(recent, at_ms)| {
+            recent.has_only_first_price(at_ms) && self.was_sold_out_at_old_price(recent)
+        });
         (verdict.is_deal() || !is_undecided).then_some(verdict)
+    }
+
+    /// Returns whether the old price had ended before the product could be bought for the first time.
+    fn was_sold_out_at_old_price(&self, recent: &RecentPrices) -> bool {
+        // `recent` knows only the offers in the present currency. An old price in another one may well have been offered.
+        let has_same_currency = self.old_price.as_ref().is_some_and(|old| old.currency == recent.range.usual.currency);
+        has_same_currency && self.price_changed_at_ms.is_some_and(|changed_at_ms| changed_at_ms <= recent.first_at_ms)
     }
 
     /// Returns the price, if it counts and the product can be bought for it now.

@@ -141,6 +141,27 @@ fn a_product_that_returns_at_another_price_is_compared_with_its_target_at_once()
 }
 
 #[test]
+fn a_price_in_another_currency_has_a_verdict_at_once() {
+    for before in ["€100", "!€100"] {
+        let mut grinder = Tracked::default();
+        grinder.reported(&[before, "£80"]);
+        assert_eq!(grinder.verdict().map(|verdict| verdict.rating), Some(Rating::Usual), "{before}");
+    }
+}
+
+#[test]
+fn a_product_that_returns_at_a_price_at_which_it_was_sold_has_a_verdict_at_once() {
+    // After 100 days, the first price is no longer a recent one.
+    for (first, sold_out, days) in [("€80", "!€9999", 1), ("€100", "!€80", 100)] {
+        let mut card = Tracked::default();
+        card.reported(&[first, "€80"]);
+        card.stays(sold_out, days);
+        card.sees("€80");
+        assert_eq!(card.verdict().map(|verdict| verdict.rating), Some(Rating::Usual), "{sold_out}");
+    }
+}
+
+#[test]
 fn days_without_an_offer_are_not_seen() {
     let mut card = Tracked::default();
     card.stays("!€1299", 10);
