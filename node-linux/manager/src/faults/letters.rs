@@ -77,6 +77,8 @@ fn fault_id(reason: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use symphony_model::item::Item;
+
     use super::*;
 
     /// Returns the number of letters of each cause.
@@ -97,6 +99,16 @@ mod tests {
             "missing field `site` at line 1 column 9",
         ];
         assert_eq!(counts(reasons), [2, 2, 1, 1]);
+    }
+
+    /// Programs know a problem by its id, so a reason cannot be reworded.
+    #[test]
+    fn the_problems_about_refused_items_keep_their_released_ids() {
+        let id = |content_type, body: &str| fault_id(&Item::from_message(content_type, body.as_bytes()).unwrap_err());
+        assert_eq!(id("application/vnd.symphony.item.v2+json", "{}"), "letters-a8b92aa578f1");
+        assert_eq!(id("text/plain", "{}"), "letters-a08a520743d7");
+        assert_eq!(id("application/json; charset=iso-8859-1", "ä"), "letters-de72c10c402b");
+        assert_eq!(id("application/json", "{}"), "letters-9de5ada81aa8");
     }
 
     #[test]
