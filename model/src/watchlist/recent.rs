@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::step::PriceStep;
+use super::step::{PriceStep, StepKind};
 use crate::item::Money;
 
 /// The period from which the usual price is computed.
@@ -31,9 +31,12 @@ pub struct PriceRange {
 pub(super) struct RecentPrices {
     pub(super) range: PriceRange,
     /// When the product could first be bought in this currency.
-    pub(super) first_at_ms: i64,
+    first_at_ms: i64,
     /// The part of the last 90 days that lies in gaps, or has had no offer or a price that does not count.
     unseen_ms: i64,
+    /// Whether the product was added while sold out, and then first offered at another price.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_returned_at_other_price: bool,
 }
 
 /// A time in which no check has read the product, such as a pause or a long refusal.
@@ -91,7 +94,8 @@ impl RecentPrices {
         let pairs = offers.iter().zip(offers.iter().skip(1));
         let between_offers_ms: i64 = pairs.map(|((_, until_ms), (next, _))| seen_between(*until_ms, next.at_ms)).sum();
         let unseen_ms = between_offers_ms + unseen_ms(gaps, first_at_ms.max(start_ms), end_ms);
-        Some(Self { range, first_at_ms, unseen_ms })
+        let has_returned_at_other_price = has_returned_at_other_price(steps, currency);
+        Some(Self { range, first_at_ms, unseen_ms, has_returned_at_other_price })
     }
 
     /// Returns for how much longer the first price may count as the usual one.
@@ -99,15 +103,36 @@ impl RecentPrices {
         YOUNG_MS.saturating_sub(self.seen_ms(end_ms)).max(0)
     }
 
-    /// Returns whether the first price still counts as the usual one, and no other was offered.
-    pub(super) fn has_only_first_price(&self, end_ms: i64) -> bool {
-        self.young_for_ms(end_ms) > 0 && self.range.lowest.is_same(&self.range.highest)
+    /// Returns whether it is too early to call the price usual.
+    ///
+    /// Added while sold out at €499, and back at €1,299: either price may be the odd one. A third price or two weeks decide.
+    pub(super) fn is_undecided(&self, end_ms: i64) -> bool {
+        let has_one_price = self.range.lowest.is_same(&self.range.highest);
+        let is_young = end_ms.saturating_sub(self.first_at_ms) < YOUNG_MS;
+        self.has_returned_at_other_price && has_one_price && is_young
     }
 
     /// Returns for how long the prices were seen, if the last good check was at `end_ms`.
     pub(super) fn seen_ms(&self, end_ms: i64) -> i64 {
         end_ms.saturating_sub(self.first_at_ms).min(RECENT_MS).saturating_sub(self.unseen_ms).max(0)
     }
+}
+
+/// Returns whether the product was sold out at prices in this currency, and then had its very first offer at none of them.
+fn has_returned_at_other_price(steps: &[(&PriceStep, i64)], currency: &str) -> bool {
+    let mut sold_out_prices = Vec::new();
+    for (step, _) in steps {
+        let Some(price) = &step.price else { continue };
+        if step.kind == StepKind::Offered {
+            let is_known = sold_out_prices.iter().any(|earlier| price.is_same(earlier));
+            return price.currency == currency && !sold_out_prices.is_empty() && !is_known;
+        }
+        // A price in another currency cannot be compared.
+        if price.currency == currency {
+            sold_out_prices.push(price.clone());
+        }
+    }
+    false
 }
 
 /// Returns the median over time of `spans`, which are sorted by price, or the `first` price while they are too short.

@@ -253,18 +253,8 @@ impl ProductView {
         let seen_ms = observed.map_or(0, |(recent, at_ms)| recent.seen_ms(at_ms));
         let verdict = Verdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms);
 
-        // Sold out at €499 and back at €1,299: either price may be the odd one, and there is no third to compare with.
-        let is_undecided = observed.is_some_and(|(recent, at_ms)| {
-            recent.has_only_first_price(at_ms) && self.was_sold_out_at_old_price(recent)
-        });
+        let is_undecided = observed.is_some_and(|(recent, at_ms)| recent.is_undecided(at_ms));
         (verdict.is_deal() || !is_undecided).then_some(verdict)
-    }
-
-    /// Returns whether the old price had ended before the product could be bought for the first time.
-    fn was_sold_out_at_old_price(&self, recent: &RecentPrices) -> bool {
-        // `recent` knows only the offers in the present currency. An old price in another one may well have been offered.
-        let has_same_currency = self.old_price.as_ref().is_some_and(|old| old.currency == recent.range.usual.currency);
-        has_same_currency && self.price_changed_at_ms.is_some_and(|changed_at_ms| changed_at_ms <= recent.first_at_ms)
     }
 
     /// Returns the price, if it counts and the product can be bought for it now.

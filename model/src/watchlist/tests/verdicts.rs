@@ -141,23 +141,39 @@ fn a_product_that_returns_at_another_price_is_compared_with_its_target_at_once()
 }
 
 #[test]
-fn a_price_in_another_currency_has_a_verdict_at_once() {
-    for before in ["€100", "!€100"] {
+fn only_a_first_offer_at_an_unknown_price_waits_for_its_verdict() {
+    for pages in [
+        &["€100", "£80"][..],
+        &["!€100", "£80"],
+        &["€100", "!£70", "£80"],
+        &["!€100", "£80", "!€100", "€90"],
+        &["€80", "!€9999", "€80"],
+        &["!€80", "!€0", "€80"],
+    ] {
         let mut grinder = Tracked::default();
-        grinder.reported(&[before, "£80"]);
-        assert_eq!(grinder.verdict().map(|verdict| verdict.rating), Some(Rating::Usual), "{before}");
+        grinder.reported(pages);
+        assert_eq!(grinder.verdict().map(|verdict| verdict.rating), Some(Rating::Usual), "{pages:?}");
     }
 }
 
 #[test]
-fn a_product_that_returns_at_a_price_at_which_it_was_sold_has_a_verdict_at_once() {
-    // After 100 days, the first price is no longer a recent one.
-    for (first, sold_out, days) in [("€80", "!€9999", 1), ("€100", "!€80", 100)] {
+fn the_wait_for_a_verdict_ends_after_two_weeks() {
+    let mut card = Tracked::default();
+    card.sees("!€100");
+    card.stays("€80", 14);
+    assert_eq!(card.verdict(), None);
+    card.sees("€80");
+    assert!(card.verdict().is_some());
+}
+
+#[test]
+fn a_long_absence_begins_no_wait_for_a_verdict() {
+    for first in ["€100", "!€100"] {
         let mut card = Tracked::default();
         card.reported(&[first, "€80"]);
-        card.stays(sold_out, days);
+        card.stays("!€80", 100);
         card.sees("€80");
-        assert_eq!(card.verdict().map(|verdict| verdict.rating), Some(Rating::Usual), "{sold_out}");
+        assert_eq!(card.verdict().map(|verdict| verdict.rating), Some(Rating::Usual), "{first}");
     }
 }
 
