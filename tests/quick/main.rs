@@ -9,7 +9,6 @@ mod lives;
 mod login;
 mod metrics;
 mod prerequisites;
-mod readers;
 mod recordings;
 mod releases;
 mod upgrade;

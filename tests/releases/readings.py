@@ -7,7 +7,6 @@ column change with the upgrade, too. They stand in for another reader.
 import http.server
 import json
 import os
-import re
 import shutil
 import threading
 import time
@@ -18,7 +17,6 @@ from typing import Any
 from cluster import NODES, Cluster, Sqlite, request, run, wait_for
 
 SAMPLES = Path(__file__).parent / "samples/reread"
-VERSIONS = Path(__file__).parents[2] / "model/src/change/reading.rs"
 NOTE = "the reading has changed"
 SETTINGS = """
     [[scraper.sites]]
@@ -113,12 +111,6 @@ def read_all(program: Path, cluster: Cluster, sources: Path) -> list[Row]:
     return history["rows"]
 
 
-def is_other_version(name: str, records: list[str]) -> bool:
-    """Returns whether a release has not recorded today's version of a reader."""
-    version = int(re.search(rf"{name}: u32 = (\w+);", VERSIONS.read_text())[1], 0)
-    return not any(str(version) in record for record in records)
-
-
 def an_upgrade_is_no_price_change(old: Path, new: Path, folder: Path) -> None:
     sources = folder / "sources"
     config = folder / "symphony.toml"
@@ -134,18 +126,8 @@ def an_upgrade_is_no_price_change(old: Path, new: Path, folder: Path) -> None:
         run(old, folder, "key", "gen", "cluster.keys")
         before = read_all(old, cluster, sources)
 
-        corrected = set()
-        noted = set()
-        if is_other_version("PAGE_READER", [path.read_text() for path in folder.glob("scraper/*/pages/reader.json")]):
-            settings = settings.replace('selector = "s"', 'selector = "b"')
-            corrected.add("Vase")
-            noted.add("Table")
-        has_lists = any(row["name"] == "last_lists" for row in cluster.database.rows("sqlite_master"))
-        last_lists = cluster.database.rows("last_lists") if has_lists else []
-        if is_other_version("LIST_READER", [row["list"] for row in last_lists]):
-            settings = settings.replace('price = "List"', 'price = "Net"')
-            corrected.add("Clamp")
-            noted.add("Pump")
+        settings = settings.replace('selector = "s"', 'selector = "b"')
+        settings = settings.replace('price = "List"', 'price = "Net"')
         config.write_text(settings)
         change_sources(sources)
         outside.alerts.clear()
@@ -154,8 +136,8 @@ def an_upgrade_is_no_price_change(old: Path, new: Path, folder: Path) -> None:
 
     alerts = {alert["change"]["title"]: alert["text"] for alert in outside.alerts}
     assert alerts.keys() == {"Table", "Bench", "Pump", "Hose"}, alerts
-    assert {title for title, text in alerts.items() if NOTE in text} == noted, alerts
+    assert {title for title, text in alerts.items() if NOTE in text} == {"Table", "Pump"}, alerts
     assert all(change.get("correction", False) != (change["title"] in alerts) for change in changes), changes
     corrections = {change["title"] for change in changes} - alerts.keys()
-    assert corrections >= corrected, changes
+    assert corrections >= {"Vase", "Clamp"}, changes
     print("  corrections:", ", ".join(sorted(corrections)), flush=True)

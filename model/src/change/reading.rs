@@ -1,7 +1,6 @@
 //! Tells a change of a source from a change in how it is read.
 //!
-//! A reader is the code that turns pages or price lists into items. Its version changes once between two releases, at
-//! the first edit of that code. A test in `tests/quick/readers.rs` then fails, and names the new value.
+//! A reader is the code that turns pages or price lists into items. Its version rises with each release.
 //!
 //! The first reading of a source by a new version tells these differences apart:
 //!
@@ -31,11 +30,17 @@ use crate::{
     stock,
 };
 
-/// Version of the reader of pages.
-pub const PAGE_READER: u32 = 0xb9ad_234a;
+/// Version of the reader of pages. The first summand continues the versions that releases have stored.
+pub const PAGE_READER: u32 = 0xb9ad_2345 + PATCH_VERSION;
 
-/// Version of the reader of price lists.
-pub const LIST_READER: u32 = 0x188b_1375;
+/// Version of the reader of price lists, counted like [`PAGE_READER`].
+pub const LIST_READER: u32 = 0x188b_1370 + PATCH_VERSION;
+
+/// The last number of Symphony's version, which each release raises.
+const PATCH_VERSION: u32 = match u32::from_str_radix(env!("CARGO_PKG_VERSION_PATCH"), 10) {
+    Ok(number) => number,
+    Err(_) => panic!("cargo sets a number"),
+};
 
 /// How a state of an item was read. It is the optional member `reading` of a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
