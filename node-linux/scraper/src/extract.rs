@@ -65,9 +65,13 @@ pub(crate) enum ExtractError {
 
 /// Extracts the content of a page.
 pub(crate) fn extract(request: &Request<'_>, page: &FetchedPage) -> Result<PageContent, ExtractError> {
+    extract_until(request, page, Deadline::after(READ_TIME_MAX))
+}
+
+fn extract_until(request: &Request<'_>, page: &FetchedPage, deadline: Deadline) -> Result<PageContent, ExtractError> {
     let plan = request.plan;
     let mut content = PageContent::default();
-    let document = Document::parse(request, page, Deadline::after(READ_TIME_MAX), &mut content)?;
+    let document = Document::parse(request, page, deadline, &mut content)?;
     if plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(request.url)) {
         content.matched.insert("items_on".to_owned());
         items::collect(request, &document, &mut content)?;

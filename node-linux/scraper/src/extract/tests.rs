@@ -22,7 +22,10 @@ fn content(toml: &str, url: &str, body: &str) -> PageContent {
     let plan = SitePlan::compile(&site).unwrap();
     let url = Url::parse(url).unwrap();
     let page = FetchedPage::new(body.into(), None);
-    extract(&Request { plan: &plan, url: &url, page_url: &url, explore: true, scraped_at_ms: 7 }, &page).unwrap()
+    let request = Request { plan: &plan, url: &url, page_url: &url, explore: true, scraped_at_ms: 7 };
+    // The result must not depend on the machine's speed.
+    let never = Deadline::after(Duration::from_hours(24));
+    extract_until(&request, &page, never).unwrap()
 }
 
 fn items(content: &PageContent) -> Vec<&Item> {
