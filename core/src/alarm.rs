@@ -36,9 +36,12 @@ pub enum Alarm {
         /// The peer.
         peer: NodeId,
     },
-    /// A node that is not a peer has this cluster's key, but another [`crate::Document::origin`]: usually a member from
-    /// before a recovery. Its cluster may have a leader, too. The alarm ends ten of the longest election timeouts after
-    /// the node's last datagram, which may be a replay, or when [`Self::MembersDiffer`] takes its place.
+    /// A node has this cluster's key, but another past, and is ignored. Either it is no peer and has another
+    /// [`crate::Document::origin`], like a member from before a recovery, whose cluster may have a leader too. Or it
+    /// remembers another state of this node, like a machine of an earlier founding.
+    ///
+    /// The alarm ends ten of the longest election timeouts after the node's last datagram, which may be a replay, or
+    /// when [`Self::MembersDiffer`] takes its place.
     OtherCluster {
         /// That node.
         node: NodeId,
@@ -107,6 +110,9 @@ pub enum Alarm {
     /// The loop around a [`crate::SupervisedNode`] has stood still for so long that a leader's output would go off. The
     /// alarm ends after ten minutes, but not while the latest save was that slow. The drivers never raise it.
     LoopStalled(Stall),
+    /// This machine has resumed from a snapshot of its memory, and may have repeated nonces. The node has started over
+    /// as a new incarnation. Change the key. The alarm ends when the node sends with another key, or is restarted.
+    SnapshotResumed,
 }
 
 impl Alarm {
@@ -165,8 +171,7 @@ pub enum Retirement {
         /// The peer.
         by: NodeId,
     },
-    /// A peer knows a later incarnation, vote or datagram of this node: the state is an old copy, or the machine has
-    /// resumed from a snapshot.
+    /// A peer knows a later incarnation or vote of this node: the state is from a backup or a snapshot.
     RolledBack {
         /// The peer.
         by: NodeId,
@@ -208,8 +213,8 @@ impl core::fmt::Display for Alarm {
             ),
             Self::OtherCluster { node } => write!(
                 f,
-                "node {} runs in another cluster with the same key, probably from before a recovery; stop it, delete \
-                 its state, and let it join",
+                "node {} runs in another cluster with the same key, and may be outdated: from before a recovery or a \
+                 new founding; unless this node is the outdated one, stop that node, delete its state, and let it join",
                 node.0
             ),
             Self::DocumentTooLarge { peer } => write!(
@@ -249,6 +254,9 @@ impl core::fmt::Display for Alarm {
                 write!(f, "node {} could not take the work over; its own alarm says why", node.0)
             }
             Self::LoopStalled(stall) => write!(f, "this node's loop stands still for too long: {stall}"),
+            Self::SnapshotResumed => f.write_str(
+                "this machine has resumed from a snapshot, and may have repeated nonces; change the cluster's key",
+            ),
             Self::ElectionsFail => f.write_str(
                 "elections keep failing; make the election timeouts longer than a save and a round trip take",
             ),

@@ -406,8 +406,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             && !self.has_just_started()
     }
 
-    pub(crate) const fn has_quorum_of_one(&self) -> bool {
-        self.quorum == 1
+    pub(crate) const fn has_only_vote(&self) -> bool {
+        self.quorum == 1 && self.document().own.kind.has_vote()
     }
 
     /// Returns whether the restart wait lasts: see [`Self::handle_saved`].

@@ -212,6 +212,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
     /// Replaces the keys, from the next datagram on.
     pub fn set_keys(&mut self, keys: KeyRing) {
+        if keys.primary() != self.election.settings().keys.primary() {
+            self.connections.snapshot_alarm.set(false);
+        }
         self.election.settings_mut().keys = keys;
     }
 

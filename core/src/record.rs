@@ -7,7 +7,8 @@
 //! a checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
 //! number of its format in one byte: see [`format_of`]. Format 1 has no such mark. A recording of an earlier format is
 //! replayed by the rules of the release that wrote it: format 1 is of release 0.1, format 2 of release 0.2, and format
-//! 3 of release 0.2.1. Format 4 is of release 0.2.2, and format 5 of releases 0.2.3 and 0.2.4.
+//! 3 of release 0.2.1. Format 4 is of release 0.2.2, format 5 of releases 0.2.3 and 0.2.4, and format 6 of release
+//! 0.2.5.
 
 mod replay;
 
@@ -32,7 +33,7 @@ use crate::{
 pub use replay::{Replay, ReplayError, Step};
 
 /// The format of the recordings that this version writes. It also replays earlier ones.
-pub const FORMAT: u8 = 6;
+pub const FORMAT: u8 = 7;
 
 /// The first bytes of a recording of a format above 1.
 const MARK: &[u8] = b"symphony recording ";
@@ -88,6 +89,8 @@ pub enum Input<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     PeersWithRoom(u64),
     /// The only voter is about to get a second one: see [`crate::Boot`].
     SkipBoots,
+    /// A peer has proved that the machine has resumed from a snapshot.
+    SnapshotResumed,
 }
 
 /// The latest message from a peer: see [`crate::Node::contact`].
@@ -274,6 +277,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Recorder<PEERS_MAX, VALUE_M
     pub(crate) fn restart(&mut self, now: Instant) {
         self.election.restart(now);
         self.note(|| Input::ClockWentBack);
+    }
+
+    pub(crate) fn restart_after_snapshot(&mut self) {
+        self.election.restart_after_snapshot();
+        self.note(|| Input::SnapshotResumed);
     }
 
     /// For counters, on which no decision depends.

@@ -26,6 +26,7 @@ mod datagram;
 mod handshake;
 mod outgoing;
 mod replay;
+mod retirement;
 mod stranger;
 
 use heapless::Vec;
@@ -51,6 +52,7 @@ pub(crate) use datagram::document_size_max;
 pub use datagram::{Content, Endpoints, Envelope, HandshakeHeader, Header, Kind};
 pub(crate) use handshake::HandshakeResult;
 use outgoing::Plaintext;
+pub(crate) use retirement::{Conflict, Decision, Situation, decide};
 pub(crate) use stranger::FromStranger;
 use stranger::Visitor;
 
@@ -115,7 +117,8 @@ pub(crate) struct Connections<const PEERS_MAX: usize, const VALUE_MAX: usize> {
     retirement: Option<Retirement>,
     retirement_alarm: AlarmState,
     clock_alarm: AlarmState,
-    other_cluster_alarm: RecurringAlarm,
+    pub(crate) snapshot_alarm: AlarmState,
+    pub(crate) other_cluster_alarm: RecurringAlarm,
     pub(crate) too_large_alarm: RecurringAlarm,
     pub(crate) removal_alarm: AlarmState,
 }
@@ -142,6 +145,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
             retirement: None,
             retirement_alarm: AlarmState::Clear,
             clock_alarm: AlarmState::Clear,
+            snapshot_alarm: AlarmState::Clear,
             other_cluster_alarm: RecurringAlarm::CLEAR,
             too_large_alarm: RecurringAlarm::CLEAR,
             removal_alarm: AlarmState::Clear,
@@ -197,6 +201,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
     pub(crate) fn retire(&mut self, reason: Retirement) {
         self.retirement = Some(reason);
         self.retirement_alarm.set(true);
+        // That alarm blames the other node, but this one has turned out to be outdated.
+        self.other_cluster_alarm = RecurringAlarm::CLEAR;
         self.visitor = None;
     }
 
@@ -309,6 +315,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         if self.clock_alarm.report() {
             return Some(Alarm::ClockWentBack);
         }
+        if self.snapshot_alarm.report() {
+            return Some(Alarm::SnapshotResumed);
+        }
         if self.other_cluster_alarm.state.report() {
             return Some(Alarm::OtherCluster { node: self.other_cluster_alarm.node });
         }
@@ -333,6 +342,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let own = [
             self.retirement.map(Alarm::Retired),
             self.clock_alarm.exists().then_some(Alarm::ClockWentBack),
+            self.snapshot_alarm.exists().then_some(Alarm::SnapshotResumed),
             other.state.exists().then_some(Alarm::OtherCluster { node: other.node }),
             too_large.state.exists().then_some(Alarm::DocumentTooLarge { peer: too_large.node }),
             self.removal_alarm.exists().then_some(Alarm::Removed),

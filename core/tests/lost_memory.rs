@@ -1,11 +1,12 @@
-//! A node that has lost its state, or has gone back to a backup or a snapshot, retires. No other node does.
+//! A node that has lost its state or a vote retires, and a resumed snapshot starts over. A healthy node does neither.
 
 use symphony_raft::{
-    Alarm, Boot, Config, DatagramError, Event, Incarnation, Member, NodeId, Retirement, Role, Timing, secure::Handshake,
+    Alarm, Boot, Command, Config, DatagramError, Event, Incarnation, Key, KeyRing, Member, NodeId, Retirement, Role,
+    Timing, secure::Handshake,
 };
 
 use crate::common::{
-    Cluster, Host, SECOND, START, State, TIMEOUT_MAX, config, ms,
+    Cluster, Host, SECOND, START, State, TIMEOUT_MAX, config, keys, ms,
     peer::{Peer, REQUEST, acquainted_host, agreeing, handshake, host_with_peers},
     remove, set, voters,
 };
@@ -139,40 +140,151 @@ fn the_recorded_request_of_a_former_leader_retires_nobody() {
 }
 
 #[test]
-fn a_follower_in_a_clone_of_the_cluster_retires_nobody() {
-    for (bits, retires) in [(0, false), (LEADS, true)] {
+fn only_a_stranger_that_leads_retires_one_of_several_voters() {
+    for leads in [false, true] {
         let (mut cluster, _) = Cluster::elected(3);
         let host = cluster.hosts.get_mut(&1).unwrap();
         let mut stranger = Peer::new(4);
         let reply = remembering(host, Boot(2));
-        host.receive(&encrypt_request(&mut stranger, &Handshake { voted_term: bits, ..reply })).unwrap();
-        stranger.answer(host, &reply).unwrap();
-        assert_eq!(host.saved.is_retired(), retires);
+        let request = Handshake { voted_term: if leads { LEADS } else { 0 }, ..reply };
+        if host.receive(&encrypt_request(&mut stranger, &request)).is_ok() {
+            stranger.answer(host, &reply).unwrap();
+        }
+
+        let by = stranger.id;
+        let expected =
+            if leads { Alarm::Retired(Retirement::RolledBack { by }) } else { Alarm::OtherCluster { node: by } };
+        assert_eq!(host.take_alarms(), [expected]);
     }
 }
 
 #[test]
-fn a_machine_that_resumes_from_a_snapshot_retires_within_a_second() {
-    for (id, has_restarted_since) in (1..=3).flat_map(|id| [(id, false), (id, true)]) {
+fn a_machine_of_an_earlier_founding_is_named_while_it_runs_and_retires_nobody() {
+    for waits_for_leader in [false, true] {
         let (mut cluster, _) = Cluster::elected(3);
-        let snapshot = cluster.node(id).clone();
-        if has_restarted_since {
+        grow(&mut cluster, 4);
+        (1..=4).for_each(|id| cluster.stop(id));
+        for id in 1..=3 {
+            cluster.states.insert(id, State::with_value([99; 8]));
             cluster.start(id);
         }
-        cluster.run(SECOND * 5);
+        if waits_for_leader {
+            cluster.elect();
+        }
 
-        *cluster.node(id) = snapshot;
-        cluster.behind.insert(id, SECOND * 5);
-        cluster.run(SECOND);
-        assert_eq!(retired(&cluster), [id], "restarted since: {has_restarted_since}");
+        cluster.start(4);
+        cluster.run(SECOND * 5);
+        assert_eq!(cluster.lease_holders().len(), 1);
+        for id in 1..=3 {
+            assert_eq!(Vec::from_iter(cluster.node(id).alarms()), [Alarm::OtherCluster { node: NodeId(4) }]);
+            assert_eq!(cluster.voters_of(id), [1, 2, 3]);
+        }
+
+        cluster.stop(4);
+        cluster.run_until(|cluster| cluster.hosts.values().all(|host| host.node.alarms().count() == 0));
     }
+}
+
+#[test]
+fn an_observer_that_was_never_met_retires_a_voter_only_if_it_leads() {
+    let members = [Member::voter(1), Member::voter(2), Member::observer(3)];
+    for (bits, datagrams_since, retires) in [(0, 0, false), (LEADS, 0, true), (LEADS, 16, false)] {
+        let mut host = Host::new(config(1, &members, Timing::LOCAL, 5), State::with_value([1; 8]), START);
+        host.poll();
+        let mut observer = Peer::new(3);
+        let reply = remembering(&host, Boot(2));
+        host.receive(&encrypt_request(&mut observer, &Handshake { voted_term: bits, ..reply })).unwrap();
+
+        observer.counter += datagrams_since;
+        observer.answer(&mut host, &reply).unwrap();
+        assert_eq!(host.saved.is_retired(), retires);
+        assert_eq!(host.node.alarms().any(|alarm| alarm == Alarm::OtherCluster { node: observer.id }), !retires);
+    }
+}
+
+#[test]
+fn a_resumed_snapshot_counts_again_and_asks_for_a_new_key() {
+    for id in 1..=3 {
+        let (mut cluster, _) = Cluster::elected(3);
+        resume_after(&mut cluster, id, |_| {});
+        assert_eq!(cluster.node(id).state().boot(), Boot(2));
+        cluster.stop(id % 3 + 1);
+        cluster.run(SECOND);
+        assert_eq!(cluster.lease_holders().len(), 1);
+
+        let new_key = Key::new(9, [9; 32]);
+        cluster.node(id).set_keys(keys().also_accepting(new_key.clone()));
+        assert_eq!(Vec::from_iter(cluster.node(id).alarms()), [Alarm::SnapshotResumed]);
+        cluster.node(id).set_keys(KeyRing::new(new_key));
+        assert_eq!(cluster.node(id).alarms().count(), 0);
+    }
+}
+
+#[test]
+fn a_snapshot_that_has_forgotten_a_vote_retires() {
+    let (mut cluster, leader) = Cluster::elected(3);
+    cluster.run(SECOND);
+    let successor = leader % 3 + 1;
+    let voter = successor % 3 + 1;
+    resume_after(&mut cluster, voter, |cluster| cluster.command(leader, Command::Transfer(Some(NodeId(successor)))));
+    assert_eq!(retired(&cluster), [voter]);
+}
+
+/// The later run may still go on, on another machine.
+#[test]
+fn the_snapshot_of_an_earlier_run_retires() {
+    for id in 1..=3 {
+        let (mut cluster, _) = Cluster::elected(3);
+        resume_after(&mut cluster, id, |cluster| cluster.start(id));
+        assert_eq!(retired(&cluster), [id]);
+    }
+}
+
+/// The others refuse their counters, and so also their questions.
+#[test]
+fn snapshots_of_two_founders_do_not_keep_a_second_leader() {
+    let (mut cluster, leader) = Cluster::elected(2);
+    let snapshots = [1, 2].map(|id| (id, cluster.node(id).clone()));
+    let taken_at = cluster.now;
+    grow(&mut cluster, 5);
+    cluster.command(leader, Command::Transfer(Some(NodeId(3))));
+    cluster.run(SECOND * 10);
+
+    for (id, snapshot) in snapshots {
+        *cluster.node(id) = snapshot;
+        cluster.behind.insert(id, cluster.now - taken_at);
+    }
+    cluster.run(SECOND * 2);
+    assert_eq!(cluster.lease_holders(), [3]);
+}
+
+#[test]
+fn a_leader_without_a_vote_leaves_a_joiner_to_the_only_voter() {
+    let mut cluster = Cluster::voters(2);
+    cluster.configure = Config::with_exclusive_leases;
+    (1..=2).for_each(|id| cluster.start(id));
+    let leader = cluster.elect();
+    let voter = 3 - leader;
+    cluster.change(leader, set(Member::voter(3)));
+    cluster.change(leader, remove(leader));
+
+    let incarnation = cluster.node(leader).incarnation();
+    cluster.join(3, Member::voter(leader));
+    cluster.run(SECOND * 2);
+    assert_eq!(cluster.node(leader).incarnation(), incarnation);
+    assert_eq!(cluster.lease_holders(), [leader]);
+    assert_eq!(cluster.voters_of(leader), [voter]);
+
+    cluster.command(leader, Command::ReleaseLease);
+    cluster.run_until(|cluster| cluster.voters_of(voter) == [voter, 3]);
+    assert!(cluster.node(voter).state().boot() > Boot(1000));
 }
 
 #[test]
 fn only_a_counter_that_this_run_has_not_sent_shows_a_snapshot() {
     let own = acquainted_host().node.incarnation();
     let two = Peer::new(2);
-    for (name, mut sender, known, counter, retires) in [
+    for (name, mut sender, known, counter, is_snapshot) in [
         ("the latest counter", two.clone(), own, 1, false),
         ("the next counter", two.clone(), own, 2, true),
         ("a peer that has restarted", two.run(2, 9), own, 2, true),
@@ -182,7 +294,8 @@ fn only_a_counter_that_this_run_has_not_sent_shows_a_snapshot() {
         let mut host = acquainted_host();
         let request = Handshake { known, voted_term: counter << 16, ..agreeing() };
         host.receive(&encrypt_request(&mut sender, &request)).unwrap();
-        assert_eq!(retirement(&host), retires.then_some(Retirement::RolledBack { by: NodeId(2) }), "{name}");
+        assert_eq!(host.node.incarnation() != own, is_snapshot, "{name}");
+        assert_eq!(host.take_alarms(), Vec::from_iter(is_snapshot.then_some(Alarm::SnapshotResumed)), "{name}");
     }
 }
 
@@ -207,6 +320,17 @@ fn grow(cluster: &mut Cluster, size: u16) {
         cluster.run(SECOND);
     }
     assert_eq!(cluster.voters_of(leader).len(), usize::from(size));
+}
+
+/// Takes a snapshot of a node, lets something happen, resumes the snapshot five seconds later, and runs for a second.
+fn resume_after(cluster: &mut Cluster, id: u16, happen: impl FnOnce(&mut Cluster)) {
+    let snapshot = cluster.node(id).clone();
+    happen(cluster);
+    cluster.run(SECOND * 5);
+
+    *cluster.node(id) = snapshot;
+    cluster.behind.insert(id, SECOND * 5);
+    cluster.run(SECOND);
 }
 
 fn start_cut_off(cluster: &mut Cluster, id: u16, state: State) {

@@ -2,7 +2,7 @@
 
 use symphony_raft::{
     Change, Command, Event, Member, MemberChange, NodeId,
-    record::{FORMAT, Replay, ReplayError, Step, format_of},
+    record::{FORMAT, Input, Replay, ReplayError, Step, format_of},
 };
 
 use crate::common::{Cluster, SECRET, VALUE_MAX, ms, remove, set, voters};
@@ -40,6 +40,20 @@ fn a_replay_reports_the_same_events_wherever_the_recording_begins() {
             assert!(steps.iter().filter_map(|step| step.event).eq(events), "seed {seed}");
         }
     }
+}
+
+#[test]
+fn a_replay_follows_a_snapshot_that_starts_over() {
+    let (mut cluster, leader) = Cluster::elected(3);
+    let follower = leader % 3 + 1;
+    cluster.node(follower).begin_recording();
+    let snapshot = cluster.node(follower).clone();
+    cluster.run(ms(3000));
+    *cluster.node(follower) = snapshot;
+    cluster.run(ms(1000));
+
+    let steps = replay(cluster.node(follower).recording()).unwrap();
+    assert!(steps.iter().any(|step| step.input == Input::SnapshotResumed));
 }
 
 #[test]

@@ -189,6 +189,7 @@ fn every_reason_and_every_alarm_has_a_text_of_its_own() {
     let peer = NODE;
     let alarms = [
         Alarm::ClockWentBack,
+        Alarm::SnapshotResumed,
         Alarm::Impostor { peer },
         Alarm::PeerRolledBack { peer },
         Alarm::MembersDiffer { peer },

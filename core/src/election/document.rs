@@ -262,6 +262,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     ///
     /// A step that is refused now is tried again at the next heartbeat.
     pub(super) fn complete_changes(&mut self) {
+        // The only voter must skip boots before it shares the vote, and does that only while it leads.
+        let leaves_it_to_successor = self.rules().only_voter_shares_vote && self.quorum == 1 && !self.has_only_vote();
         for index in 0..self.peers.len() {
             let Some(peer @ &Peer { member, .. }) = self.peers.get(index) else { break };
             let kind = member.kind.joined();
@@ -272,7 +274,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 peer.has_document
             };
             // The lease may depend on the joiner from now on, so it must have given its promise.
-            if kind != member.kind && keeps_up && peer.promised_until > self.now {
+            if kind != member.kind && keeps_up && peer.promised_until > self.now && !leaves_it_to_successor {
                 let _ = self.propose(Some(Member { kind, ..member }), None, VoterSet::EMPTY);
             }
         }

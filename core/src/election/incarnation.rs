@@ -63,9 +63,19 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         self.now - now > self.settings.timing.heartbeat_interval
     }
 
-    /// Starts over on a clock that went back, as after a restart. Nobody knows how much time has really passed, so the
-    /// lease ends, and this node waits before it votes, because it may have promised not to.
+    /// Starts over on a clock that went back.
     pub(crate) fn restart(&mut self, now: Instant) {
+        self.start_over(now, Reason::ClockWentBack);
+    }
+
+    /// Starts over on a machine that has resumed from a snapshot.
+    pub(crate) fn restart_after_snapshot(&mut self) {
+        self.start_over(self.now, Reason::Started);
+    }
+
+    /// Starts over as after a restart. Nobody knows how much time has really passed, so the lease ends, and this node
+    /// waits before it votes, because it may have promised not to.
+    fn start_over(&mut self, now: Instant, reason: Reason) {
         self.now = now;
         self.restart_wait_until = Instant::MAX;
         self.last_heartbeat = None;
@@ -74,7 +84,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         for peer in &mut self.peers {
             *peer = Peer::new(peer.member, now);
         }
-        self.become_follower(Reason::ClockWentBack);
+        self.become_follower(reason);
         self.election_timer.stop();
         self.count_boot();
     }

@@ -35,6 +35,7 @@ impl Rules {
             checks_room: format >= 4,
             waits_after_resets: format >= 6,
             joiners_answer_only_voter: format >= 6,
+            only_voter_shares_vote: format >= 7,
         }
     }
 }

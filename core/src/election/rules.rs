@@ -24,6 +24,8 @@ pub(super) struct Rules {
     pub(super) waits_after_resets: bool,
     /// When one voter is left, a joiner must answer again before it gets its vote.
     pub(super) joiners_answer_only_voter: bool,
+    /// When one voter is left, only that voter gives a joiner its vote.
+    pub(super) only_voter_shares_vote: bool,
 }
 
 impl Rules {
@@ -37,5 +39,6 @@ impl Rules {
         checks_room: true,
         waits_after_resets: true,
         joiners_answer_only_voter: true,
+        only_voter_shares_vote: true,
     };
 }

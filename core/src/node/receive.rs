@@ -2,10 +2,10 @@
 
 use super::{Node, local};
 use crate::{
-    alarm::{RecurringAlarm, Retirement},
+    alarm::RecurringAlarm,
     document::{Document, DocumentVersion},
     error::DatagramError,
-    secure::{FromStranger, HandshakeResult, Payload, Received, Reply, Source},
+    secure::{Conflict, Decision, FromStranger, HandshakeResult, Payload, Received, Reply, Situation, Source, decide},
     stats::count,
     time::Instant,
     types::{NodeId, Role},
@@ -86,10 +86,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 true
             }
             Payload::Request(request) => {
-                if let Some(reason) =
+                if let Some(conflict) =
                     self.connections.handle_request(now, local(&self.election), from, source, &request)
                 {
-                    self.retire(reason);
+                    self.resolve(now, conflict);
                 }
                 self.note_lease_kind(from, source);
                 if source.sender.session == peer.incarnation.session {
@@ -100,7 +100,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 false
             }
             Payload::Reply(reply) => {
-                let result = self.receive_reply(from, source, &reply);
+                let result = self.receive_reply(now, from, source, &reply);
                 self.note_lease_kind(from, source);
                 let is_accepted = matches!(result, HandshakeResult::Accepted { .. });
                 if is_accepted {
@@ -117,16 +117,41 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     /// Every copy of its state so far can elect itself. A copy from this incarnation would start with the next boot,
     /// and pass for a restart. So the node first skips boots, and its peers then know all those copies as old.
     fn must_skip_boots_for(&self, peer: NodeId) -> bool {
-        if self.role() != Role::Leader || self.connections.has_skipped_boots || !self.election.has_quorum_of_one() {
+        if self.role() != Role::Leader || self.connections.has_skipped_boots || !self.election.has_only_vote() {
             return false;
         }
         let kind = self.document().member(peer).kind;
         kind != kind.joined()
     }
 
-    fn retire(&mut self, reason: Retirement) {
-        self.connections.retire(reason);
-        self.election.retire();
+    /// Returns what this node does about a conflict, if that is proved.
+    fn decision(&self, conflict: Conflict) -> Decision {
+        let situation = Situation {
+            is_joining: self.document().origin == 0,
+            others_may_answer: self.election.has_just_started() && self.document().others.len() > 1,
+            has_only_vote: self.election.has_only_vote(),
+            has_lease: self.election.has_lease(),
+        };
+        decide(conflict, situation)
+    }
+
+    /// Carries out the decision about a conflict.
+    fn resolve(&mut self, now: Instant, conflict: Conflict) {
+        match self.decision(conflict) {
+            Decision::Retire(reason) => {
+                self.connections.retire(reason);
+                self.election.retire();
+            }
+            Decision::NewIncarnation => {
+                self.election.restart_after_snapshot();
+                self.connections.snapshot_alarm.set(true);
+                self.restart_connections(now);
+            }
+            Decision::Alarm => {
+                self.connections.other_cluster_alarm.raise(conflict.by, now, &self.election.settings().timing);
+            }
+            Decision::Nothing => {}
+        }
     }
 
     /// Tells the leader how much room this node has. The leader needs that if it removes itself.
@@ -156,18 +181,27 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             // Without a recovery, a joiner gets no answer until it is added to the members.
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
 
-            // The stranger remembers this node, but this node does not remember the stranger. This node may have lost
-            // its state, and the cluster may then have two leaders. A request can be a replay, so ask for a reply.
-            FromStranger::Request { source, origin, leads, may_know_better: true } if self.leader().is_some() => {
-                self.connections.ask_stranger(id, source, origin, leads);
+            // One of the two nodes is outdated, so the stranger must not become a peer, nor bring its document.
+            FromStranger::Request { source, origin, leads, conflict: Some(conflict), .. } if own_origin != 0 => {
+                match self.decision(conflict) {
+                    // A request can be a replay, so only a reply may retire this node.
+                    Decision::Retire(_) => self.connections.ask_stranger(id, source, origin, leads),
+                    Decision::NewIncarnation => self.resolve(now, conflict),
+                    Decision::Alarm | Decision::Nothing => {
+                        self.resolve(now, conflict);
+                        return Err(DatagramError::Sender);
+                    }
+                }
             }
-            // The reply to that question shows whether this node's state is outdated.
+            // The cluster may have two leaders. A reply tells more than a request.
+            FromStranger::Request { source, origin, leads: true, has_met_receiver: true, .. }
+                if self.leader().is_some() =>
+            {
+                self.connections.ask_stranger(id, source, origin, true);
+            }
             FromStranger::Reply { counter, reply } => {
-                let has_lease = self.election.has_lease();
-                let retirement =
-                    self.connections.handle_stranger_reply(local(&self.election), counter, &reply, has_lease);
-                if let Some(reason) = retirement {
-                    self.retire(reason);
+                if let Some(conflict) = self.connections.handle_stranger_reply(local(&self.election), counter, &reply) {
+                    self.resolve(now, conflict);
                 }
             }
 
@@ -222,10 +256,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         Ok(())
     }
 
-    fn receive_reply(&mut self, from: usize, source: Source, reply: &Reply) -> HandshakeResult {
+    fn receive_reply(&mut self, now: Instant, from: usize, source: Source, reply: &Reply) -> HandshakeResult {
         self.election.end_isolation();
-        let has_just_started = self.election.has_just_started();
-        let result = self.connections.handle_reply(local(&self.election), from, source, reply, has_just_started);
+        let result = self.connections.handle_reply(local(&self.election), from, source, reply);
         match result {
             HandshakeResult::Refused => {}
             HandshakeResult::Accepted { is_new } => {
@@ -237,7 +270,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                     self.election.set_incarnation(from, source.sender);
                 }
             }
-            HandshakeResult::Outdated(reason) => self.retire(reason),
+            HandshakeResult::Conflict(conflict) => self.resolve(now, conflict),
         }
         result
     }

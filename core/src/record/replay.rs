@@ -112,6 +112,7 @@ impl<'a, const PEERS_MAX: usize, const VALUE_MAX: usize> Replay<'a, PEERS_MAX, V
             Input::LeaseKind(peer, is_exclusive) => election.set_lease_kind(*peer, *is_exclusive),
             Input::Retire => election.retire(),
             Input::ClockWentBack => election.restart(at),
+            Input::SnapshotResumed => election.restart_after_snapshot(),
         }
         if checksum(election, sent.as_ref()) != expected {
             return Err(differs);

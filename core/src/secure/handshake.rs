@@ -1,22 +1,21 @@
 //! Handshakes: how a node sends and processes them.
 
-use core::cmp::Ordering;
-
 use super::{
     Connections, Local, Plaintext, Reply, Request,
     claim::{Claim, check_claim},
     connection::{NextHandshake, Source},
     replay,
+    retirement::{Conflict, Memory, Standing},
 };
 use crate::{
-    alarm::Retirement,
     capacity::Capacity,
     compat,
     config::Settings,
+    document::DocumentVersion,
     quorum::VoterSet,
-    state::PersistentState,
+    state::{KnownPeer, PersistentState},
     time::Instant,
-    types::{Incarnation, MemberKind, NodeId, Term},
+    types::{Incarnation, MemberKind, NodeId},
 };
 
 /// The longest interval between two requests to a peer that does not answer, as a multiple of the longest election
@@ -30,14 +29,14 @@ pub(crate) enum HandshakeResult {
     Refused,
     /// The sender is the peer, in a new incarnation or in the known one.
     Accepted { is_new: bool },
-    /// This node's state is not the latest: see [`crate::Alarm::Retired`].
-    Outdated(Retirement),
+    /// The sender is not accepted, because one of the two nodes is outdated.
+    Conflict(Conflict),
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
     /// Answers a handshake request. It may be a replay, so it proves nothing about the peer's present incarnation.
     ///
-    /// Returns why this node must retire, if the request shows that its memory has gone back.
+    /// Returns a conflict if the request shows that this node's memory has gone back.
     pub(crate) fn handle_request(
         &mut self,
         now: Instant,
@@ -45,16 +44,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         from: usize,
         source: Source,
         request: &Request,
-    ) -> Option<Retirement> {
+    ) -> Option<Conflict> {
         let own = self.incarnation(local);
         let peer = local.state.peers.get(from)?;
         let connection = self.connections.get_mut(from)?;
         let is_accepted = check_claim(&peer.incarnation, &source.sender).is_accepted();
-        let own_claim = check_claim(&request.known, &own);
-        if is_accepted && own_claim == Claim::Known && request.highest_counter > connection.sent {
-            // The peer has received a datagram that this incarnation has yet to send, so the machine has resumed from a
-            // snapshot. Counters only rise, so that holds in a replay too.
-            return Some(Retirement::RolledBack { by: peer.id });
+        let remembers = Memory::from_request(&own, connection.sent, request);
+        // Counters only rise, so a later one is proof even in a replay.
+        if is_accepted && remembers == Some(Memory::LaterCounter) {
+            let sender = self.standing(local.state, peer, source);
+            return Some(Conflict { by: peer.id, sender, remembers: Memory::LaterCounter });
         }
         connection.reply_to(source, &peer.incarnation);
 
@@ -71,10 +70,23 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let must_announce = self.has_exclusive_leases && (connection.looks_for_peer() || !source.knows_receiver);
         // The peer may have restarted, or may know a later incarnation of this node. Only its reply to a request proves
         // either.
-        if source.sender != peer.incarnation || !own_claim.is_accepted() || must_announce {
+        if source.sender != peer.incarnation || remembers.is_some() || must_announce {
             connection.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
+        if request.leads && !is_familiar(local.state, peer) {
+            // A reply does not say whether its sender leads.
+            self.note_leading_peer(peer.id, source, request.origin);
+        }
         None
+    }
+
+    /// Returns what the peer that has sent a handshake is to this node.
+    fn standing(&self, state: &PersistentState<PEERS_MAX, VALUE_MAX>, peer: &KnownPeer, source: Source) -> Standing {
+        if is_familiar(state, peer) {
+            Standing::Familiar
+        } else {
+            Standing::Unfamiliar { leads: self.has_just_led(peer.id, &source.sender, source.counter) }
+        }
     }
 
     /// Returns whether this incarnation of a peer has said that it has exclusive leases.
@@ -114,7 +126,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         from: usize,
         source: Source,
         reply: &Reply,
-        has_just_started: bool,
     ) -> HandshakeResult {
         let own = self.incarnation(local);
         let (Some(peer), Some(connection)) = (local.state.peers.get(from), self.connections.get_mut(from)) else {
@@ -152,19 +163,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         connection.impostor.set(false);
         connection.rolled_back.set(false);
 
-        if let Some(retirement) = check_own_state(local.state, &own, peer.id, reply) {
-            // A joining node may hear the cluster from before a recovery, in which another node had its id.
-            let is_joining = own_origin == 0;
-            let configured = &local.state.document;
-            if is_joining && configured.member(peer.id).kind == MemberKind::NonMember {
-                // This node retires only on the word of a member in its own configuration.
-                return HandshakeResult::Refused;
-            }
-            if is_joining && has_just_started && configured.others.len() > 1 {
-                // The other members in its configuration get time to answer first.
-                return HandshakeResult::Refused;
-            }
-            return HandshakeResult::Outdated(retirement);
+        if let Some(remembers) = Memory::from_reply(local.state, &own, peer.id, reply) {
+            let sender = self.standing(local.state, peer, source);
+            return HandshakeResult::Conflict(Conflict { by: peer.id, sender, remembers });
         }
 
         connection.peer_found();
@@ -239,29 +240,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
     }
 }
 
-/// Returns why this node must retire, if a peer's reply shows that its state is not the latest.
-pub(super) fn check_own_state<const PEERS_MAX: usize, const VALUE_MAX: usize>(
+/// Returns whether a peer is [`Standing::Familiar`].
+fn is_familiar<const PEERS_MAX: usize, const VALUE_MAX: usize>(
     state: &PersistentState<PEERS_MAX, VALUE_MAX>,
-    own: &Incarnation,
-    by: NodeId,
-    reply: &Reply,
-) -> Option<Retirement> {
-    // The peer remembers a vote of this node for it. The state must have that vote, or be of a later term.
-    let vote_is_lost = match reply.voted_term.cmp(&state.term) {
-        Ordering::Greater => true,
-        // Term 0 stands for no vote.
-        Ordering::Equal => state.term > Term(0) && state.vote != Some(by),
-        Ordering::Less => false,
-    };
-
-    // `reply.known` is the latest incarnation that the peer has met under this node's id.
-    match check_claim(&reply.known, own) {
-        // The peer has met another salt: this node has lost its state, or another device has its id.
-        Claim::Impostor => Some(Retirement::IdTaken { by }),
-        // The peer has met a later boot.
-        Claim::RolledBack => Some(Retirement::RolledBack { by }),
-        // The state is restored from a copy that was made before the vote.
-        Claim::Known | Claim::New if vote_is_lost => Some(Retirement::RolledBack { by }),
-        Claim::Known | Claim::New => None,
-    }
+    peer: &KnownPeer,
+) -> bool {
+    let kind = state.document.member(peer.id).kind;
+    let is_configured = state.document.version == DocumentVersion::NONE && kind != MemberKind::NonMember;
+    kind.has_vote() || peer.incarnation.is_known() || is_configured
 }

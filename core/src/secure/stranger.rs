@@ -1,11 +1,11 @@
 //! Datagrams of nodes that are not peers.
 
 use super::{
-    Connections, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request, claim::check_claim,
-    connection::Source, handshake::check_own_state,
+    Connections, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request,
+    connection::Source,
+    retirement::{Conflict, Memory, Standing},
 };
 use crate::{
-    alarm::Retirement,
     config::Settings,
     message::{Body, Message},
     time::Instant,
@@ -19,9 +19,8 @@ const REQUEST_AGE_MAX: u32 = 16;
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    /// A handshake request. Its sender `may_know_better` if it has met a node with the receiver's id, and leads or
-    /// would refuse the receiver's incarnation.
-    Request { source: Source, origin: u32, leads: bool, may_know_better: bool },
+    /// A handshake request, and what it claims to remember that this node does not.
+    Request { source: Source, origin: u32, leads: bool, has_met_receiver: bool, conflict: Option<Conflict> },
     /// The reply of a stranger that this node has [asked](Connections::ask_stranger).
     Reply { counter: u32, reply: Reply },
     /// The handshake request of a joining node that has no origin yet.
@@ -102,7 +101,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let own = &local.state.document;
         let counter = envelope.header.counter;
         let received = match Payload::new(envelope.header.kind, content) {
-            Payload::Request(Request { origin, leads, known, .. }) => {
+            Payload::Request(request @ Request { origin, leads, .. }) => {
                 let source = Source { sender, counter, is_request: true, knows_receiver: false };
                 if origin == 0 {
                     FromStranger::Joiner(source)
@@ -112,9 +111,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
                     return None;
                 } else {
                     let has_met_receiver = envelope.header.to_session != Session(0);
-                    let may_know_better =
-                        has_met_receiver && (leads || !check_claim(&known, &ends.receiver).is_accepted());
-                    FromStranger::Request { source, origin, leads, may_know_better }
+                    let sender = Standing::Unfamiliar { leads };
+                    let conflict = Memory::from_request(&ends.receiver, self.highest_counter(), &request)
+                        .map(|remembers| Conflict { by: from, sender, remembers });
+                    FromStranger::Request { source, origin, leads, has_met_receiver, conflict }
                 }
             }
             Payload::Reply(reply) if reply.origin == own.origin => FromStranger::Reply { counter, reply },
@@ -145,32 +145,38 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         self.visitor = Some(Visitor { id, incarnation, purpose: Purpose::Reply { leads }, origin, request, owed });
     }
 
-    /// Ends the visit of the stranger that was asked. Returns why this node must retire, if the reply with this counter
-    /// shows that its state is not the latest.
+    /// Remembers the request in which an unfamiliar peer has said that it leads. Its connection asks for the reply.
+    pub(super) fn note_leading_peer(&mut self, id: NodeId, request: Source, origin: u32) {
+        let purpose = Purpose::Reply { leads: true };
+        let Source { sender: incarnation, counter: request, .. } = request;
+        self.visitor = Some(Visitor { id, incarnation, purpose, origin, request, owed: None });
+    }
+
+    /// Returns whether a node has said that it leads, shortly before its datagram with this counter.
+    pub(super) fn has_just_led(&self, id: NodeId, incarnation: &Incarnation, counter: u32) -> bool {
+        self.visitor.as_ref().is_some_and(|visitor| {
+            let is_sender = visitor.id == id && visitor.incarnation == *incarnation;
+            let is_recent = counter.wrapping_sub(visitor.request) <= REQUEST_AGE_MAX;
+            is_sender && is_recent && visitor.purpose == Purpose::Reply { leads: true }
+        })
+    }
+
+    /// Ends the visit of the stranger that was asked. Returns the conflict that its reply with this counter shows.
     pub(crate) fn handle_stranger_reply(
         &mut self,
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
         counter: u32,
         reply: &Reply,
-        has_lease: bool,
-    ) -> Option<Retirement> {
-        let Visitor { id: by, purpose, request, .. } = self.visitor.take()?;
-        let is_request_recent = counter.wrapping_sub(request) <= REQUEST_AGE_MAX;
-        let leads = purpose == Purpose::Reply { leads: true } && is_request_recent;
+    ) -> Option<Conflict> {
+        let Visitor { id: by, incarnation, .. } = self.visitor?;
+        let sender = Standing::Unfamiliar { leads: self.has_just_led(by, &incarnation, counter) };
+        self.visitor = None;
 
-        match check_own_state(local.state, &self.incarnation(local), by, reply) {
-            // A node that has joined a clone of this cluster knows later boots of all members. It must not shut down a
-            // cluster in which several voters agree, unless there are two leaders.
-            Some(Retirement::RolledBack { .. }) if !leads && local.state.document.votes() > 1 => None,
-            Some(retirement) => Some(retirement),
-            // Copies from the nodes' last incarnation pass that check, and a majority of old members can elect a second
-            // leader with them. Of the two leaders, the one that has forgotten the other is outdated. A node with an
-            // intact state forgets a peer only to make room.
-            None => {
-                let has_forgotten_stranger = reply.known.is_known() && !local.state.peers.is_full();
-                (has_lease && leads && has_forgotten_stranger).then_some(Retirement::RolledBack { by })
-            }
-        }
+        // A node with an intact state forgets a peer only to make room.
+        let has_forgotten_stranger = reply.known.is_known() && !local.state.peers.is_full();
+        let remembers = Memory::from_reply(local.state, &self.incarnation(local), by, reply)
+            .or(has_forgotten_stranger.then_some(Memory::Meeting))?;
+        Some(Conflict { by, sender, remembers })
     }
 
     /// Sends nothing more to this node as a visitor.

@@ -1,7 +1,7 @@
 //! Lets a former leader reveal a follower that has resumed from a snapshot.
 //!
 //! Only the node that has led since the snapshot knows that follower's later counters, and followers rarely talk to each
-//! other. Without a prompt probe, the follower could retire in the next election, when its vote is needed.
+//! other. Without a prompt probe, the follower could start over in the next election, when its vote is needed.
 
 use crate::{Instant, Node, Role};
 

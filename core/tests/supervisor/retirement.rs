@@ -22,7 +22,7 @@ fn a_former_leader_reveals_a_snapshot_before_the_next_election() {
     world.driver(3).host.node = snapshot;
     world.heal();
     world.run(TIMEOUT * 5);
-    assert_eq!(settled_retirement(world.node(3), true), Some(Retirement::RolledBack { by: NodeId(1) }));
+    assert_eq!(world.alarms(3), [Alarm::SnapshotResumed]);
 }
 
 #[test]

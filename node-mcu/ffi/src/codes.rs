@@ -76,7 +76,7 @@ pub enum sy_alarm_kind {
     SY_ALARM_RETIRED_OTHER_ID = 108,
     /// A peer runs release 0.0, and is ignored. Stop all nodes, upgrade them, keep their states, and start all.
     SY_ALARM_PEER_TOO_OLD = 109,
-    /// A node of another cluster has the same key, probably from before a recovery. Erase its state, and let it join.
+    /// A node with the same key is probably from before a recovery or a new founding. Erase its state, and let it join.
     SY_ALARM_OTHER_CLUSTER = 110,
     /// This node has no room for the members or the value. Undo the last change, or build a larger library.
     SY_ALARM_DOCUMENT_TOO_LARGE = 111,
@@ -112,6 +112,9 @@ pub enum sy_alarm_kind {
     SY_ALARM_CANNOT_WORK = 125,
     /// Elections keep failing. Lengthen the election timeouts.
     SY_ALARM_ELECTIONS_FAIL = 126,
+    /// This machine has resumed from a snapshot of its memory. Change the key.
+    /// A node that is not supervised raises this alarm too.
+    SY_ALARM_SNAPSHOT_RESUMED = 127,
 }
 
 /// Why a node has its role, or why it makes no progress.

@@ -179,6 +179,7 @@ impl From<Alarm> for sy_alarm {
             Alarm::CannotSave { node } => (SY_ALARM_CANNOT_SAVE, Some(node)),
             Alarm::KeepsRestarting { node } => (SY_ALARM_KEEPS_RESTARTING, Some(node)),
             Alarm::CannotWork { node } => (SY_ALARM_CANNOT_WORK, Some(node)),
+            Alarm::SnapshotResumed => (SY_ALARM_SNAPSHOT_RESUMED, None),
             Alarm::ElectionsFail => (SY_ALARM_ELECTIONS_FAIL, None),
             _ => return Self::default(),
         };

@@ -98,7 +98,7 @@ impl Drop for Tally {
 }
 
 /// The kinds of alarm, as labels of a metric.
-const ALARM_KINDS: [&str; 11] = [
+const ALARM_KINDS: [&str; 12] = [
     "retired",
     "clock_went_back",
     "impostor",
@@ -110,6 +110,7 @@ const ALARM_KINDS: [&str; 11] = [
     "removed",
     "work_failed",
     "address_changed",
+    "snapshot_resumed",
 ];
 
 const fn alarm_kind(alarm: Alarm) -> &'static str {
@@ -125,6 +126,7 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
         Alarm::Removed => "removed",
         Alarm::WorkFailed(_) => "work_failed",
         Alarm::AddressChanged { .. } => "address_changed",
+        Alarm::SnapshotResumed => "snapshot_resumed",
         _ => "other",
     }
 }

@@ -52,6 +52,8 @@ pub enum Situation {
     AsksForRelease,
     /// A handshake of this kind, from such a member, makes the node retire.
     Retires(u8, MemberKind),
+    /// A request shows that the node has resumed from a snapshot.
+    StartsOver,
 }
 
 /// Returns the situations that must come up.
@@ -59,7 +61,7 @@ pub fn required() -> Vec<Situation> {
     use Situation::*;
     let kinds = [Voter, Witness, Observer, JoiningVoter, JoiningWitness, NonMember];
     let mut all = vec![DuplicateVote, AcceptsSecondKey, Commits, Votes, HandsOver, AcquiresLease, AsksForRelease];
-    all.extend([Retires(REQUEST, Voter), Retires(REPLY, Voter), Retires(REPLY, NonMember)]);
+    all.extend([StartsOver, Retires(REPLY, Voter), Retires(REPLY, NonMember)]);
     all.extend([RestartsWithinPromise, LeaderRestartsWithinPromise, ClockGoesBack]);
     all.extend(kinds.map(HearsAs));
     all.extend(kinds.into_iter().filter(|kind| *kind != NonMember).map(Writes));
@@ -112,6 +114,7 @@ impl Survey {
             Entry::Event(Event::Committed { .. }) => self.reached.push(Situation::Commits),
             Entry::Event(Event::LeaseAcquired) => self.reached.push(Situation::AcquiresLease),
             Entry::Event(Event::ReleaseRequested) => self.reached.push(Situation::AsksForRelease),
+            Entry::Event(Event::Alarm(Alarm::SnapshotResumed)) => self.reached.push(Situation::StartsOver),
             Entry::Event(Event::Alarm(Alarm::Retired(_))) => self.reached.extend(self.retirement.take()),
             Entry::Sent(to, Content::Message(message)) => match message.body {
                 Body::RequestVoteReply { verdict: Verdict::Granted, .. } => self.reached.push(Situation::Votes),

@@ -68,7 +68,11 @@ impl Subject {
         let from = self.any_stranger(rng);
         let reply = self.doubtful_reply(rng);
         let leads = rng.percent(60);
-        let must_ask = self.node.leader().is_some() && (leads || self.is_refused_by(reply.known));
+        let must_ask = if self.record.document.origin != 0 && self.is_refused_by(reply.known) {
+            leads || self.has_only_vote()
+        } else {
+            leads && self.node.leader().is_some()
+        };
         self.record.outbox.requests.remove(&from);
         self.request(from, Declaration { leads, known: reply.known, ..Declaration::default() });
         let has_asked = self.record.outbox.requests.contains_key(&from);

@@ -53,6 +53,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             Ok(receipt) if receipt.is_fresh => return self.judge_election_timer(before, datagram),
             // The document of a visitor and a handshake that retires the node count, although they are not fresh.
             Ok(_) if datagram.kind == DOCUMENT || self.approved.is_retired() => return,
+            // `judge_snapshot` has checked this new incarnation.
+            Ok(_) if self.approved.boot() != before.state.boot() => return,
             Ok(_) => require!(CountsOnce, self.election_view() == before.election, "acts on a possible recording"),
             Err(_) => {
                 let is_same = *self.node.state() == *before.state && self.election_view() == before.election;

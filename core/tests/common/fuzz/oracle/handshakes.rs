@@ -27,6 +27,7 @@ pub struct Statements {
     pub latest_exclusive: Option<Incarnation>,
     /// A handshake of the known run has reached this run of the node.
     is_met: bool,
+    pub(super) has_claimed_to_lead: bool,
 }
 
 impl Statements {
@@ -41,7 +42,8 @@ impl Statements {
                 self.voted_term = self.voted_term.max(*term);
             }
             Content::Request(request) => {
-                let Declaration { is_exclusive, peers_max, value_max, .. } = Declaration::parse(request);
+                let Declaration { is_exclusive, leads, peers_max, value_max, .. } = Declaration::parse(request);
+                self.has_claimed_to_lead |= leads;
                 if is_exclusive && (sender == known || succeeds(sender, known)) {
                     self.exclusive_sessions.insert(sender.session.0);
                     self.latest_exclusive = Some(sender);
@@ -97,7 +99,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         }
 
         if self.is_outdated_by(from, reply) {
-            self.expect_retired(!self.must_doubt(from));
+            self.judge_conflict_with_peer(datagram);
             require!(OutdatedNodesRetire, !is_fresh, "accepts a peer that knows it to be outdated");
         } else {
             self.expect_retired(false);
@@ -108,7 +110,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
 
     /// Checks that the node was right to accept the request of a node that is no peer.
     pub(super) fn judge_stranger(&mut self, datagram: &Datagram, request: &Handshake) {
-        let leads = Declaration::parse(request).leads;
+        let Declaration { leads, known, .. } = Declaration::parse(request);
         let is_welcome = match (self.record.document.origin, request.members_digest) {
             // A recovered cluster tells its origin to a joining node.
             (_, 0) => self.approved.term().recoveries() > 0,
@@ -116,15 +118,16 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
             (own, theirs) => own == theirs,
         };
         require!(OneOrigin, is_welcome, "accepts a stranger that may be of another cluster");
-        self.expect_retired(false);
 
-        if self.record.votes.leader.is_some() && request.members_digest != 0 {
+        let is_in_conflict = self.record.document.origin != 0 && self.is_refused_by(known);
+        if (self.record.votes.leader.is_some() || is_in_conflict) && request.members_digest != 0 {
             self.record.ledger.asked_stranger = Some(AskedStranger {
                 id: datagram.from,
                 run: datagram.sender,
                 leads_at: leads.then_some(datagram.counter),
             });
         }
+        self.judge_snapshot(datagram, request);
     }
 
     /// Checks that only a reply changes a known run, and only a handshake makes the node retire.

@@ -65,6 +65,7 @@ pub(super) fn describe(step: &Step) -> Option<String> {
         Input::SkipBoots => "skips start numbers, so that copies of its state count as old".to_owned(),
         Input::CountBoot => "counts another start".to_owned(),
         Input::Retire => "learns that its state is not the latest".to_owned(),
+        Input::SnapshotResumed => "learns that its machine has resumed from a snapshot".to_owned(),
         Input::ClockWentBack => "reads its clock".to_owned(),
         other => format!("{other:?}"),
     })

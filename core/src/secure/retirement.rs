@@ -1,0 +1,172 @@
+//! Decides what a node does when another one remembers a past that the node itself lacks.
+//!
+//! Retirement cannot be undone, so a node retires only if going on could break a safety rule. The table "Retirement" in
+//! `docs/protocol.md` has one row for each arm of [`decide`], in the same order.
+
+use core::cmp::Ordering;
+
+use super::{
+    Reply, Request,
+    claim::{Claim, check_claim},
+};
+use crate::{
+    alarm::Retirement,
+    state::PersistentState,
+    types::{Incarnation, NodeId, Term},
+};
+
+/// A handshake whose sender remembers something that this node does not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Conflict {
+    pub(crate) by: NodeId,
+    pub(crate) sender: Standing,
+    pub(crate) remembers: Memory,
+}
+
+/// What the sender of a handshake is to this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// A peer that has a vote, or that this node has met. For a joining node, a member in its configuration.
+    Familiar,
+    /// Any other node with the key. It may be left over from an earlier founding of the cluster.
+    Unfamiliar { leads: bool },
+}
+
+/// What the sender of a handshake remembers of this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Memory {
+    /// Another salt: this node has lost its state, or another device has had its id.
+    OtherDevice,
+    /// A later boot, another session of this boot, or a vote that this node's state lacks.
+    LaterState,
+    /// A datagram that this incarnation has yet to send: the machine has resumed from a snapshot.
+    LaterCounter,
+    /// Only that the two have met. This node has a free place for a peer, and so had no reason to forget the sender.
+    Meeting,
+}
+
+/// What the decision needs to know of this node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Situation {
+    /// It has no origin yet.
+    pub(crate) is_joining: bool,
+    /// It has just started, and knows several members.
+    pub(crate) others_may_answer: bool,
+    pub(crate) has_only_vote: bool,
+    pub(crate) has_lease: bool,
+}
+
+/// What a node does about a [`Conflict`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    Retire(Retirement),
+    NewIncarnation,
+    /// Go on, and name the sender as the one that may be outdated.
+    Alarm,
+    Nothing,
+}
+
+/// Returns what a node does about a conflict. The first arm that matches decides.
+pub(crate) const fn decide(conflict: Conflict, node: Situation) -> Decision {
+    use Standing::{Familiar, Unfamiliar};
+    let Conflict { by, sender, remembers } = conflict;
+    let retire = Decision::Retire(match remembers {
+        Memory::OtherDevice => Retirement::IdTaken { by },
+        Memory::LaterState | Memory::LaterCounter | Memory::Meeting => Retirement::RolledBack { by },
+    });
+
+    match (remembers, sender) {
+        // New nonces are all that the node needs (rule 4). Its next handshakes show whether it has forgotten a vote.
+        (Memory::LaterCounter, _) => Decision::NewIncarnation,
+
+        // The sender may be from before a recovery, when another node had this id. A joiner has no vote to repeat.
+        (_, Unfamiliar { .. }) if node.is_joining => Decision::Nothing,
+        (_, Familiar) if node.is_joining && node.others_may_answer => Decision::Nothing,
+
+        // Backups of a majority's last run pass for a restart, and elect a second leader (rule 11). Of the two leaders,
+        // the one that has forgotten the other is outdated.
+        (Memory::Meeting, Unfamiliar { leads: true }) if node.has_lease => retire,
+        (Memory::Meeting, _) => Decision::Nothing,
+
+        // The node could vote twice in one term (rule 7).
+        (_, Familiar) => retire,
+        // The node could keep a second leader in office, or elect one (rule 9).
+        (_, Unfamiliar { leads: true }) => retire,
+        // The node elects itself, and no other voter checks its state (rule 9).
+        (_, Unfamiliar { leads: false }) if node.has_only_vote => retire,
+        // The other voters check this node's state, and no second leader is in sight.
+        (_, Unfamiliar { leads: false }) => Decision::Alarm,
+    }
+}
+
+impl Memory {
+    /// Compares this node's incarnation, and the highest counter that it has `sent`, with those in a request.
+    pub(super) fn from_request(own: &Incarnation, sent: u32, request: &Request) -> Option<Self> {
+        if request.known == *own && request.highest_counter > sent {
+            return Some(Self::LaterCounter);
+        }
+        Self::from_incarnation(&request.known, own)
+    }
+
+    /// Compares this node's incarnation with the latest one that another node has met under its id.
+    fn from_incarnation(known: &Incarnation, own: &Incarnation) -> Option<Self> {
+        match check_claim(known, own) {
+            Claim::Impostor => Some(Self::OtherDevice),
+            Claim::RolledBack => Some(Self::LaterState),
+            Claim::Known | Claim::New => None,
+        }
+    }
+
+    /// Compares this node's incarnation and vote with those that the reply of node `by` remembers.
+    pub(super) fn from_reply<const PEERS_MAX: usize, const VALUE_MAX: usize>(
+        state: &PersistentState<PEERS_MAX, VALUE_MAX>,
+        own: &Incarnation,
+        by: NodeId,
+        reply: &Reply,
+    ) -> Option<Self> {
+        // The state must have the vote that the sender has got, or be of a later term.
+        let has_forgotten_vote = match reply.voted_term.cmp(&state.term) {
+            Ordering::Greater => true,
+            // Term 0 stands for no vote.
+            Ordering::Equal => state.term > Term(0) && state.vote != Some(by),
+            Ordering::Less => false,
+        };
+        Self::from_incarnation(&reply.known, own).or(has_forgotten_vote.then_some(Self::LaterState))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Decision::*, Memory::*, Standing::*, *};
+
+    #[test]
+    fn each_row_of_the_table_acts_and_its_neighbour_does_not() {
+        let by = NodeId(4);
+        let id_taken = Retire(Retirement::IdTaken { by });
+        let rolled_back = Retire(Retirement::RolledBack { by });
+        let leader = Unfamiliar { leads: true };
+        let bystander = Unfamiliar { leads: false };
+        let voter = Situation { is_joining: false, others_may_answer: false, has_only_vote: false, has_lease: false };
+        let working = Situation { has_lease: true, ..voter };
+        let alone = Situation { has_only_vote: true, ..working };
+        let joiner = Situation { is_joining: true, ..voter };
+
+        for (remembers, sender, node, expected) in [
+            (LaterCounter, Familiar, alone, NewIncarnation),
+            (OtherDevice, leader, joiner, Nothing),
+            (OtherDevice, Familiar, Situation { others_may_answer: true, ..joiner }, Nothing),
+            (OtherDevice, Familiar, joiner, id_taken),
+            (Meeting, leader, working, rolled_back),
+            (Meeting, leader, voter, Nothing),
+            (Meeting, bystander, alone, Nothing),
+            (LaterState, Familiar, Situation { others_may_answer: true, ..voter }, rolled_back),
+            (OtherDevice, leader, voter, id_taken),
+            (LaterState, bystander, alone, rolled_back),
+            (OtherDevice, bystander, working, Alarm),
+            (LaterState, bystander, voter, Alarm),
+        ] {
+            let conflict = Conflict { by, sender, remembers };
+            assert_eq!(decide(conflict, node), expected, "{conflict:?}, {node:?}");
+        }
+    }
+}
