@@ -40,6 +40,8 @@ pub(super) struct Host {
     pub(super) leases_lost: u32,
     /// Its state is lost, old, or from before a recovery, so no invariant holds for it.
     pub(super) is_outdated: bool,
+    /// It has resumed from a snapshot of its memory.
+    pub(super) has_resumed: bool,
     /// The state that is being written, and when that ends.
     saving: Option<(u64, Stored)>,
     /// A later state, to be written next.
@@ -94,6 +96,7 @@ impl Host {
             program: Program::new(id(index)),
             leases_lost: 0,
             is_outdated: false,
+            has_resumed: false,
             saving: None,
             save_next: None,
             wake_us: u64::MAX,
@@ -352,6 +355,8 @@ impl Cluster {
         let (host, (low, high)) = (&mut self.hosts[node], self.stop_us);
         host.program.handle_event(event, &host.clock, self.now_us, || self.rng.range(low, high));
         match event {
+            // The node starts over, which ends its lease as a restart does.
+            Event::Alarm(Alarm::SnapshotResumed) if host.has_resumed => host.held_until = Instant::MIN,
             _ if host.is_outdated => {}
             Event::Committed { version } => {
                 self.commits += 1;
@@ -360,6 +365,9 @@ impl Cluster {
             Event::LeaseLost => host.leases_lost += 1,
             Event::LeaseAcquired if host.is_paused && host.program.is_exclusive => {
                 return self.fail(&format!("a paused node begins no work: n{}", node + 1));
+            }
+            Event::Alarm(Alarm::Retired(reason)) => {
+                return self.fail(&format!("a healthy node never retires: n{}: {reason}", node + 1));
             }
             Event::Alarm(Alarm::Removed) => {}
             Event::Alarm(Alarm::DocumentTooLarge { .. }) if host.capacity != Capacity::Large => {}

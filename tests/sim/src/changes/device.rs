@@ -1,8 +1,8 @@
 //! Nodes of different capacities behind one interface.
 
 use symphony_raft::{
-    Alarm, Change, ChangeError, Command, CommandError, Config, DATAGRAM_SIZE_MAX, DocumentVersion, Duration, Event,
-    Instant, Member, Node, NodeId, Output, PersistentState, Timing,
+    Alarm, Boot, Change, ChangeError, Command, CommandError, Config, DATAGRAM_SIZE_MAX, DocumentVersion, Duration,
+    Event, Instant, Member, Node, NodeId, Output, PersistentState, Timing,
 };
 
 use super::history::Observed;
@@ -111,6 +111,7 @@ pub(super) trait Device: Observed {
     fn lease(&self, now: Instant) -> Option<Duration>;
     fn held_lease(&self, now: Instant) -> Option<Duration>;
     fn alarms(&self) -> Vec<Alarm>;
+    fn boot(&self) -> Boot;
     fn duplicate(&self) -> Box<dyn Device>;
 }
 
@@ -155,6 +156,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Device for Node<PEERS_MAX, 
 
     fn alarms(&self) -> Vec<Alarm> {
         self.alarms().collect()
+    }
+
+    fn boot(&self) -> Boot {
+        self.state().boot()
     }
 
     fn duplicate(&self) -> Box<dyn Device> {

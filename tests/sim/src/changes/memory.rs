@@ -1,26 +1,31 @@
-//! Clusters in which a node loses a part of its memory.
+//! Clusters in which nodes lose a part of their memory.
 //!
-//! A seed chooses how the cluster was founded (`Founding`), and which memory (`Loss`) which node loses. A node with an
-//! outdated state may lead until it hears the others, so the usual invariants leave it out. It must retire soon after,
-//! and no other node may. Former members come back too, and must do no harm.
+//! A seed chooses how the cluster was founded (`Founding`), and which memory (`Loss`) is lost. A node with an outdated
+//! state may lead until it hears the others, so the usual invariants leave it out. It must retire soon after, or start
+//! over if it has only resumed from a snapshot.
+//!
+//! The opposite holds too: while a majority with its latest state is connected, none of those nodes retires, and work
+//! goes on. Former members and machines of an earlier founding come back, and must do no harm.
+
+mod refounding;
+mod snapshots;
 
 use symphony_raft::{Alarm, Duration, Member, MemberChange, MemberKind};
 
+use self::snapshots::Snapshot;
 use super::{
     Summary,
     cluster::{Checked, Cluster, NODES, id, index},
-    device::{Capacity, Device, Stored},
+    device::{Capacity, Stored},
     history::History,
 };
-use crate::{
-    clock::{Clock, RATE_TRUE_PPM},
-    program::Leases,
-    rng::Rng,
-};
+use crate::{program::Leases, rng::Rng};
 
 /// The time in which an outdated node must retire once its links work, in the longest election timeouts. A leader
 /// sends a handshake request after eight unanswered heartbeats, and some handshakes get lost.
 const RETIREMENT_TIMEOUTS: u64 = 15;
+
+const WORK_GOES_ON: &str = "a healthy majority works";
 
 /// How a cluster has come to its members. Node 1 is always among them.
 #[derive(Clone, Copy, Debug)]
@@ -30,6 +35,8 @@ enum Founding {
     /// Node 2 began as an observer, and got its vote later.
     GrownFromOneAndObserver,
     GrownFromTwo,
+    /// Node 3 began as an observer.
+    GrownFromTwoAndObserver,
     /// Three founders have shrunk to node 1, and others have joined it.
     Shrunk,
     /// Node 1 was recovered from three founders, and others have joined it.
@@ -47,14 +54,10 @@ enum Loss {
     SinceBackup,
     /// All that has happened since a snapshot of its whole machine.
     SinceSnapshot,
-}
-
-/// A machine at an earlier time.
-struct Snapshot {
-    node: usize,
-    device: Box<dyn Device>,
-    disk: Stored,
-    clock_us: u64,
+    /// The same for two or three members, whose snapshots are of different times.
+    SinceSeveralSnapshots,
+    /// The disks of all founders, which then found the cluster again. The other machines keep theirs.
+    DisksOfFounders,
 }
 
 /// Runs one seed. If it `is_traced`, it prints every event.
@@ -62,10 +65,27 @@ struct Snapshot {
 /// # Errors
 /// The invariant that did not hold, and what happened.
 pub fn run(seed: u64, is_traced: bool) -> Result<Summary, String> {
-    use Founding::{GrownFromOne, GrownFromOneAndObserver, GrownFromTwo, Recovered, Shrunk, Together};
+    use Founding::{
+        GrownFromOne, GrownFromOneAndObserver, GrownFromTwo, GrownFromTwoAndObserver, Recovered, Shrunk, Together,
+    };
     let mut rng = Rng::new(seed, 10);
-    let founding = rng.pick(&[Together, GrownFromOne, GrownFromOneAndObserver, GrownFromTwo, Shrunk, Recovered]);
-    let loss = rng.pick(&[Loss::Ram, Loss::Disk, Loss::SinceBackup, Loss::SinceSnapshot]);
+    let founding = rng.pick(&[
+        Together,
+        GrownFromOne,
+        GrownFromOneAndObserver,
+        GrownFromTwo,
+        GrownFromTwoAndObserver,
+        Shrunk,
+        Recovered,
+    ]);
+    let loss = rng.pick(&[
+        Loss::Ram,
+        Loss::Disk,
+        Loss::SinceBackup,
+        Loss::SinceSnapshot,
+        Loss::SinceSeveralSnapshots,
+        Loss::DisksOfFounders,
+    ]);
     let leases = rng.pick(&[Leases::Plain, Leases::Mixed, Leases::Exclusive]);
     // A small node forgets former members, because new ones need their places.
     let capacity = rng.pick(&[Capacity::Large, Capacity::FewPeers]);
@@ -83,6 +103,7 @@ impl Founding {
             Self::GrownFromOne => vec![Member::voter(1)],
             Self::GrownFromOneAndObserver => vec![Member::voter(1), Member::observer(2)],
             Self::GrownFromTwo => vec![Member::voter(1), Member::voter(2)],
+            Self::GrownFromTwoAndObserver => vec![Member::voter(1), Member::voter(2), Member::observer(3)],
             Self::Together | Self::Shrunk | Self::Recovered => (1..=3).map(Member::voter).collect(),
         }
     }
@@ -115,8 +136,31 @@ impl Cluster {
             Loss::Disk => self.lose_state(snapshot.node, Stored::default())?,
             Loss::SinceBackup => self.restore_backup(snapshot)?,
             Loss::SinceSnapshot => self.resume_snapshot(snapshot)?,
+            Loss::SinceSeveralSnapshots => self.resume_several_snapshots(founding.members())?,
+            Loss::DisksOfFounders => self.found_again(founding)?,
         }
-        self.commit_value(b"b")
+        self.commit_value(b"b")?;
+        self.expect_steady_work()
+    }
+
+    /// Expects one node to keep its lease while all that run have time for several handshakes.
+    fn expect_steady_work(&mut self) -> Checked {
+        self.expect(WORK_GOES_ON, self.recovery_us(), |cluster| cluster.holder().is_some())?;
+        let holder = self.holder();
+        if self.run_until(self.timeout_us() * 10, |cluster| cluster.holder() != holder)? {
+            return self.fail(WORK_GOES_ON);
+        }
+        Ok(())
+    }
+
+    /// Expects that the work survives a restart of its node. Meanwhile, the others have no leader.
+    fn expect_failover(&mut self) -> Checked {
+        self.expect(WORK_GOES_ON, self.recovery_us(), |cluster| cluster.holder().is_some())?;
+        let holder = self.holder().expect("it was awaited");
+        self.crash(holder);
+        self.run_for(self.timeout_us() * 5)?;
+        self.start(holder)?;
+        self.expect(WORK_GOES_ON, self.recovery_us(), |cluster| cluster.holder().is_some())
     }
 
     /// Starts the founders, and takes those away that do not stay.
@@ -211,29 +255,6 @@ impl Cluster {
         self.expect_retirement(node)
     }
 
-    fn resume_snapshot(&mut self, snapshot: Snapshot) -> Checked {
-        let Snapshot { node, device, disk, clock_us } = snapshot;
-        if self.rng.percent(30) {
-            self.restart_and_meet(node)?;
-        }
-        self.take_away(node)?;
-
-        // Some hypervisors set the clock forward.
-        if self.rng.percent(50) {
-            self.hosts[node].clock = Clock::new(RATE_TRUE_PPM, self.now_us, clock_us);
-        }
-        self.hosts[node].disk = disk;
-        self.resume(node, device)?;
-        self.stay_isolated()?;
-        self.expect_retirement(node)
-    }
-
-    fn snapshot(&self, node: usize) -> Snapshot {
-        let host = &self.hosts[node];
-        let device = self.node(node).expect("it runs").duplicate();
-        Snapshot { node, device, disk: host.disk.clone(), clock_us: host.clock.local(self.now_us).as_micros() }
-    }
-
     fn restart_and_meet(&mut self, node: usize) -> Checked {
         self.start(node)?;
         self.run_for(self.timeout_us() * 4)
@@ -254,11 +275,15 @@ impl Cluster {
     }
 
     fn expect_retirement(&mut self, node: usize) -> Checked {
+        self.expect_alarm("an outdated node retires", node, |alarm| matches!(alarm, Alarm::Retired(_)))
+    }
+
+    /// Repairs the links, after which a node must raise such an alarm.
+    fn expect_alarm(&mut self, invariant: &str, node: usize, is_expected: impl Fn(&Alarm) -> bool) -> Checked {
         self.repair_links();
         self.loss_percent = self.rng.pick(&[0, 3]);
-        let is_retirement = |alarm: &Alarm| matches!(alarm, Alarm::Retired(_));
-        self.expect("an outdated node retires", self.timeout_us() * RETIREMENT_TIMEOUTS, |cluster| {
-            cluster.node(node).is_some_and(|device| device.alarms().iter().any(is_retirement))
+        self.expect(invariant, self.timeout_us() * RETIREMENT_TIMEOUTS, |cluster| {
+            cluster.node(node).is_some_and(|device| device.alarms().iter().any(&is_expected))
         })?;
         self.loss_percent = 0;
         Ok(())

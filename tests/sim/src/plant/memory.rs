@@ -20,26 +20,44 @@ pub(super) const PLANTS: &[Plant] = &[
         "former-member-retires-survivor",
         "A node retires as soon as a stranger remembers it.",
         &[
-            part("secure/stranger.rs", "decrypt_from_stranger", "leads ||", "true ||"),
-            part(
-                "secure/stranger.rs",
-                "handle_stranger_reply",
-                "has_lease && leads && has_forgotten_stranger",
-                "reply.known.is_known()",
-            ),
+            part("node/receive.rs", "receive_from_stranger", "leads: true,", ""),
+            part("secure/stranger.rs", "handle_stranger_reply", "&& !local.state.peers.is_full()", ""),
         ],
+    )
+    .found_by(Finder::Memory),
+    plant(
+        "old-machine-retires-cluster",
+        "A machine of an earlier founding retires several voters, although it does not lead.",
+        &[part(
+            "secure/retirement.rs",
+            "decide",
+            "if node.has_only_vote",
+            "if node.has_only_vote || remembers == Memory::OtherDevice",
+        )],
+    )
+    .found_by(Finder::Memory),
+    plant(
+        "old-observer-retires-cluster",
+        "A peer of an earlier founding is believed, although it has no vote.",
+        &[body("secure/handshake.rs", "is_familiar", "true")],
+    )
+    .found_by(Finder::Memory),
+    plant(
+        "snapshot-retires",
+        "A machine that has resumed from a snapshot retires, although it has forgotten no vote.",
+        &[part("secure/retirement.rs", "decide", "Decision::NewIncarnation", "retire")],
     )
     .found_by(Finder::Memory),
     plant(
         "snapshot-unnoticed",
         "A machine that has resumed from a snapshot goes on with its used counters.",
-        &[part("secure/handshake.rs", "handle_request", "request.highest_counter > connection.sent", "false")],
+        &[part("secure/retirement.rs", "from_request", "request.highest_counter > sent", "false")],
     )
     .found_by(Finder::Memory),
     plant(
         "snapshot-of-earlier-run-unnoticed",
         "A machine that has resumed from the snapshot of an earlier run does not ask the peers that refuse it.",
-        &[part("secure/handshake.rs", "handle_request", "|| !own_claim.is_accepted()", "")],
+        &[part("secure/handshake.rs", "handle_request", "|| remembers.is_some()", "")],
     )
     .found_by(Finder::Memory),
     plant(

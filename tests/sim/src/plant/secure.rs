@@ -80,7 +80,7 @@ pub(super) const PLANTS: &[Plant] = &[
     plant(
         "outdated-node-continues",
         "A node that learns that its state is outdated does not retire.",
-        &[body("secure/handshake.rs", "check_own_state", "None")],
+        &[body("secure/retirement.rs", "from_reply", "None")],
     )
     .found_by(Finder::Attack("copy-started-first")),
     plant(
