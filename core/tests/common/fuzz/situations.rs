@@ -14,7 +14,7 @@ use super::{
 };
 use crate::common::{
     TIMEOUT_MAX, ms,
-    peer::{REPLY, REQUEST},
+    peer::REPLY,
 };
 
 /// Something that happens to the node, or that it does.
