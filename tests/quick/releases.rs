@@ -16,6 +16,7 @@ use symphony_adapters::store;
 use symphony_raft::{NodeId, Term};
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
+    cluster::TOKEN,
     servers::{files::FileServer, serve_router},
     symphony::{Symphony, Visitor},
 };
@@ -79,6 +80,29 @@ async fn serve_goes_on_with_its_backup() {
         let arguments = ["restore", "--data", "restored", "prices.backup"];
         Symphony::start(PROGRAM, &fixture.folder, "restore", arguments, &[]).succeed();
         assert_serves(&fixture, "restored").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manager_without_its_database_tells_the_channel_of_its_state_file() {
+    for fixture in Fixture::all("manager") {
+        let outside = Outside::start().await;
+        let [listen, closed] = [(); 2].map(|()| format!("127.0.0.1:{}", free_port()));
+        let settings = format!(
+            r#"
+            api = {{ token = "{TOKEN}", private_network = true }}
+            broker.url = "sqlite:queue.db"
+            database.url = "postgres://symphony@{closed}/symphony"
+            ftp = {{ address = "{closed}", password = "{TOKEN}" }}
+            mail = {{ url = "file:mails", to = ["operator@localhost"], fault_after = "1s" }}
+            manager = {{ listen = "{listen}", web = ["http://{closed}"], state = "manager.state" }}"#
+        );
+        std::fs::write(fixture.folder.join("symphony.toml"), settings).unwrap();
+        let _manager =
+            Symphony::start(PROGRAM, &fixture.folder, "manager", ["manager"], &proxy_variables(&outside.url));
+
+        let notice = until("a notice", async || outside.alerts.lock().unwrap().pop()).await;
+        assert_eq!(serde_json::from_str::<Value>(&notice).unwrap()["topic"], fixture.expected["topic"]);
     }
 }
 

@@ -6,6 +6,7 @@ tests/quick/releases.rs and tests/system/pipeline/releases.rs open these folders
 - `sqlite` and `postgres`: a pipeline with one web node, stopped while new prices wait in its queue.
 - `cluster`: the state files of three nodes after a hand-over.
 - `recording`: a recording of such a hand-over.
+- `manager`: the state file of a manager, with a channel and a mail server.
 - `serve`: the folder of `symphony serve` with tracked products, and its backup.
 
 Each has an `expected.json` with the release's own answers. The keys, tokens and passwords protect nothing.
@@ -83,6 +84,8 @@ def main(commit: str) -> None:
             make("postgres", lambda folder: write_pipeline(program, commands, folder, database))
         if "serve" in commands:
             make("serve", lambda folder: write_serve(program, folder))
+        if "manager.state" in run(program, ".", "config", "example"):
+            make("manager", lambda folder: write_manager(program, folder))
         pack(Path(scratch), HERE / "fixtures" / f"{commit}.zip")
 
 
@@ -120,6 +123,24 @@ def write_recording(program: Path, folder: Path) -> Json:
         url = f"http://127.0.0.1:{cluster.port[leader]}"
         run(program, cluster.folder, "record", f"--out={folder}/recording.json", f"--url={url}")
     return {"leader": leader, "term": term}
+
+
+def write_manager(program: Path, folder: Path) -> Json:
+    mail_server = {"host": "127.0.0.1", "port": SHOP_PORT, "encryption": "none", "to": ["owner@example.org"]}
+    channel = {"url": f"ntfy://127.0.0.1:{SHOP_PORT}/faults"}
+    with tempfile.TemporaryDirectory() as scratch, Cluster(scratch, Sqlite(f"{scratch}/db"), nodes=[1]) as cluster:
+        run(program, scratch, "key", "gen", "cluster.keys")
+        with patch.dict(os.environ, SYMPHONY_API__PRIVATE_NETWORK="true"):
+            cluster.start(program, 1, "ftp", "manager")
+        cluster.leader()
+        for route, body in ("/v1/settings/mail", mail_server), ("/v1/channels/phone", channel):
+            status, response = request(cluster.port[1], route, "PUT", body)
+            assert status in (200, 204), f"{route}: {status} {response}"
+
+        state = cluster.folder / "symphony-data/manager.state"
+        wait_for("the state file", lambda: state.exists() and "phone" in state.read_text())
+        shutil.copy(state, folder)
+    return {"topic": "faults"}
 
 
 def write_pipeline(program: Path, commands: set[str], folder: Path, database: Sqlite | Postgres) -> Json:

@@ -80,7 +80,7 @@ class Export:
     is_promised: bool
 
 
-def facts(libraries: Iterable[str], describe: Describer, released: Facts) -> Facts:
+def facts(libraries: Iterable[str], describe: Describer, *released: Facts) -> Facts:
     """Returns the facts about `libraries`. An item with several paths keeps the name that it has in `released`."""
     workspace = read_workspace(describe)
     paths = defaultdict(list)
@@ -121,13 +121,14 @@ def facts(libraries: Iterable[str], describe: Describer, released: Facts) -> Fac
     return found
 
 
-def preferred_name(item: Item, paths: list[str], released: Facts) -> str:
-    """Returns the name that the item had in the release. For a new item, returns the path that is nearest its own."""
-    for path in paths:
-        if path in released and not any(fact.startswith(SAME_AS) for fact in released[path]):
-            return path
-    if UNNAMED + item.name in released and not any(path in released for path in paths):
-        return UNNAMED + item.name
+def preferred_name(item: Item, paths: list[str], releases: Iterable[Facts]) -> str:
+    """Returns the item's name in the first list that has it. For a new item, returns the path nearest its own."""
+    for released in releases:
+        for path in paths:
+            if path in released and not any(fact.startswith(SAME_AS) for fact in released[path]):
+                return path
+        if UNNAMED + item.name in released and not any(path in released for path in paths):
+            return UNNAMED + item.name
     return min(paths, key=lambda it: (not it.endswith(f"::{item.name}"), not it.startswith(item.crate), len(it), it))
 
 
@@ -142,6 +143,12 @@ def breaks(released: Facts, today: Facts) -> Iterator[str]:
         lost = [fact for fact in sorted(before) if with_owner(path, fact) not in holding]
         yield from (f"{path} has lost: {fact}" for fact in lost if not fact.startswith(REQUIRES))
         yield from (f"{path} now {fact}" for fact in sorted(after - before) if fact.startswith(REQUIRES))
+
+
+def without(earlier: Facts, later: Facts) -> Facts:
+    """Returns the names and facts of `earlier` that `later` lacks."""
+    rest = {path: own - later.get(path, set()) for path, own in earlier.items()}
+    return {path: own for path, own in rest.items() if own or path not in later}
 
 
 def with_owner(path: str, fact: str) -> tuple[str, str]:

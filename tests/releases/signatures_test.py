@@ -120,6 +120,11 @@ class Comparison(unittest.TestCase):
         self.assertFalse(list(signatures.breaks(under_target, under_source)))
         self.assertTrue(list(signatures.breaks(under_source, {"a::A": set(), "a::B": set()})))
 
+    def test_an_earlier_list_keeps_what_the_later_one_lacks(self) -> None:
+        earlier = {"a::Same": {"struct"}, "a::Changed": {"struct", "impl Copy"}, "a::Gone": set()}
+        later = {"a::Same": {"struct", "impl Copy"}, "a::Changed": {"struct"}, "a::New": {"struct"}}
+        self.assertEqual(signatures.without(earlier, later), {"a::Changed": {"impl Copy"}, "a::Gone": set()})
+
     def test_each_break_of_the_header_is_found(self) -> None:
         header = (ROOT / public_api.HEADER).read_text()
         for old, new in HEADER_BREAKS.items():

@@ -12,10 +12,7 @@ use super::{
     datagram::{Content, Flaw, KINDS},
     journal::{self, Arrival, Entry, Line},
 };
-use crate::common::{
-    TIMEOUT_MAX, ms,
-    peer::REPLY,
-};
+use crate::common::{TIMEOUT_MAX, ms, peer::REPLY};
 
 /// Something that happens to the node, or that it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
