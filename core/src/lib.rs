@@ -173,6 +173,7 @@ mod election;
 mod encoding;
 mod error;
 mod event;
+pub mod flash;
 #[cfg(feature = "defmt")]
 mod format;
 mod keys;
@@ -184,6 +185,8 @@ mod promise;
 mod quorum;
 #[cfg(feature = "record")]
 pub mod record;
+#[doc(hidden)]
+pub mod ring;
 mod rng;
 pub mod secure;
 pub mod slots;

@@ -1,4 +1,6 @@
-//! Keeps a node's state in two slots of flash or EEPROM, so that a power failure leaves the old state or the new one.
+//! Keeps a node's state in two slots of EEPROM or FRAM, so that a power failure leaves the old state or the new one.
+//!
+//! **For flash, use [`crate::flash`]**, which also opens what this module has written. Here, each save erases a page.
 //!
 //! Implement [`SlotMemory`], call [`load`] at the start, and [`save`] for each [`crate::Output::Save`]. Both need a
 //! buffer of [`crate::SupervisedNode::BUFFER_SIZE`] bytes, and so does each slot. Erase the slots before the first
@@ -71,15 +73,14 @@ pub fn load<M: SlotMemory, const PEERS_MAX: usize, const VALUE_MAX: usize, const
     buffer: &mut [u8; SIZE],
 ) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, SlotError<M::Error>> {
     const { assert!(SIZE >= record_size_max::<PEERS_MAX, VALUE_MAX>(), "the buffer needs `BUFFER_SIZE` bytes") };
-    let Some(latest) = find_latest(memory, buffer)? else {
-        // A power failure in the first save leaves anything in slot 1. The node has sent nothing by then.
-        let start = read_start(memory, 0)?;
-        let is_erased = start == [0xff; HEADER_SIZE] || start == [0; HEADER_SIZE];
-        return if is_erased { Ok(PersistentState::with_value(salt)) } else { Err(SlotError::Damaged) };
-    };
+    if let Some((_, state)) = find_latest(memory, buffer, PersistentState::decode)? {
+        return state.map_err(|_| SlotError::Incompatible);
+    }
 
-    let bytes = read_state(memory, latest, buffer)?.ok_or(SlotError::Damaged)?;
-    PersistentState::decode(bytes).map_err(|_| SlotError::Incompatible)
+    // A power failure in the first save leaves anything in slot 1. The node has sent nothing by then.
+    let start = read_start(memory, 0)?;
+    let is_erased = start == [0xff; HEADER_SIZE] || start == [0; HEADER_SIZE];
+    if is_erased { Ok(PersistentState::with_value(salt)) } else { Err(SlotError::Damaged) }
 }
 
 /// Writes a state to the slot that does not hold the latest one, and reads it back.
@@ -92,7 +93,7 @@ pub fn save<M: SlotMemory, const PEERS_MAX: usize, const VALUE_MAX: usize, const
     buffer: &mut [u8; SIZE],
 ) -> Result<(), SlotError<M::Error>> {
     const { assert!(SIZE >= record_size_max::<PEERS_MAX, VALUE_MAX>(), "the buffer needs `BUFFER_SIZE` bytes") };
-    let previous = find_latest(memory, buffer)?;
+    let previous = find_latest(memory, buffer, |_| ())?.map(|(header, ())| header);
     let sequence = previous.map_or(0, |header| header.sequence).checked_add(1).ok_or(SlotError::Unwritable)?;
 
     let (header, record) = encode(state, sequence, buffer).ok_or(SlotError::Unwritable)?;
@@ -112,16 +113,16 @@ pub(crate) const fn record_size_max<const P: usize, const V: usize>() -> usize {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct RecordHeader {
-    format: u16,
-    length: u16,
-    sequence: u32,
-    state_checksum: u32,
+pub(crate) struct RecordHeader {
+    pub(crate) format: u16,
+    pub(crate) length: u16,
+    pub(crate) sequence: u32,
+    pub(crate) state_checksum: u32,
 }
 
 impl RecordHeader {
     /// Returns none if the checksum is wrong.
-    fn parse(bytes: &[u8; HEADER_SIZE]) -> Option<Self> {
+    pub(crate) fn parse(bytes: &[u8; HEADER_SIZE]) -> Option<Self> {
         let [_, [f0, f1, l0, l1], sequence, state_checksum] = *bytes.as_chunks().0.first_chunk()?;
         let header = Self {
             format: u16::from_le_bytes([f0, f1]),
@@ -162,13 +163,25 @@ fn encode<'a, const P: usize, const V: usize>(
     Some((header, buffer.get(..header.record_size())?))
 }
 
-fn find_latest<M: SlotMemory>(memory: &mut M, buffer: &mut [u8]) -> Result<Option<RecordHeader>, SlotError<M::Error>> {
-    let first = read_record(memory, 0, buffer)?;
-    let second = read_record(memory, 1, buffer)?;
-    Ok(core::cmp::max_by_key(first, second, |header| header.map_or(0, |header| header.sequence)))
+/// Returns the latest intact record. `decode` gets the very bytes that were checked, because a weak bit can differ at
+/// the next read.
+fn find_latest<M: SlotMemory, T>(
+    memory: &mut M,
+    buffer: &mut [u8],
+    decode: impl Fn(&[u8]) -> T,
+) -> Result<Option<(RecordHeader, T)>, SlotError<M::Error>> {
+    let mut latest: Option<(RecordHeader, T)> = None;
+    for slot in 0..2 {
+        if let Some(header) = read_record(memory, slot, buffer)?
+            && latest.as_ref().is_none_or(|(other, _)| other.sequence < header.sequence)
+        {
+            latest = Some((header, decode(buffer.get(HEADER_SIZE..header.record_size()).unwrap_or_default())));
+        }
+    }
+    Ok(latest)
 }
 
-/// Returns the header of a slot's record; none if the record is not intact.
+/// Reads a slot's record into `buffer`, and returns its header; none if the record is not intact.
 fn read_record<M: SlotMemory>(
     memory: &mut M,
     slot: u8,

@@ -11,6 +11,7 @@ mod datagrams;
 mod earlier_releases;
 mod exclusive_leases;
 mod features;
+mod flash;
 mod fuzz;
 mod handshakes;
 mod incarnations;

@@ -5,17 +5,20 @@
 
 use core::{cell::Cell, fmt};
 
+use crc::{CRC_32_ISO_HDLC, Crc, NoTable};
 use embedded_io_async::{Read, Write};
 use heapless::String;
 use symphony_raft::ConfigError;
 
 use crate::{
     report::{Report, StateKind},
-    ring::CHECKSUM,
     serial::Serial,
     setup::{Draft, FORMS, Setup, SetupError, hex},
     setup_storage::TEXT_SIZE_MAX,
 };
+
+/// The CRC-32 of Ethernet and zlib.
+const CHECKSUM: Crc<u32, NoTable> = Crc::<u32, NoTable>::new(&CRC_32_ISO_HDLC);
 
 const COMMANDS: &str = "\
 status            shows the state of the board\r

@@ -1,12 +1,12 @@
 //! The storage of a board's settings in flash.
 
 use embedded_storage_async::nor_flash::NorFlash;
+use symphony_raft::ring::HEADER_SIZE;
 
 use crate::{
-    pages::Buffer,
-    ring::{HEADER_SIZE, Ring},
+    ring::Ring,
     setup::Setup,
-    storage::StorageError,
+    storage::{ERASURES_ASSUMED, StorageError},
 };
 
 /// The longest text of the settings. With its header, it fills the smallest page of any board.
@@ -16,7 +16,7 @@ const RECORD_SIZE: usize = 1024;
 
 /// A ring of pages that holds the latest settings. After a loss of power during a change, the previous ones are read.
 pub struct SetupStorage<F> {
-    ring: Ring<F, RECORD_SIZE>,
+    ring: Ring<F>,
 }
 
 impl<F: NorFlash> SetupStorage<F> {
@@ -29,13 +29,9 @@ impl<F: NorFlash> SetupStorage<F> {
     }
 
     pub(crate) async fn load(&mut self) -> Result<Option<Setup>, StorageError<F::Error>> {
-        let mut buffer = Buffer::new();
-        let Some(bytes) = self.ring.latest(&mut buffer).await? else {
-            return self.ring.open_unused(0).await.map(|()| None);
-        };
-        // The console has accepted this text, so only a later version can have written one that is not understood.
-        let text = str::from_utf8(bytes).map_err(|_| StorageError::Later)?;
-        Setup::parse(text.lines()).map(Some).map_err(|_| StorageError::Later)
+        let contents = self.ring.scan(&mut [0; RECORD_SIZE], 0, decode).await?;
+        self.ring.cursor = Some(contents.cursor.ok_or(StorageError::Unreadable)?);
+        Ok(contents.latest)
     }
 
     /// Replaces the settings, or any other data in the range: a person has asked for it.
@@ -48,10 +44,16 @@ impl<F: NorFlash> SetupStorage<F> {
                 self.load().await?;
             }
         }
-        self.ring.append(text.as_bytes()).await
+        self.ring.append(text.as_bytes(), ERASURES_ASSUMED).await.map(drop)
     }
 
     pub(crate) async fn erase(&mut self) -> Result<(), StorageError<F::Error>> {
         self.ring.erase().await
     }
+}
+
+/// The console has accepted this text, so only a later version can have written one that is not understood.
+fn decode<E>(bytes: &[u8]) -> Result<Setup, StorageError<E>> {
+    let text = str::from_utf8(bytes).map_err(|_| StorageError::Later)?;
+    Setup::parse(text.lines()).map_err(|_| StorageError::Later)
 }

@@ -7,48 +7,30 @@
 //! If the latest state decays later, the previous one is read too, and a vote may be forgotten. Peers tell a node at
 //! its start which vote they got last, so it finds out, unless it reaches none of them before it votes again.
 //!
-//! # Wear
-//!
-//! A node saves its state:
-//! - at most twice in a term: when the term rises, and when it votes;
-//! - at every start of its own, and once more after its timeouts were shortened;
-//! - when it meets a peer that was restarted;
-//! - when the members or the shared value change.
-//!
-//! A state takes up its own size and 16 bytes, rounded up to words. A page of 1 KiB with words of 4 bytes holds at
-//! least [`SAVES_PER_PAGE`]. So a ring of P such pages, each of which can be erased E times, is good for `E × P ×
-//! SAVES_PER_PAGE` saves:
-//!
-//! | | RP2040 with W25Q16 | STM32F429 |
-//! |---|---|---|
-//! | size of the ring, erasures of a page | 16 KiB, 100,000 | 64 KiB, 10,000 |
-//! | saves | 9,600,000 | 3,840,000 |
-//! | time until the flash is worn out: | | |
-//! | one election an hour | 548 years | 219 years |
-//! | a peer restarts every second | 111 days | 44 days |
-//! | the board fails at every start, and its watchdog restarts it after 8 s or 30 s | 2 years | 4 years |
-//!
-//! So a supervisor should wait before it restarts a failed server: with 30 s, the 44 days become four years.
-//!
-//! The table is for five members without a shared value. With eight members and the longest value, divide by up to six.
+//! `docs/boards.md` in the repository says how long the flash lasts.
 
 use embedded_storage_async::nor_flash::NorFlash;
-use symphony_raft::PersistentState;
+use symphony_raft::{
+    PersistentState,
+    flash::Endurance,
+    ring::{Cursor, HEADER_SIZE, WORD_SIZE_MAX},
+};
 
 use crate::{
     capacity::{PEERS_MAX, State, VALUE_MAX},
     compat::map,
-    pages::{Buffer, WORD_MAX},
-    ring::{HEADER_SIZE, Ring},
+    pages::Buffer,
+    ring::{Contents, Ring},
 };
 
 /// The number of states in a page of 1 KiB with words of 4 bytes, in a cluster of five that shares no value.
 pub const SAVES_PER_PAGE: usize = 1024 / (HEADER_SIZE + PersistentState::<4>::SIZE_MAX).next_multiple_of(4);
 
-const _: () = assert!(SAVES_PER_PAGE == 6, "the table above is computed with 6");
+/// The erasures of a page, unless the program states them. Few chips are rated for less.
+pub(crate) const ERASURES_ASSUMED: u32 = 10_000;
 
 /// The largest record of a state.
-pub(crate) const RECORD_SIZE: usize = (HEADER_SIZE + State::SIZE_MAX).next_multiple_of(WORD_MAX);
+pub(crate) const RECORD_SIZE: usize = (HEADER_SIZE + State::SIZE_MAX).next_multiple_of(WORD_SIZE_MAX);
 
 /// Why a state could not be read or written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +51,7 @@ pub enum StorageError<E> {
 
 /// A ring of pages that holds the latest state.
 pub struct Storage<F: NorFlash> {
-    ring: Ring<F, RECORD_SIZE>,
+    ring: Ring<F>,
 }
 
 impl<F: NorFlash> Storage<F> {
@@ -88,22 +70,21 @@ impl<F: NorFlash> Storage<F> {
     /// [`StorageError`]: the node must not start.
     pub async fn load(&mut self) -> Result<Option<PersistentState<PEERS_MAX, VALUE_MAX>>, StorageError<F::Error>> {
         let mut buffer = Buffer::new();
-        if let Some(bytes) = self.ring.latest(&mut buffer).await? {
-            let state = decode(bytes);
-            if state.is_err() {
-                self.ring.close();
+        let own_until = map::end_of_torn_first_save(&mut self.ring.pages, &mut buffer).await?;
+        let cursor = match self.ring.scan(&mut buffer.0, own_until, decode).await? {
+            Contents { latest: None, cursor } => cursor,
+            Contents { latest, cursor } => {
+                self.ring.cursor = cursor;
+                return Ok(latest);
             }
-            return state.map(Some);
-        }
-        if self.ring.is_open() {
-            return Ok(None);
-        }
+        };
+
         if let Some((page, state)) = map::latest(&mut self.ring.pages, &mut buffer).await? {
-            self.ring.open_after(page);
+            self.ring.cursor = Some(Cursor::after(self.ring.pages.layout, page));
             return Ok(Some(state));
         }
-        let own_until = map::end_of_torn_first_save(&mut self.ring.pages, &mut buffer).await?;
-        self.ring.open_unused(own_until).await.map(|()| None)
+        self.ring.cursor = Some(cursor.ok_or(StorageError::Unreadable)?);
+        Ok(None)
     }
 
     /// Writes a state, and reads it back to check it. After [`Self::load`] or another save, it reads nothing else.
@@ -112,11 +93,16 @@ impl<F: NorFlash> Storage<F> {
     /// [`StorageError`]: the flash holds either the previous state or this one. Flash that [`Self::load`] refuses is
     /// not changed.
     pub async fn save(&mut self, state: &PersistentState<PEERS_MAX, VALUE_MAX>) -> Result<(), StorageError<F::Error>> {
-        if !self.ring.is_open() {
+        self.append(state, ERASURES_ASSUMED).await.map(drop)
+    }
+
+    /// Saves a state, and returns how many of its size pages of so many `erasures` last for.
+    pub(crate) async fn append(&mut self, state: &State, erasures: u32) -> Result<Endurance, StorageError<F::Error>> {
+        if !self.ring.cursor.as_ref().is_some_and(Cursor::is_usable) {
             self.load().await?;
         }
         let mut encoded = [0; State::SIZE_MAX];
-        self.ring.append(state.encode(&mut encoded).map_err(|_| StorageError::Unwritable)?).await
+        self.ring.append(state.encode(&mut encoded).map_err(|_| StorageError::Unwritable)?, erasures).await
     }
 
     /// Erases the range, with any contents. A board that has run needs a new id afterwards.

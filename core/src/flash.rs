@@ -1,0 +1,182 @@
+//! Keeps a node's state in NOR flash, so that a power failure leaves the old state or the new one.
+//!
+//! The program provides a [`NorFlash`] of `embedded-storage`, and a range of at least two *pages* of `ERASE_SIZE` bytes.
+//! A page must hold [`crate::SupervisedNode::BUFFER_SIZE`] bytes. `READ_SIZE` and `WRITE_SIZE` may be up to 32. No word
+//! is written twice, so the flash need not be a `MultiwriteNorFlash`. If a power failure can leave words that fail their
+//! ECC, `read` must return any bytes for those, and no error.
+//!
+//! Erase the range before the first start, and never again. A [`Store`] appends each state to a page, and erases the
+//! next page only when that is full. The embassy driver and the C library write the same bytes. A store also opens
+//! [`crate::slots`], if both begin a page of its range.
+//!
+//! If the latest state decays, the one before is read. The peers notice that as they do
+//! [any old copy](crate::Retirement::RolledBack).
+
+use core::{fmt, ops::Range};
+
+#[doc(no_inline)]
+pub use embedded_storage::nor_flash::{ErrorType, NorFlash, NorFlashErrorKind, ReadNorFlash};
+
+use crate::{
+    PersistentState,
+    ring::{Chunk, Cursor, Found, Layout, Scan},
+    slots::record_size_max,
+};
+
+/// The pages that hold a node's state. Each call borrows the flash, so the program can use its other pages.
+#[derive(Debug)]
+pub struct Store {
+    range: Range<u32>,
+    page_size: u32,
+    word_size: u32,
+    erasures: u32,
+    cursor: Option<Cursor>,
+}
+
+/// How many saves a memory takes in its life: see [`crate::SupervisedNode::handle_stored`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct Endurance(u32);
+
+/// Why a state was not loaded or saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum FlashError<E> {
+    /// The flash's driver has returned an error.
+    Driver(E),
+    /// The range is not made of at least two whole pages, a page is too small, or a word is too large.
+    Range,
+    /// The pages are not erased, and hold no state. Erase them. A node that has run needs a new id then.
+    Damaged,
+    /// A later version has written the state, or firmware with more room. Keep the state, and run that firmware.
+    Incompatible,
+    /// The state was not read back. The flash is worn out or protected.
+    Unwritable,
+}
+
+impl Store {
+    /// Returns the store in a `range` of a flash, in bytes. `erasures` is the data sheet's limit for a page.
+    #[must_use]
+    pub fn new<F: NorFlash>(_flash: &F, range: Range<u32>, erasures: u32) -> Self {
+        Self::with_sizes(range, F::ERASE_SIZE as u32, F::READ_SIZE.max(F::WRITE_SIZE) as u32, erasures)
+    }
+
+    /// Does what [`Self::new`] does, with other sizes than the driver's. A page may be several times its `ERASE_SIZE`,
+    /// if that is too small for a state. Keep the sizes for the life of the board.
+    #[must_use]
+    pub const fn with_sizes(range: Range<u32>, page_size: u32, word_size: u32, erasures: u32) -> Self {
+        Self { range, page_size, word_size, erasures, cursor: None }
+    }
+
+    /// Returns the latest state. If the pages are erased, returns that of a new node with this random `salt`.
+    ///
+    /// # Errors
+    /// [`FlashError`]: the node must not start. With a new state, it could vote twice in one term.
+    pub fn load<F: NorFlash, const PEERS_MAX: usize, const VALUE_MAX: usize, const SIZE: usize>(
+        &mut self,
+        flash: &mut F,
+        salt: [u8; 8],
+        buffer: &mut [u8; SIZE],
+    ) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, FlashError<F::Error>> {
+        const { assert!(SIZE >= record_size_max::<PEERS_MAX, VALUE_MAX>(), "the buffer needs `BUFFER_SIZE` bytes") };
+        self.cursor = None;
+        let layout = Layout::new(self.range.clone(), self.page_size, self.word_size).ok_or(FlashError::Range)?;
+        let buffer = buffer.get_mut(..record_size_max::<PEERS_MAX, VALUE_MAX>()).unwrap_or_default();
+        if buffer.len() as u32 > self.page_size {
+            return Err(FlashError::Range);
+        }
+
+        let mut state = Some(PersistentState::with_value(salt));
+        let mut scan = Scan::new(layout, buffer, 0);
+        let mut chunk = Chunk::ERASED;
+        while let Some((address, bytes)) = scan.next_read(&mut chunk) {
+            flash.read(address, bytes).map_err(FlashError::Driver)?;
+            match scan.take(bytes) {
+                Some(Found::Payload(payload)) => state = PersistentState::decode(payload).ok(),
+                Some(Found::Incompatible) => state = None,
+                None => {}
+            }
+        }
+
+        let state = state.ok_or(FlashError::Incompatible)?;
+        self.cursor = Some(scan.finish().ok_or(FlashError::Damaged)?);
+        Ok(state)
+    }
+
+    /// Writes a state, and reads it back. Returns how many states of its size the pages last for.
+    ///
+    /// # Errors
+    /// [`FlashError`]: the pages hold the previous state, or this one. What [`Self::load`] refuses is not changed.
+    pub fn save<F: NorFlash, const PEERS_MAX: usize, const VALUE_MAX: usize, const SIZE: usize>(
+        &mut self,
+        flash: &mut F,
+        state: &PersistentState<PEERS_MAX, VALUE_MAX>,
+        buffer: &mut [u8; SIZE],
+    ) -> Result<Endurance, FlashError<F::Error>> {
+        if !self.cursor.as_ref().is_some_and(Cursor::is_usable) {
+            self.load::<F, PEERS_MAX, VALUE_MAX, SIZE>(flash, state.salt, buffer)?;
+        }
+        let cursor = self.cursor.as_mut().ok_or(FlashError::Unwritable)?;
+        let payload = state.encode(buffer).map_err(|_| FlashError::Unwritable)?;
+
+        let mut record = cursor.begin(payload).ok_or(FlashError::Unwritable)?;
+        if let Some(page) = cursor.make_room(&record) {
+            flash.erase(page.start, page.end).map_err(FlashError::Driver)?;
+        }
+
+        let address = cursor.reserve(&record);
+        let mut chunk = Chunk::ERASED;
+        while let Some((offset, words)) = record.next_words(&mut chunk) {
+            write_and_check(flash, address + offset, words)?;
+        }
+        Ok(cursor.commit(&record, self.erasures))
+    }
+}
+
+impl Endurance {
+    /// That of FRAM or of a disk.
+    pub const UNLIMITED: Self = Self(u32::MAX);
+
+    /// Returns the endurance of a memory that lasts for so many saves.
+    #[must_use]
+    pub const fn from_saves(saves: u32) -> Self {
+        Self(saves)
+    }
+
+    /// Returns the number of saves.
+    #[must_use]
+    pub const fn saves(self) -> u32 {
+        self.0
+    }
+}
+
+fn write_and_check<F: NorFlash>(flash: &mut F, address: u32, words: &[u8]) -> Result<(), FlashError<F::Error>> {
+    flash.write(address, words).map_err(FlashError::Driver)?;
+
+    let mut chunk = Chunk::ERASED;
+    let stored = chunk.first(words.len());
+    flash.read(address, stored).map_err(FlashError::Driver)?;
+    if stored == words { Ok(()) } else { Err(FlashError::Unwritable) }
+}
+
+impl<E: fmt::Debug> fmt::Display for FlashError<E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Driver(error) => return write!(f, "the flash of the state has failed: {error:?}"),
+            Self::Range => "the range needs two whole pages that each hold a state, with words of up to 32 bytes",
+            Self::Damaged => "the pages hold no state; erase them, and give a node that has run a new id",
+            Self::Incompatible => "a later version or firmware with more room has written the state; run that again",
+            Self::Unwritable => "the state was not read back; the flash is worn out or protected",
+        })
+    }
+}
+
+impl<E: fmt::Debug> core::error::Error for FlashError<E> {}
+
+#[cfg(feature = "defmt")]
+impl defmt::Format for Store {
+    fn format(&self, f: defmt::Formatter<'_>) {
+        defmt::write!(f, "Store({})", self.range);
+    }
+}

@@ -1,0 +1,187 @@
+//! Reads a ring from its start to its end, and finds the latest record and the place of the next.
+//!
+//! The caller gets the very bytes whose checksum was right. A weak bit could differ at a second read.
+
+use super::{
+    Cursor,
+    layout::{Chunk, ERASED, Layout},
+    record::{FORMAT, HEADER_SIZE, MAGIC, RingHeader, UNCHECKED_SIZE, crc32},
+};
+use crate::encoding::fnv1a;
+
+/// Fill the bytes of [`Self::next_read`] and pass them to [`Self::take`], until there are none.
+#[derive(Debug)]
+pub struct Scan<'b> {
+    layout: Layout,
+    /// It holds the largest record.
+    buffer: &'b mut [u8],
+    own_until: u32,
+
+    page: u32,
+    first_word: u32,
+    /// Where the next record may begin in that page, and from where on the page is erased so far.
+    offset: u32,
+    used: u32,
+    reading: Option<Reading>,
+
+    /// The page of the latest record, its erased bytes, and the record's number.
+    latest_page: Option<u32>,
+    free: u32,
+    sequence: u32,
+    first_erased_page: Option<u32>,
+    last_foreign_page: Option<u32>,
+}
+
+/// An intact record that is later than all that were found before.
+#[derive(Debug)]
+pub enum Found<'a> {
+    /// Its payload.
+    Payload(&'a [u8]),
+    /// It has a later format, or is larger than the buffer. Going back to the one before would forget a vote.
+    Incompatible,
+}
+
+/// A record whose first `size` bytes were read.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    header: RingHeader,
+    size: usize,
+    crc: u32,
+}
+
+impl<'b> Scan<'b> {
+    /// Begins a scan. Data below the address `own_until` count as a torn attempt at the first record.
+    pub const fn new(layout: Layout, buffer: &'b mut [u8], own_until: u32) -> Self {
+        Self {
+            layout,
+            buffer,
+            own_until,
+            page: layout.start,
+            first_word: 0,
+            offset: 0,
+            used: 0,
+            reading: None,
+            latest_page: None,
+            free: 0,
+            sequence: 0,
+            first_erased_page: None,
+            last_foreign_page: None,
+        }
+    }
+
+    /// Returns the address to read next, and the bytes to fill.
+    pub fn next_read<'c>(&mut self, chunk: &'c mut Chunk) -> Option<(u32, &'c mut [u8])> {
+        if self.offset == self.layout.page_size {
+            self.end_page();
+        }
+        let offset = self.offset + self.reading.map_or(0, |reading| reading.size as u32);
+        let bytes = chunk.first((self.layout.page_size - offset) as usize);
+        (self.page < self.layout.end).then_some((self.page + offset, bytes))
+    }
+
+    /// Processes the bytes that were read.
+    pub fn take(&mut self, bytes: &[u8]) -> Option<Found<'_>> {
+        let Some(mut reading) = self.reading.take().or_else(|| self.begin_record(bytes)) else {
+            self.skip_words(bytes);
+            return None;
+        };
+
+        for byte in bytes {
+            if let Some(place) = self.buffer.get_mut(reading.size) {
+                *place = *byte;
+            }
+            if reading.size >= UNCHECKED_SIZE {
+                reading.crc = crc32(reading.crc, &[*byte]);
+            }
+            reading.size += 1;
+            if reading.size == reading.header.size() {
+                return self.end_record(reading);
+            }
+        }
+        self.reading = Some(reading);
+        None
+    }
+
+    /// Returns the place of the next record; none if the pages have no record, but other data.
+    #[must_use]
+    pub fn finish(&self) -> Option<Cursor> {
+        let layout = self.layout;
+        if let Some(page) = self.latest_page {
+            // One number is left out. A torn record may have it, and its weak cells may read as intact at a later start.
+            let sequence = self.sequence.saturating_add(1);
+            return Some(Cursor { free: self.free, sequence, ..Cursor::after(layout, page) });
+        }
+
+        // Each attempt at the first record takes an erased page, because a torn erasure would look like foreign data.
+        // When none is left, the first page is erased, so from then on it may hold anything.
+        match (self.first_erased_page, self.last_foreign_page) {
+            (Some(page), None) => Some(Cursor::first(layout, page, layout.page_size)),
+            (None, foreign) if foreign <= Some(layout.start) => Some(Cursor::first(layout, layout.last_page(), 0)),
+            _ => None,
+        }
+    }
+
+    fn begin_record(&mut self, bytes: &[u8]) -> Option<Reading> {
+        if self.offset == 0 {
+            self.first_word = u32::from_le_bytes(*bytes.first_chunk()?);
+        }
+        let header = RingHeader::parse(bytes, self.offset == 0)?;
+        let fits = header.size() as u32 <= self.layout.page_size - self.offset;
+        fits.then_some(Reading { header, size: 0, crc: 0 })
+    }
+
+    fn end_record(&mut self, Reading { header, size, crc }: Reading) -> Option<Found<'_>> {
+        let payload = self.buffer.get(HEADER_SIZE..size).filter(|_| header.format == FORMAT);
+        let is_intact = if header.is_of_slot {
+            // The header of a slot has a checksum of its own.
+            payload.is_none_or(|payload| fnv1a(payload.iter()) == header.checksum)
+        } else {
+            crc == header.checksum
+        };
+
+        // The length of a damaged record is unknown, so the search goes on at its next word.
+        self.offset += if is_intact { self.layout.padded(size) } else { self.layout.word_size };
+        self.used = self.offset;
+        if !is_intact || header.sequence < self.sequence {
+            return None;
+        }
+
+        self.latest_page = Some(self.page);
+        self.sequence = header.sequence;
+        Some(payload.map_or(Found::Incompatible, Found::Payload))
+    }
+
+    /// Goes on to the next word that may begin a record.
+    fn skip_words(&mut self, mut bytes: &[u8]) {
+        while let Some((word, rest)) = bytes.split_at_checked(self.layout.word_size as usize) {
+            self.offset += self.layout.word_size;
+            if word.iter().any(|byte| *byte != ERASED) {
+                self.used = self.offset;
+            }
+            if rest.first_chunk() == Some(&MAGIC.to_le_bytes()) {
+                return;
+            }
+            bytes = rest;
+        }
+    }
+
+    fn end_page(&mut self) {
+        if self.latest_page == Some(self.page) {
+            self.free = self.layout.page_size - self.used;
+        } else if self.used == 0 {
+            self.first_erased_page.get_or_insert(self.page);
+        } else if self.page + self.used > self.own_until && !self.is_torn_attempt() {
+            self.last_foreign_page = Some(self.page);
+        }
+
+        self.page += self.layout.page_size;
+        self.offset = 0;
+        self.used = 0;
+    }
+
+    /// Returns whether the page holds only a part of one record.
+    const fn is_torn_attempt(&self) -> bool {
+        let size_max = if self.first_word == MAGIC { self.buffer.len() } else { HEADER_SIZE };
+        self.first_word & MAGIC == MAGIC && self.used <= self.layout.padded(size_max)
+    }
+}
