@@ -198,7 +198,8 @@ fn check(target: &dyn Fn(&[u8]), input: &[u8]) {
         let features = if cfg!(feature = "ascon") { " --features ascon" } else { "" };
         let test = thread::current().name().unwrap_or_default().to_owned();
         println!("{failure}\nTo repeat it with all events:");
-        println!("FUZZ_INPUT={input} cargo test -p symphony-raft{features} --test core {test}");
+        // Each shell has its own way to set a variable, so cargo sets it.
+        println!("cargo test -p symphony-raft{features} --test core {test} --config \"env.FUZZ_INPUT='{input}'\"");
     }
     // Unlike `panic!`, this prints no backtrace.
     panic::resume_unwind(Box::new(()));
