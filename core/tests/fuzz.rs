@@ -6,6 +6,8 @@
 //! | `FUZZ_SECONDS` | Each seeded test goes on with the following seeds for that long |
 //! | `FUZZ_INPUT` | Runs only this input, which a failure has printed, and shows all its events |
 
+mod supervised;
+
 use std::{
     cell::OnceCell,
     env, fs, panic,
@@ -23,6 +25,7 @@ use crate::common::fuzz::{
         contents::{contents, damaged_plaintexts},
         extremes::extremes,
         forgeries::forgeries,
+        handovers::failed_handovers,
         lengths::lengths,
         noise, operations, traffic,
     },
@@ -49,6 +52,14 @@ fn authentic_traffic_counts_once_and_breaks_no_promise() {
 #[test]
 fn any_order_of_events_does_no_harm() {
     search(&operations, kept("operations"), |seed| lists_of_steps(Rng::new(seed, 1), 100));
+}
+
+#[test]
+fn a_hand_over_to_a_silent_successor_is_final() {
+    search(&failed_handovers, Vec::new(), |seed| {
+        let mut rng = Rng::new(seed, 5);
+        (0..60).map(|_| noise(5 * STEP_SIZE, &mut rng)).collect()
+    });
 }
 
 #[test]

@@ -10,6 +10,7 @@
 //! | `journal` | Lists the events of an input |
 //! | `failure` | Shortens a failing input, and describes it |
 //! | `situations` | Names what the inputs must reach |
+//! | `supervised` | Runs a whole cluster of supervised nodes instead, with its own inputs and oracle |
 
 /// Fails with a [`rules::Rule`] unless the condition holds. The text continues "the node …".
 macro_rules! require {
@@ -33,6 +34,7 @@ pub mod rng;
 mod rules;
 pub mod setup;
 pub mod situations;
+pub mod supervised;
 
 use std::{collections::BTreeMap, sync::Arc};
 

@@ -9,12 +9,14 @@ pub mod contents;
 mod elections;
 pub mod extremes;
 pub mod forgeries;
+pub mod handovers;
 pub mod lengths;
 mod messages;
 mod network;
 mod outdated;
 mod peers;
 mod program;
+pub mod reports;
 
 use symphony_raft::{Member, MemberKind, NodeId};
 
@@ -30,7 +32,7 @@ pub const STEP_SIZE: usize = 4;
 const STEPS_MAX: usize = 200;
 
 /// An action, and how often it is chosen in relation to the others.
-type Action = (usize, fn(&mut Subject, &mut Rng));
+pub(super) type Action<T = Subject> = (usize, fn(&mut T, &mut Rng));
 
 /// What happens among peers that follow the protocol, more or less.
 const PLAUSIBLE: &[Action] = &[
@@ -99,10 +101,20 @@ pub fn noise(size: usize, rng: &mut Rng) -> Vec<u8> {
     words.as_flattened()[..size].to_vec()
 }
 
+/// Returns a generator for each step of an input.
+pub(super) fn steps(input: &[u8]) -> impl Iterator<Item = Rng> {
+    input.as_chunks().0.iter().map(|step| Rng::new(u32::from_le_bytes(*step).into(), 0))
+}
+
+/// Returns each action as often as its weight says.
+pub(super) fn weighted<T>(actions: &[Action<T>]) -> Vec<fn(&mut T, &mut Rng)> {
+    actions.iter().flat_map(|(weight, action)| std::iter::repeat_n(*action, *weight)).collect()
+}
+
 fn play(input: &[u8], actions: &[Action]) {
     journal::take();
-    let actions: Vec<_> = actions.iter().flat_map(|(weight, action)| std::iter::repeat_n(*action, *weight)).collect();
-    let mut steps = input.as_chunks().0.iter().map(|step| Rng::new(u32::from_le_bytes(*step).into(), 0));
+    let actions = weighted(actions);
+    let mut steps = steps(input);
     let Some(mut first) = steps.next() else { return };
     let mut subject = any_subject(&mut first);
 

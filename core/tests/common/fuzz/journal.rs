@@ -37,6 +37,11 @@ pub enum Entry {
     Event(Event),
     Became(Role, Term),
     Wrote(Arc<PlainDocument>),
+    /// A damaged report arrives from this node.
+    Report(NodeId, u16),
+    Text(String),
+    /// An entry about one of several nodes.
+    OfNode(NodeId, Box<Entry>),
 }
 
 /// A datagram, and the node as the datagram has found it.
@@ -77,8 +82,13 @@ pub fn take() -> Vec<Line> {
 
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:>10}  ", self.at.as_micros())?;
-        match &self.entry {
+        write!(f, "{:>10}  {}", self.at.as_micros(), self.entry)
+    }
+}
+
+impl fmt::Display for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
             Entry::Started(id, Options { timing, has_exclusive_leases, .. }) => {
                 let leases = if *has_exclusive_leases { "exclusive" } else { "plain" };
                 let timeout = timing.election_timeout_min.as_millis();
@@ -103,6 +113,9 @@ impl fmt::Display for Line {
             Entry::Event(event) => write!(f, "reports {event:?}"),
             Entry::Became(role, term) => write!(f, "is {role} in term {}", term.0),
             Entry::Wrote(document) => write!(f, "writes {document}"),
+            Entry::Report(from, bits) => write!(f, "gets the report {bits:#06x} from n{}", from.0),
+            Entry::Text(text) => f.write_str(text),
+            Entry::OfNode(id, entry) => write!(f, "n{} {entry}", id.0),
         }
     }
 }
