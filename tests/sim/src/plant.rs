@@ -13,6 +13,7 @@ mod leases;
 mod memory;
 mod secure;
 mod succession;
+mod supervised;
 mod traffic;
 
 use std::{process::ExitCode, time::Instant};
@@ -106,6 +107,7 @@ pub fn plants() -> impl Iterator<Item = &'static Plant> {
         memory::PLANTS,
         datagrams::PLANTS,
         traffic::PLANTS,
+        supervised::PLANTS,
     ]
     .into_iter()
     .flatten()
