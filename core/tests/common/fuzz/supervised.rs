@@ -46,13 +46,23 @@ const TIMING: Timing = Timing {
     ..Timing::LOCAL
 };
 
-const FOUNDERS: [&[Member]; 6] = [
+const FOUNDERS: [&[Member]; 7] = [
     &[Member::voter(1), Member::voter(2)],
     &[Member::voter(1), Member::voter(2), Member::voter(3)],
     &[Member::voter(1), Member::voter(2), Member::witness(3)],
     &[Member::voter(1), Member::voter(9).with_priority(1), Member::voter(u16::MAX)],
     &[Member::voter(1), Member::voter(2), Member::voter(3), Member::observer(4)],
     &[Member::voter(1), Member::voter(2), Member::voter(3), Member::voter(4), Member::witness(5)],
+    // All places are taken.
+    &[
+        Member::voter(1),
+        Member::voter(2),
+        Member::voter(3),
+        Member::voter(4),
+        Member::voter(5),
+        Member::voter(6),
+        Member::voter(7),
+    ],
 ];
 
 /// Runs an input, and returns the situations that it has reached. The first step chooses the founders.

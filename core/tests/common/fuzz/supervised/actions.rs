@@ -35,8 +35,14 @@ const LONG_FAULT: Duration = Duration::from_secs(50);
 
 /// Hand-overs.
 impl SupervisedCluster {
-    /// Gives the leader a reason to hand over, and runs until it has sent `TimeoutNow`.
     fn hand_over(&mut self, rng: &mut Rng) {
+        let leader = self.leader().id();
+        self.begin_handover(rng);
+        self.allow_leading(leader);
+    }
+
+    /// Gives the leader a reason to hand over, and runs until it has sent `TimeoutNow`.
+    fn begin_handover(&mut self, rng: &mut Rng) {
         let now = self.now;
         let leader = self.leader().id();
         let term = self.leader().term();
@@ -54,15 +60,14 @@ impl SupervisedCluster {
         if self.oracle.successor(term).is_some() && !self.has_vote(leader) {
             self.oracle.reach(Situation::LeaderLeaves);
         }
-        self.allow_leading(leader);
     }
 
     /// Silences a successor while `TimeoutNow` is on its way. The leader gets further calls until it has given up.
     fn lose_successor(&mut self, rng: &mut Rng) {
         let leader = self.leader().id();
         let term = self.leader().term();
-        self.hand_over(rng);
-        let Some(successor) = self.oracle.successor(term) else { return };
+        self.begin_handover(rng);
+        let Some(successor) = self.oracle.successor(term) else { return self.allow_leading(leader) };
 
         let time = rng.pick(&[HEARTBEAT * 2, TIMEOUT, TIMEOUT * 2, TIMEOUT * 2]);
         match rng.below(6) {
@@ -81,6 +86,7 @@ impl SupervisedCluster {
             }
             self.run(ms(rng.range(1, HEARTBEAT.as_millis())));
         }
+        self.allow_leading(leader);
         self.allow_leading(successor);
     }
 
@@ -195,13 +201,20 @@ impl SupervisedCluster {
 
     fn break_briefly(&mut self, rng: &mut Rng) {
         let time = HEARTBEAT * rng.pick(&[2, 4, 8, 16]);
-        self.break_any(time, rng);
+        self.break_board(self.any_board(rng), time, rng);
     }
 
-    /// Lets a fault last while no report is damaged. The next steps meet the reports of the nodes themselves.
+    /// Lets faults of followers last while no report is damaged. The next steps meet the reports of the nodes themselves.
     fn break_for_long(&mut self, rng: &mut Rng) {
+        let leader = self.leader().id();
+        let followers: Vec<_> = self.boards.keys().copied().filter(|id| *id != leader).collect();
+        let time = LONG_FAULT + TIMEOUT * 4;
+        self.cut(rng.pick(&followers), rng.pick(&followers), time);
+        for _ in 0..followers.len() - 1 {
+            self.break_board(rng.pick(&followers), time, rng);
+        }
+
         let percent = std::mem::take(&mut self.damage.percent);
-        self.break_any(LONG_FAULT + TIMEOUT * 4, rng);
         self.run(LONG_FAULT);
         self.damage.percent = percent;
     }
@@ -214,8 +227,7 @@ impl SupervisedCluster {
         self.damage.percent = rng.pick(&[2, 10, 25]);
     }
 
-    fn break_any(&mut self, time: Duration, rng: &mut Rng) {
-        let id = self.any_board(rng);
+    fn break_board(&mut self, id: NodeId, time: Duration, rng: &mut Rng) {
         let until = self.now + time;
         match rng.below(6) {
             0 => self.freeze(id, time),
@@ -223,11 +235,7 @@ impl SupervisedCluster {
             2 => self.act_on(id, &lasting("cannot save", time)).saves_fail_until = until,
             3 => self.act_on(id, &lasting("fails its self-test", time)).self_test_fails_until = until,
             4 => self.act_on(id, &lasting("hangs at its work", time)).work_hangs_until = until,
-            _ => {
-                let other = self.any_member(rng);
-                self.act_on(id, &lasting(&format!("cannot reach n{}", other.0), time));
-                self.network.cut(id, other, until);
-            }
+            _ => self.cut(id, self.any_member(rng), time),
         }
     }
 
@@ -241,6 +249,11 @@ impl SupervisedCluster {
 
     fn freeze(&mut self, id: NodeId, time: Duration) {
         self.act_on(id, &lasting("is frozen", time)).frozen_until = self.now + time;
+    }
+
+    fn cut(&mut self, from: NodeId, to: NodeId, time: Duration) {
+        self.act_on(from, &lasting(&format!("cannot reach n{}", to.0), time));
+        self.network.cut(from, to, self.now + time);
     }
 
     fn mute(&mut self, id: NodeId, time: Duration) {

@@ -19,6 +19,9 @@ use crate::common::{
 const NAME_SHIFT: u32 = 5;
 const RANK_BITS: u32 = 6;
 
+/// The sender can neither save nor work.
+const OWN_FAULTS: u16 = 0b11;
+
 /// A report that its sender has not made.
 #[derive(Clone, Copy)]
 pub struct DamagedReport {
@@ -70,6 +73,10 @@ impl Damage {
 
         let mut report = self.rng.pick(&[member, self.leaver.unwrap_or(member), noise]);
         report.bits ^= self.rng.below(1 << NAME_SHIFT) as u16;
+        if self.rng.percent(50) {
+            // Together, such reports have more faults than a leader has room for alarms.
+            report.bits |= OWN_FAULTS;
+        }
         report
     }
 }
