@@ -198,6 +198,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
         Some((own, others))
     }
 
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 320 bytes on a Cortex-M3.
     pub(crate) fn count(&self, kind: MemberKind) -> u32 {
         u32::from(self.own.kind == kind) + self.others.iter().map(|member| u32::from(member.kind == kind)).sum::<u32>()
     }

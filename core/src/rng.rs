@@ -23,6 +23,7 @@ impl Rng {
         self
     }
 
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 100 bytes on a Cortex-M3.
     fn next(&mut self) -> u32 {
         let state = self.0;
         self.0 = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(2 * 54 + 1);

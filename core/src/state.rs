@@ -114,6 +114,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
     ///
     /// # Errors
     /// [`StateError::UnknownFormat`], [`StateError::Corrupt`].
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 130 bytes on a Cortex-M3.
     pub fn decode(bytes: &[u8]) -> Result<Self, StateError> {
         let format = *bytes.first().ok_or(StateError::Corrupt)?;
         if !matches!(format, FORMAT | FORMAT_WITHOUT_PROMISE) {

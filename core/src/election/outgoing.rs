@@ -34,6 +34,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 90 bytes on a Cortex-M3.
     pub(super) fn send_to(&mut self, to: NodeId, message: Pending) {
         if let Some(peer) = self.peers.iter_mut().find(|peer| peer.member.id == to) {
             peer.send(message);

@@ -120,6 +120,7 @@ impl Peer {
     }
 
     /// Records a time on the peer's clock, unless a later one is known.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 260 bytes on a Cortex-M3.
     pub(super) fn record_timestamp(&mut self, sent: Instant) {
         self.timestamp = self.timestamp.max(Some(sent));
     }
