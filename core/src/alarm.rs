@@ -1,6 +1,13 @@
 //! Alarms: problems that need a person.
 
-use crate::{config::Timing, time::Instant, types::NodeId};
+use crate::{
+    config::Timing,
+    time::{Duration, Instant},
+    types::NodeId,
+};
+
+/// How long an alarm outlasts a short fault, so that a person sees it.
+pub(crate) const ALARM_TIME: Duration = Duration::from_secs(600);
 
 /// A problem that needs a person. Unless stated otherwise, those about peers are proved by an authentic, fresh answer
 /// of the peer, and end when the peer answers as it should.
@@ -79,7 +86,7 @@ pub enum Alarm {
     },
     /// Two members with a vote answer the leader, but not each other, so they may be unable to elect the next one. A
     /// supervised node raises this alarm, on both of them and on the leader, when their probes have failed for as long
-    /// as a member may be [silent](Self::MemberSilent).
+    /// as a member may be [silent](Self::MemberSilent), or fail [too often](Self::MemberUnreliable).
     Unreachable {
         /// The member with the lower id.
         node: NodeId,
@@ -92,8 +99,8 @@ pub enum Alarm {
         /// The member, which may be this node.
         node: NodeId,
     },
-    /// A member has restarted five times, each within ten minutes of the last. Each restart wears the storage of all
-    /// members. The other supervised nodes raise this alarm. It ends after three times the longest of those gaps.
+    /// A member has restarted five times, each soon after the last: within 30 minutes with [`Timing::ETHERNET`]. The
+    /// other supervised nodes raise this alarm. It ends after three times the longest of those gaps.
     KeepsRestarting {
         /// The member, which may be this node if it leads.
         node: NodeId,
@@ -104,15 +111,37 @@ pub enum Alarm {
         /// The voter.
         node: NodeId,
     },
-    /// This node campaigns again and again, but no leadership lasts. Usually saves or datagrams take longer than the
+    /// One election follows the other, but no leadership lasts. Usually saves or datagrams take longer than the
     /// election timeout. Only a supervised node raises this alarm.
     ElectionsFail,
-    /// The loop around a [`crate::SupervisedNode`] has stood still for so long that a leader's output would go off. The
+    /// The loop around a [`crate::SupervisedNode`] stands still so long or so often that a leader's output would go off. The
     /// alarm ends after ten minutes, but not while the latest save was that slow. The drivers never raise it.
     LoopStalled(Stall),
     /// This machine has resumed from a snapshot of its memory, and may have repeated nonces. The node has started over
     /// as a new incarnation. Change the key. The alarm ends when the node sends with another key, or is restarted.
     SnapshotResumed,
+    /// The work keeps being interrupted, or would be on this node, and neither [`Self::LoopStalled`] nor
+    /// [`Self::ElectionsFail`] says why. A supervised node raises this alarm. With [`Timing::ETHERNET`], it ends 10 to
+    /// 30 minutes after the last interruption.
+    WorkInterrupted,
+    /// A member saves so often that its flash would not last for a year. A supervised node raises this alarm, on that
+    /// member and on the leader. It lasts for at least ten minutes.
+    FlashWears {
+        /// The member, which may be this node.
+        node: NodeId,
+    },
+    /// A member answers too little of the time, so the work would keep stopping after the next failure. A supervised
+    /// leader raises this alarm. With [`Timing::ETHERNET`], it lasts for ten minutes, or until the member restarts.
+    MemberUnreliable {
+        /// The member.
+        node: NodeId,
+    },
+    /// The clock of a member stands, or runs at another speed than this node's. A supervised leader raises this alarm.
+    /// It lasts as [`Self::MemberUnreliable`] does.
+    ClockDiffers {
+        /// The member.
+        node: NodeId,
+    },
 }
 
 impl Alarm {
@@ -257,6 +286,18 @@ impl core::fmt::Display for Alarm {
             Self::SnapshotResumed => f.write_str(
                 "this machine has resumed from a snapshot, and may have repeated nonces; change the cluster's key",
             ),
+            Self::WorkInterrupted => f.write_str(
+                "the work keeps being interrupted, or would be on this node; look for slow steps, resets and bad links",
+            ),
+            Self::FlashWears { node } => {
+                write!(f, "node {} saves too often for its flash; look for frequent values and elections", node.0)
+            }
+            Self::MemberUnreliable { node } => {
+                write!(f, "node {} answers too little of the time; check its network and its load", node.0)
+            }
+            Self::ClockDiffers { node } => {
+                write!(f, "the clock of node {} stands, or has another speed than this node's; check both", node.0)
+            }
             Self::ElectionsFail => f.write_str(
                 "elections keep failing; make the election timeouts longer than a save and a round trip take",
             ),

@@ -69,6 +69,7 @@ use candidate::Rounds;
 pub use events::PeerView;
 use events::Reported;
 use exclusive::{Exclusive, LeaseKind};
+pub(crate) use leader::Answer;
 use leader::Leadership;
 pub(crate) use outgoing::Outgoing;
 use peer::{Peer, Pending};
@@ -213,6 +214,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     }
 
     /// Processes a message from the peer with this index.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 110 bytes on a Cortex-M3.
     pub(crate) fn receive(&mut self, from: usize, Message { term, document, body }: Message) {
         let Some(member) = self.peers.get(from).map(|peer| peer.member) else { return };
         self.end_isolation();
@@ -378,6 +380,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         }
     }
 
+    /// Returns when a heartbeat has last counted; [`Instant::MIN`] if none has.
+    pub(crate) fn leader_heard_at(&self) -> Instant {
+        self.last_heartbeat.map_or(Instant::MIN, |heartbeat| heartbeat.at)
+    }
+
     fn restart_election_timer(&mut self) {
         let timeout = self.draw_election_timeout();
         self.start_election_timer(timeout);
@@ -399,6 +406,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         timing.election_timeout_min + Duration::from_micros(self.rng.up_to(range).into())
     }
 
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 80 bytes on a Cortex-M3.
     fn may_campaign(&self) -> bool {
         self.document().own.kind == MemberKind::Voter
             && !self.paused

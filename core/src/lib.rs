@@ -7,72 +7,112 @@
 //! # A supervised node
 //!
 //! A [`SupervisedNode`] runs your work on one machine at a time, moves it when it fails, and raises alarms. The program
-//! brings a socket, a clock, two [`slots`] of flash or EEPROM, and a hardware timer that switches its output off:
+//! brings a socket, a clock, two pages of [`flash`], and a hardware timer that switches its output off. Here, two
+//! controllers and a witness drive a pump. `Board` and `Network` are your own drivers, and the board is a `NorFlash`:
 //!
 //! ```no_run
 //! use symphony_raft::{
-//!     ClusterId, Config, Duration, KeyRing, Member, NodeId, Output, SupervisedNode, Timing, slots,
+//!     ClusterId, Config, Duration, Member, Output, SupervisedNode, Timing,
+//!     flash::Store,
 //!     supervised::{Setup, Work},
 //! };
-//! # struct Board;
-//! # impl Board {
-//! #     fn send(&mut self, _: NodeId, _: &[u8]) {}
-//! #     fn receive<'a>(&mut self, _: &'a mut [u8], _: Duration) -> Option<&'a mut [u8]> { None }
-//! #     fn regulate(&mut self) -> Result<(), ()> { Ok(()) }
-//! #     fn close_relay_for(&mut self, _: Duration) {}
-//! #     fn set_alarm_lamp(&mut self, _: bool) {}
+//! # use symphony_raft::{Instant, KeyRing, NodeId, flash::{NorFlash, NorFlashErrorKind}};
+//! # pub trait Board: NorFlash<Error = NorFlashErrorKind> {
+//! #     fn now(&self) -> Instant;
+//! #     fn run_pump_for(&mut self, _: Duration);
+//! #     fn test_sensor(&mut self) -> bool;
+//! #     fn read_keypad(&mut self);
+//! #     fn set_alarm_lamp(&mut self, _: bool);
 //! # }
-//! # fn now() -> symphony_raft::Instant { symphony_raft::Instant::MIN }
+//! # pub trait Network {
+//! #     fn receive<'a>(&mut self, _: Instant, _: &'a mut [u8]) -> Option<&'a mut [u8]>;
+//! #     fn broadcast(&mut self, _: Instant, _: &[u8]);
+//! # }
+//! # fn regulate(_: &mut Node, _: &mut impl Board) -> Option<()> { None }
+//! # fn sleep_unless_a_datagram_arrives(_: Duration) {}
 //! # fn random() -> u64 { 1 }
-//! # fn run(id: NodeId, keys: KeyRing, mut flash: impl slots::SlotMemory<Error = ()>, mut board: Board)
-//! # -> Result<(), Box<dyn std::error::Error>> {
 //!
 //! type Node = SupervisedNode<3>; // Room for two peers and a spare.
 //! const RELAY_OPENS: Duration = Duration::from_millis(25);
+//! const STEP: Duration = Duration::from_millis(50);
+//! const DATAGRAMS_PER_TURN: usize = 32;
 //!
+//! # fn run(id: NodeId, keys: KeyRing, mut board: impl Board, mut network: impl Network)
+//! # -> Result<(), Box<dyn std::error::Error>> {
 //! let members = [Member::voter(1), Member::voter(2), Member::witness(3)];
 //! let config = Config::new(ClusterId(*b"pumping station "), id, &members, Timing::ETHERNET, keys, random())?;
-//! let mut buffer = [0; Node::BUFFER_SIZE];
-//! let state = slots::load(&mut flash, random().to_le_bytes(), &mut buffer)?;
-//! let mut node = Node::new(Setup::new(config, state, RELAY_OPENS)?, now());
-//!
+//! let mut store = Store::new(&board, 0..8192, 10_000); // Two pages of 10,000 erasures.
+//! let state = store.load(&mut board, random().to_le_bytes(), &mut [0; Node::BUFFER_SIZE])?;
+//! let mut node = Node::new(Setup::new(config, state, RELAY_OPENS)?, board.now());
 //! loop {
-//!     match node.work(now()) {
-//!         Work::Run(lease) => match board.regulate() {
-//!             Ok(()) => board.close_relay_for(lease.remaining(now())),
-//!             Err(_) => node.work_failed(now()),
+//!     control(&mut node, &mut board);
+//!     sleep_unless_a_datagram_arrives(serve(&mut node, &mut store, &mut board, &mut network));
+//! }
+//! # }
+//!
+//! /// Takes one step of the work.
+//! pub fn control(node: &mut Node, board: &mut impl Board) {
+//!     match node.work(board.now()) {
+//!         Work::Run(lease) => match regulate(node, board) {
+//!             Some(()) => board.run_pump_for(lease.remaining(board.now())),
+//!             None => node.work_failed(board.now()),
 //!         },
 //!         Work::Skip => {}
 //!         Work::Stop => {
-//!             board.close_relay_for(Duration::ZERO);
-//!             node.work_stopped(now());
+//!             board.run_pump_for(Duration::ZERO);
+//!             node.work_stopped(board.now());
+//!             // An entry would be stale at the next failover.
+//!             board.read_keypad();
 //!         }
 //!     }
+//!     node.set_self_test(board.test_sensor());
 //!     board.set_alarm_lamp(node.alarms().next().is_some());
+//! }
 //!
-//!     let wait = loop {
-//!         match node.poll(now(), &mut buffer) {
-//!             Output::Save(state) => match slots::save(&mut flash, &state, &mut buffer) {
-//!                 Ok(()) => node.handle_saved(now(), &state),
-//!                 Err(_) => node.handle_save_failed(now()),
+//! /// Moves datagrams and states, and returns the time until the next turn.
+//! pub fn serve(node: &mut Node, store: &mut Store, board: &mut impl Board, network: &mut impl Network) -> Duration {
+//!     let mut buffer = [0; Node::BUFFER_SIZE];
+//!     for _ in 0..DATAGRAMS_PER_TURN {
+//!         let Some(datagram) = network.receive(board.now(), &mut buffer) else { break };
+//!         let _ = node.receive(board.now(), datagram);
+//!     }
+//!
+//!     loop {
+//!         match node.poll(board.now(), &mut buffer) {
+//!             Output::Save(state) => match store.save(board, &state, &mut buffer) {
+//!                 Ok(endurance) => node.handle_stored(board.now(), &state, endurance),
+//!                 Err(_) => node.handle_save_failed(board.now()),
 //!             },
-//!             Output::Send { to, datagram } => board.send(to, datagram),
+//!             // A broadcast needs no ARP, so a dead member cannot block the socket.
+//!             Output::Send { datagram, .. } => network.broadcast(board.now(), datagram),
 //!             Output::Event(_) => {}
-//!             Output::Wait(time) => break time,
+//!             Output::Wait(time) => return time.min(STEP),
 //!         }
-//!     };
-//!     if let Some(datagram) = board.receive(&mut buffer, wait) {
-//!         let _ = node.receive(now(), datagram);
 //!     }
 //! }
-//! # }
 //! ```
 //!
-//! **On smoltcp and on the sockets of a W5500, send every datagram to the subnet's broadcast address.** Otherwise the
-//! socket waits for the ARP reply of a dead member, and the cluster loses its leader. Before you ship, go through the
-//! checklist in the repository's `docs/own-firmware.md`. `node-mcu/superloop` there is a controller on smoltcp.
+//! A turn may take a third of a lease: 0.3 s with this timing. `node-mcu/superloop` in the repository is the whole
+//! controller, on smoltcp. Before you ship, go through the checklist in `docs/own-firmware.md` there.
 //!
-//! Two drivers run this loop for async work: `symphony_node_mcu::driver` on embassy, and `symphony-adapters` on tokio.
+//! # On embassy
+//!
+//! `symphony_node_mcu::driver` runs that loop beside your tasks. It takes your network stack and flash, and starts your
+//! async work whenever the board leads. `docs/own-firmware.md` has the whole program:
+//!
+//! ```text
+//! let (runner, handle) = driver::new(stack, link, flash, 0..8192, config, random).await?;
+//! let work = handle.try_while_leading(async |lease| control(lease).await);
+//! select(runner.run(), work).await;
+//! ```
+//!
+//! # Other ways
+//!
+//! - On tokio, use the driver of [`symphony-adapters`](https://docs.rs/symphony-adapters).
+//! - In C, `node-mcu/ffi/symphony.h` shows the same loop.
+//! - A board that only votes needs no programming: see `docs/firmware.md`.
+//! - A plain [`Node`] only elects, for work that a receiver fences with the term.
+//! - For EEPROM or FRAM, use [`slots`]. [`PersistentState`] says how to use storage of your own.
 //!
 //! # What to bring
 //!
@@ -83,36 +123,10 @@
 //! | storage | for a [`PersistentState`] of at most [`PersistentState::SIZE_MAX`] bytes. It is written at starts, at elections, and when a peer has restarted. |
 //! | randomness | a secret key that all members share, 8 bytes when a node is set up, and a seed for each start |
 //!
-//! # A plain node
-//!
-//! A [`Node`] only elects. It is smaller, and enough for work that a receiver fences with the term. It does not notice
-//! failed work or a missing member. `examples/udp.rs` is a complete program with three such nodes, and
-//! `examples/memory.rs` runs a cluster without a network.
-//!
-//! ## Which lease to ask for
-//!
-//! Being elected is not enough, because a leader that is cut off learns that late. **Act as leader only while
-//! [`Node::lease`] returns a time.** [`Node::term`] is then a fencing token: store it with what you write, and refuse
-//! writes of earlier terms.
-//!
-//! For work that cannot be fenced, such as driving a motor, use a [`SupervisedNode`].
-//!
-//! # Storing the state
-//!
-//! [`slots`] serves both kinds of node. If your storage already survives power failures, store the bytes of
-//! [`PersistentState::encode`], and pass exactly those to [`PersistentState::decode`]. With serde, store a
-//! [`StoredState`].
-//!
-//! **Do not serialize a bare [`PersistentState`].** That form lacks the time for which the node has promised not to
-//! vote. If the node restarts with shorter timeouts, it can then help to elect a second leader during the lease of the
-//! first.
-//!
 //! # On a microcontroller
 //!
 //! Any target with 64-bit integers will do, down to Cortex-M0. The size of a [`Node`] grows with `PEERS_MAX`, the
-//! number of members minus one. With four peers, a [`SupervisedNode`] takes 2.6 KiB of RAM. Its start takes 8 KiB of
-//! stack, and a turn of the loop 3 KiB. Each call of a plain node takes at most 2 KiB, but moving the node into its
-//! place can add two copies of it. The measured sizes are in `docs/performance.md` in the repository.
+//! number of members minus one. The measured sizes are in `docs/performance.md` in the repository.
 //!
 //! # Members and a shared value
 //!

@@ -54,6 +54,13 @@ pub enum Output<'a, const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 
 /// A member of the cluster, without a clock, a socket or storage of its own.
 ///
+/// It only elects, and does not notice failed work or a missing member. `examples/udp.rs` is a complete program, and
+/// `examples/memory.rs` runs a cluster without a network.
+///
+/// Being elected is not enough, because a leader that is cut off learns that late. **Act as leader only while
+/// [`Self::lease`] returns a time.** [`Self::term`] is then a fencing token: store it with what you write, and refuse
+/// writes of earlier terms. For work that cannot be fenced, such as driving a motor, use a [`crate::SupervisedNode`].
+///
 /// Call [`Self::poll`] in a loop and do what it returns. Pass in each datagram that arrives. Every function takes the
 /// present time from a monotonic clock. All other functions can be called at any time; poll again afterwards.
 ///
@@ -89,6 +96,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
     ///
     /// A buffer of [`DATAGRAM_SIZE_MAX`] bytes is always large enough. [`Self::BUFFER_SIZE_MIN`] saves memory on a
     /// board.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 500 bytes on a Cortex-M3.
     pub fn poll<'a, const SIZE: usize>(
         &mut self,
         now: Instant,

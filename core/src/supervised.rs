@@ -15,9 +15,12 @@ pub use self::{
     work::{Lease, Work},
 };
 use crate::{
-    Alarm, Command, CommandError, DatagramError, DocumentVersion, Duration, Event, Instant, Node, Output,
-    PersistentState, Receipt, slots, supervisor::Supervisor,
+    Alarm, Command, CommandError, DatagramError, DocumentVersion, Duration, Event, Instant, MemberKind, Node, Output,
+    PersistentState, Receipt, flash::Endurance, slots, supervisor::Supervisor,
 };
+
+/// What a program is taken to have if it states nothing: two [`slots`] in pages of 10,000 erasures.
+const ENDURANCE_ASSUMED: Endurance = Endurance::from_saves(20_000);
 
 /// A member of the cluster that runs the leader's work on one node at a time, and moves it when it fails or hangs.
 ///
@@ -42,8 +45,8 @@ pub struct SupervisedNode<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, VALUE_MAX> {
-    /// The size of a buffer that serves [`Self::poll`], every datagram that arrives, and [`slots`]. A slot of this size
-    /// holds every state.
+    /// The size of a buffer that serves [`Self::poll`], every datagram that arrives, and the store. A page or a slot
+    /// of this size holds every state.
     pub const BUFFER_SIZE: usize = {
         let datagram = Node::<PEERS_MAX, VALUE_MAX>::BUFFER_SIZE_MIN;
         let record = slots::record_size_max::<PEERS_MAX, VALUE_MAX>();
@@ -54,7 +57,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
     ///
     /// | output | the program |
     /// |---|---|
-    /// | [`Save`](Output::Save) | saves the state, and calls [`Self::handle_saved`] or [`Self::handle_save_failed`]. It may poll meanwhile, and gets no other state |
+    /// | [`Save`](Output::Save) | saves the state, and calls [`Self::handle_stored`] or [`Self::handle_save_failed`]. It may poll meanwhile, and gets no other state |
     /// | [`Send`](Output::Send) | sends the datagram, without waiting |
     /// | [`Event`](Output::Event) | may log it. No event needs an answer, and none concerns the lease |
     /// | [`Wait`](Output::Wait) | begins the next turn after this time, or when a datagram has arrived. The time is between a millisecond and a heartbeat interval |
@@ -69,7 +72,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
         // An update visits all peers, so a round of heartbeats needs only one.
         if !core::mem::take(&mut self.is_sending) {
             self.supervisor.update(&mut self.node, now);
-            if let Some(alarm) = self.supervisor.poll_alarm().or_else(|| self.own_loop.pace.poll_alarm()) {
+            if let Some(alarm) = self.supervisor.poll_alarm() {
                 return Output::Event(Event::Alarm(alarm));
             }
         }
@@ -77,6 +80,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
         let (to, length) = loop {
             let output = match self.node.poll(now, buffer) {
                 Output::Send { to, datagram } => break (to, datagram.len()),
+                Output::Save(_) if self.supervisor.redundancy.delays_save(&self.node, now) => continue,
                 Output::Save(state) => Output::Save(state),
                 Output::Event(event) => Output::Event(self.note_event(now, event)),
                 Output::Wait(time) => Output::Wait(self.limit_wait(now, time)),
@@ -101,10 +105,25 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
         Ok(receipt)
     }
 
-    /// Records that `state`, which [`Self::poll`] has returned, is on stable storage.
+    /// Records that `state`, which [`Self::poll`] has returned, is in a memory of this `endurance`.
+    /// [`crate::flash::Store::save`] returns that.
+    ///
+    /// If the memory would not last for a year at the present pace, the node raises [`Alarm::FlashWears`]. If it would
+    /// not last for 20 days, new values and campaigns wait.
+    pub fn handle_stored(&mut self, now: Instant, state: &PersistentState<PEERS_MAX, VALUE_MAX>, endurance: Endurance) {
+        self.node.handle_saved(now, state);
+        self.end_save(now, true);
+        self.supervisor.note_wear(now, endurance, true);
+    }
+
+    /// Does what [`Self::handle_stored`] does, for a memory of unknown endurance. The alarm assumes 20,000 saves, and
+    /// neither values nor campaigns wait.
     pub fn handle_saved(&mut self, now: Instant, state: &PersistentState<PEERS_MAX, VALUE_MAX>) {
         self.node.handle_saved(now, state);
         self.end_save(now, true);
+        if self.has_own_loop {
+            self.supervisor.note_wear(now, ENDURANCE_ASSUMED, false);
+        }
     }
 
     /// Records that a state could not be saved. The node asks again after a backoff of up to 30 seconds, and raises
@@ -136,7 +155,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
 
     /// Returns the alarms that go on. Show them to a person: a cluster hides its first failure.
     pub fn alarms(&self) -> impl Iterator<Item = Alarm> {
-        self.supervisor.alarms(&self.node).chain(self.own_loop.pace.alarm())
+        self.supervisor.alarms(&self.node)
     }
 
     /// Returns the plain node, with its role, leader, members and counters. Never drive an output from its lease: only
@@ -162,7 +181,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
 
     fn limit_wait(&mut self, now: Instant, time: Duration) -> Duration {
         let time = time.min(self.supervisor.next_update() - now);
-        if self.has_own_loop { self.own_loop.limit_wait(time) } else { time }
+        if !self.has_own_loop {
+            return time;
+        }
+
+        // A witness only answers, so its loop may be slower than a leader's.
+        if self.node.document().own.kind == MemberKind::Voter {
+            self.own_loop.pace.end_turn(now, &mut self.supervisor.redundancy.interruptions);
+        }
+        self.own_loop.limit_wait(time)
     }
 
     fn end_save(&mut self, now: Instant, has_succeeded: bool) {

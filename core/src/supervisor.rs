@@ -13,6 +13,7 @@ mod work_deadline;
 
 use core::ops::ControlFlow;
 
+pub(crate) use self::redundancy::Interruptions;
 use self::{
     address::Addresses, former_leader::FormerLeader, handover::Handover, redundancy::Redundancy,
     replacement::Replacements, silence::Silence, work::WorkHistory,
@@ -24,7 +25,7 @@ pub use self::{
 };
 use crate::{
     Alarm, Command, CommandError, Duration, Instant, MemberError, MemberKind, Node, Receipt, Retirement, Role,
-    WorkFailure, config::Settings,
+    WorkFailure, config::Settings, flash::Endurance,
 };
 
 /// What a program whose node has retired must do.
@@ -48,10 +49,16 @@ pub struct Supervisor<const P: usize, const V: usize> {
     handover: Handover,
     addresses: Addresses,
     silence: Silence<P>,
-    redundancy: Redundancy<P>,
+    pub(crate) redundancy: Redundancy<P>,
     former_leader: FormerLeader,
     replacements: Replacements<P>,
     watchdog: Watchdog,
+    /// The self-test has begun to fail since the latest update. It may have passed again.
+    has_new_test_failure: bool,
+    /// Until when the alarm shows that, even if the next test passes.
+    test_alarm_until: Instant,
+    /// The node does not campaign, because it has saved too often.
+    spares_flash: bool,
     /// The program sees no renewal of the lease beyond this time, and the supervisor releases the lease then.
     lease_limit: Instant,
     /// The program has given [`Command::Pause`].
@@ -85,11 +92,14 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             work: WorkHistory::new(timeout),
             handover: Handover::new(),
             addresses: Addresses::new(timeout),
-            redundancy: Redundancy::new(settings.id, silence.limit()),
+            redundancy: Redundancy::new(settings, silence.limit()),
             silence,
             former_leader: FormerLeader::new(),
             replacements: Replacements::new(),
             watchdog: Watchdog::Off,
+            has_new_test_failure: false,
+            test_alarm_until: Instant::MIN,
+            spares_flash: false,
             lease_limit: Instant::MAX,
             wants_pause: false,
             wants_reluctance: false,
@@ -117,11 +127,13 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
     }
 
     /// Gives the node the commands that are due, and updates the alarms.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 450 bytes on a Cortex-M3.
     pub fn update(&mut self, node: &mut Node<P, V>, now: Instant) {
         self.work.note_role(now, node.role() == Role::Leader);
         if let Some(leader) = node.leader() {
             self.work.note_leader(now, leader, node.document().count(MemberKind::Voter));
         }
+        self.check_self_test(node, now);
         self.check_watchdog(node, now);
         self.check_lease_limit(node, now);
         self.move_work(node, now);
@@ -231,7 +243,18 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
 
     /// Records the result of the program's latest test of what its work needs, such as a sensor.
     pub const fn set_self_test(&mut self, has_passed: bool) {
+        self.has_new_test_failure |= !has_passed && !self.work.fails_self_test;
         self.work.fails_self_test = !has_passed;
+    }
+
+    /// Records that the work has loaded its timer too late.
+    pub const fn timer_ran_out(&mut self) {
+        self.redundancy.interruptions.note();
+    }
+
+    /// Records that a save has worn a memory. `is_stated` says that the endurance comes from the program.
+    pub fn note_wear(&mut self, now: Instant, endurance: Endurance, is_stated: bool) {
+        self.redundancy.wear.note_save(now, endurance, is_stated);
     }
 
     /// Records the result of a write of the state.
@@ -305,11 +328,27 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             .or_else(|| self.redundancy.poll_alarm())
     }
 
+    fn check_self_test(&mut self, node: &Node<P, V>, now: Instant) {
+        if !core::mem::take(&mut self.has_new_test_failure) || !is_voter(node) {
+            return;
+        }
+        self.test_alarm_until = now + self.silence.limit();
+        self.redundancy.interruptions.note();
+
+        // The work may have reported the same fault.
+        if node.role() == Role::Leader && !self.work.is_backing_off(now) {
+            self.work_failed(now, WorkFailure::SelfTest);
+        }
+    }
+
     fn check_watchdog(&mut self, node: &mut Node<P, V>, now: Instant) {
         if !matches!(self.watchdog, Watchdog::Fed { until } if until <= now) {
             return;
         }
         self.watchdog = Watchdog::Expired;
+        if is_voter(node) {
+            self.redundancy.interruptions.note();
+        }
         if let Some(left) = self.limit_lease(now, node.held_lease(now)) {
             // Hung work never returns, so its lease must run out.
             self.lease_limit = now + left;
@@ -334,6 +373,9 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         let pause_before = self.pause_command();
         let reluctance_before = self.reluctance_command();
 
+        // An election that has begun is paid for, so it goes on.
+        let is_before_election = matches!(node.role(), Role::Follower | Role::PreCandidate);
+        self.spares_flash = is_before_election && self.redundancy.wear.delays_campaigns(now);
         self.handover.update(node, now, &self.work);
         self.reluctant_until = Some(self.handover.reluctance_end(node, &self.work)).filter(|end| now < *end);
 
@@ -351,7 +393,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             return Some(WorkFailure::Hung);
         }
         // A witness may run the same program as the voters, without their hardware.
-        if self.work.fails_self_test && is_voter(node) {
+        if self.work.fails_self_test && is_voter(node) || now < self.test_alarm_until {
             return Some(WorkFailure::SelfTest);
         }
 
@@ -368,8 +410,10 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         self.work.recent_failure(now).or(deferred_for).filter(|failure| should_work || *failure != WorkFailure::Dropped)
     }
 
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 140 bytes on a Cortex-M3.
     fn pause_command(&self) -> Command {
-        let must_pause = self.wants_pause || self.is_watchdog_expired() || self.handover.needs_pause();
+        let must_pause =
+            self.wants_pause || self.is_watchdog_expired() || self.handover.needs_pause() || self.spares_flash;
         if must_pause { Command::Pause } else { Command::Resume }
     }
 

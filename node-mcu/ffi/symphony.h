@@ -21,66 +21,102 @@
 // A SUPERVISED NODE
 //
 // It runs your work on one device at a time, moves it when it fails, and raises alarms. The library has no sockets, clock,
-// threads or malloc. You write the functions that begin with my_ here. examples/pump is a complete controller.
+// threads or malloc. Here, two controllers and a witness drive a pump. You write the functions that begin with board_ or my_,
+// and examples/pump/board.h describes the first kind. A turn may take a third of a lease: 0.3 s with this timing.
 //
-//     static sy_supervised node;
-//     static sy_output out;
-//     sy_config config = {
-//         .cluster = "pumps",
-//         .id = my_id(),
-//         .member_count = 3,
-//         .members = {{.id = 1, .kind = SY_VOTER}, {.id = 2, .kind = SY_VOTER}, {.id = 3, .kind = SY_VOTER}},
-//         .keys = {.send = {.id = 1}},
-//         .timing = SY_TIMING_ETHERNET,
-//         .seed = my_random(),
-//         .salt = my_random(),
+//     enum {
+//         STEP_US = 50000,         // The longest time between two steps of the control loop.
+//         RELAY_OPENS_US = 25000,  // With a margin for the ticks of clock and timer.
+//         FIRST_SET_POINT = 300,   // In kPa.
+//         DATAGRAMS_PER_TURN = 32, // A flood must not stop the control loop.
 //     };
-//     my_read_secret(config.keys.send.secret); // the same 32 random bytes on all nodes
-//     const sy_slots slots = {.read = my_read_slot, .write = my_write_slot};
-//     const uint64_t relay_opens_us = 25000;
-//     size_t size;
-//     int32_t error = sy_load_state(&slots, out.data, sizeof out.data, &size);
-//     if (!error) error = sy_supervised_start(&node, sizeof node, my_now_us(), &config, NULL, relay_opens_us, out.data, size);
-//     if (error) my_log("cannot start: %s", sy_text(error));
 //
-//     for (;;) {
+//     int32_t pump_start(sy_supervised *node, sy_store *store, const sy_config *config) {
+//         uint8_t state[SY_STATE_MAX];
+//         size_t size;
+//         int32_t error = sy_store_open(store, board_flash(), state, sizeof state, &size);
+//         if (error) return error;
+//         return sy_supervised_start(node, sizeof *node, board_now_us(), config, NULL, RELAY_OPENS_US, state, size);
+//     }
+//
+//     static bool regulate(sy_supervised *node) {
+//         uint16_t set_point = FIRST_SET_POINT, entered;
+//         if (sy_supervised_read_value(node, (uint8_t *)&set_point, sizeof set_point) < 0) return false;
+//         if (!board_regulate(set_point)) return false;
+//         if (!board_read_keypad(&entered)) return true;
+//         return sy_supervised_write_value(node, board_now_us(), (uint8_t *)&entered, sizeof entered) == SY_OK;
+//     }
+//
+//     void pump_control(sy_supervised *node) {
 //         sy_lease lease;
-//         switch (sy_supervised_work(&node, my_now_us(), &lease)) {
+//         uint16_t discarded;
+//         switch (sy_supervised_work(node, board_now_us(), &lease)) {
 //         case SY_WORK_RUN:
-//             if (my_step()) my_enable_output_until(lease.until_us); // a hardware timer
-//             else sy_supervised_work_failed(&node, my_now_us());
+//             if (regulate(node)) board_run_pump_until(lease.until_us);
+//             else sy_supervised_work_failed(node, board_now_us());
+//             break;
+//         case SY_WORK_SKIP:
 //             break;
 //         case SY_WORK_STOP:
-//             my_enable_output_until(0);
-//             sy_supervised_work_stopped(&node, my_now_us());
+//             board_run_pump_until(0);
+//             sy_supervised_work_stopped(node, board_now_us());
+//             board_read_keypad(&discarded); // It would be stale at the next failover.
 //             break;
 //         }
+//         sy_supervised_set_self_test(node, board_test_sensor());
 //
-//         if (sy_supervised_poll(&node, my_now_us(), &out) != SY_OK) break;
-//         switch (out.kind) {
-//         case SY_SAVE:
-//             if (sy_save_state(&slots, out.data, out.size)) sy_supervised_save_failed(&node, my_now_us());
-//             else sy_supervised_saved(&node, my_now_us(), out.data, out.size);
-//             break;
-//         case SY_SEND:
-//             my_send(out.to, out.data, out.size); // it must never wait
-//             break;
-//         case SY_EVENT:
-//             if (out.event.kind == SY_EVENT_ALARM) my_log("alarm: %s", sy_text(out.event.alarm.kind));
-//             break;
-//         case SY_WAIT:
-//             size = my_receive(out.data, sizeof out.data, out.wait_us); // 0 if nothing arrives in that time
-//             if (size > 0) sy_supervised_receive(&node, my_now_us(), out.data, size);
-//             break;
+//         sy_status status;
+//         board_set_alarm_lamp(sy_supervised_get_status(node, board_now_us(), &status) != SY_OK || status.alarm_count > 0);
+//     }
+//
+//     uint64_t pump_serve(sy_supervised *node, sy_store *store) {
+//         sy_output out;
+//         size_t size;
+//         for (int i = 0; i < DATAGRAMS_PER_TURN && (size = board_receive(out.data, sizeof out.data)) > 0; i++) {
+//             sy_supervised_receive(node, board_now_us(), out.data, size);
+//         }
+//
+//         while (sy_supervised_poll(node, board_now_us(), &out) == SY_OK) {
+//             if (out.kind == SY_WAIT) return out.wait_us < STEP_US ? out.wait_us : STEP_US;
+//             if (out.kind == SY_SEND) board_broadcast(out.data, out.size);
+//             if (out.kind == SY_SAVE) {
+//                 uint32_t endurance;
+//                 int32_t error = sy_store_save(store, board_flash(), out.data, out.size, &endurance);
+//                 if (error) sy_supervised_save_failed(node, board_now_us());
+//                 else sy_supervised_stored(node, board_now_us(), out.data, out.size, endurance);
+//             }
+//         }
+//         return STEP_US;
+//     }
+//
+//     int main(void) {
+//         static sy_supervised node;
+//         static sy_store store;
+//         sy_config config = {
+//             .cluster = "pumps",
+//             .id = my_id(),
+//             .member_count = 3,
+//             .members = {{.id = 1, .kind = SY_VOTER}, {.id = 2, .kind = SY_VOTER}, {.id = 3, .kind = SY_WITNESS}},
+//             .keys = {.send = {.id = 1}},
+//             .timing = SY_TIMING_ETHERNET,
+//             .seed = my_random(),
+//             .salt = my_random(),
+//         };
+//         my_read_secret(config.keys.send.secret); // the same 32 random bytes on all nodes
+//         int32_t error = pump_start(&node, &store, &config);
+//         if (error) my_halt(sy_text(error));
+//         for (;;) {
+//             pump_control(&node);
+//             my_sleep_unless_a_datagram_arrives(pump_serve(&node, &store));
 //         }
 //     }
 //
 // Before you ship, go through the checklist in the repository's docs/own-firmware.md.
 //
-// A PLAIN NODE
+// OTHER WAYS
 //
-// An sy_node only elects. It is smaller, and enough for work that a receiver fences with the term. Its loop calls sy_start(),
-// sy_poll(), sy_handle_saved() and sy_handle_datagram(), as examples/pc shows. Act as leader only while sy_lease_us() > 0.
+// - A plain sy_node only elects, for work that a receiver fences with the term: see examples/pc and sy_lease_us().
+// - For EEPROM or FRAM, use sy_slots in place of the sy_store.
 //
 // WORDS
 //
@@ -97,8 +133,7 @@
 // - Unless they say otherwise, functions return SY_OK or a negative sy_error. sy_text() explains it.
 // - The library keeps no pointer that you pass, and has no global state. The arguments of a call must not overlap.
 // - No function blocks. Use a node from one task at a time.
-// - With the default sizes, sy_start() takes 6 KiB of stack and later calls 4.5 KiB. Give the task 8 KiB.
-//   sy_supervised_start() takes up to 9 KiB: give its task 11 KiB.
+// - A start takes the most stack. The repository's docs/performance.md has the measured sizes.
 //
 // Sizes, codes, structs and functions follow, in this order. docs/boards.md in the repository covers timings, keys and flash.
 //
@@ -166,7 +201,7 @@
 
 // The kinds of sy_output.
 typedef enum {
-    // Save the state, and tell the node. A power failure must leave either the old state or the new one: sy_save_state()
+    // Save the state, and tell the node. A power failure must leave either the old state or the new one: sy_store_save()
     // does that. A plain node is not told of a failed write, and asks again after a heartbeat interval.
     SY_SAVE = 1,
     // Send the datagram. It may get lost, so ignore errors.
@@ -290,6 +325,14 @@ typedef enum {
     // This machine has resumed from a snapshot of its memory. Change the key.
     // A node that is not supervised raises this alarm too.
     SY_ALARM_SNAPSHOT_RESUMED = 127,
+    // The work keeps being interrupted, or would be on this node. Look for slow steps, resets and bad links.
+    SY_ALARM_WORK_INTERRUPTED = 128,
+    // A member saves too often for its flash. Look for frequent values and elections.
+    SY_ALARM_FLASH_WEARS = 129,
+    // A member answers too little of the time. Check its network and its load.
+    SY_ALARM_MEMBER_UNRELIABLE = 130,
+    // A member's clock stands, or has another speed than this node's.
+    SY_ALARM_CLOCK_DIFFERS = 131,
 } sy_alarm_kind;
 
 // Why a node has its role, or why it makes no progress.
@@ -495,6 +538,18 @@ typedef enum {
     SY_ERROR_SLOTS_OVERLAP = -118,
     // The state was not read back. The memory is worn out, protected, or too small.
     SY_ERROR_SLOTS_UNWRITABLE = -119,
+    // A function of the flash is NULL, or has returned false.
+    SY_ERROR_FLASH_DRIVER = -120,
+    // The range needs two whole pages that each hold a state, with words of up to 32 bytes. Is `erasures` set?
+    SY_ERROR_FLASH_RANGE = -121,
+    // The pages hold no state. Erase them, and give a node that has run a new id.
+    SY_ERROR_FLASH_DAMAGED = -122,
+    // A later or larger library has written the pages. Keep them, and run that library.
+    SY_ERROR_FLASH_INCOMPATIBLE = -123,
+    // The state was not read back. The flash is worn out or protected.
+    SY_ERROR_FLASH_UNWRITABLE = -124,
+    // The store is not open. Call sy_store_open() first.
+    SY_ERROR_FLASH_NOT_OPEN = -125,
 } sy_error;
 
 // What the leader's work does in this turn: see sy_supervised_work().
@@ -660,7 +715,7 @@ typedef struct {
 typedef struct {
     // The id of this node.
     uint16_t id;
-    // Whether the node waits for sy_handle_saved(). If this lasts, the storage is broken.
+    // Whether the node waits for sy_handle_saved(). If this lasts for over five minutes, the storage is broken.
     bool waits_for_save;
     // An sy_role.
     int32_t role;
@@ -727,8 +782,37 @@ typedef struct {
     bool is_first;
 } sy_lease;
 
-// Two slots of flash or EEPROM with SY_SLOT_SIZE bytes each, and the numbers 0 and 1. On flash, each needs a page of its own.
-// Erase them before the first start, and never again. Saves take turns between them.
+// The place of the next state in an sy_flash. States are appended, and a page is erased only when the one before is full.
+typedef struct {
+    uint64_t mark;
+    uint8_t opaque[96];
+} sy_store;
+
+// Pages of NOR flash, like the NorFlash of Rust's embedded-storage. Erase them before the first start, and never again.
+// Each function returns whether it has worked. Offsets and sizes are in bytes, and are multiples of `word_size` and of 4.
+typedef struct {
+    // A power failure can leave words that fail their ECC: return any bytes for those, and true.
+    bool (*read)(void *context, uint32_t offset, uint8_t *bytes, size_t size);
+    // Writes erased words. None is written twice.
+    bool (*write)(void *context, uint32_t offset, const uint8_t *bytes, size_t size);
+    // Sets the bytes of one page to 0xff. `to` is the first byte after it.
+    bool (*erase)(void *context, uint32_t from, uint32_t to);
+    // The first argument of these functions.
+    void *context;
+    // The offset of the first page.
+    uint32_t from;
+    // The first offset after the last page. There must be at least two.
+    uint32_t to;
+    // The size of a page: at least SY_SLOT_SIZE. It may be several of the chip's.
+    uint32_t erase_size;
+    // The smallest unit that the chip both reads and writes: 1, 2, 4, 8, 16 or 32.
+    uint32_t word_size;
+    // The data sheet's limit of erasures for a page.
+    uint32_t erasures;
+} sy_flash;
+
+// Two slots of EEPROM or FRAM with SY_SLOT_SIZE bytes each, and the numbers 0 and 1. Erase them before the first start, and
+// never again. Saves take turns between them. On flash, each needs a page of its own, and an sy_store lasts much longer.
 typedef struct {
     // Reads from the beginning of a slot, and returns whether that has worked. A slot that was never written is all 0xff, or
     // all zeros. A power failure can leave words that fail their ECC: return any bytes for those, and true.
@@ -753,7 +837,7 @@ extern "C" {
 // Starts a supervised node. `node_size` is sizeof(sy_supervised). `options` may be NULL: leases are always exclusive.
 //
 // `stop_time_us` is how long the output takes to go off, such as the time in which a relay opens. Add a tick of your
-// clock, and one of your timer. No successor begins before it has passed. `state` is the result of sy_load_state().
+// clock, and one of your timer. No successor begins before it has passed. `state` is the result of sy_store_open().
 //
 // Errors: those of sy_start(), and SY_ERROR_STOP_TIME.
 int32_t sy_supervised_start(sy_supervised *node,
@@ -767,13 +851,21 @@ int32_t sy_supervised_start(sy_supervised *node,
 
 // Fills `output` with the next thing to do. In every turn of your loop, call it until that is SY_WAIT.
 //
-// Answer each SY_SAVE with sy_supervised_saved() or sy_supervised_save_failed(). You may poll meanwhile, and get no other
+// Answer each SY_SAVE with sy_supervised_stored() or sy_supervised_save_failed(). You may poll meanwhile, and get no other
 // state. Events need no answer, and none concerns the lease. A wait is a heartbeat interval at most.
 int32_t sy_supervised_poll(sy_supervised *node, uint64_t now_us, sy_output *output);
 
-// Tells the node that the bytes of an SY_SAVE are on stable storage.
+// Tells the node that the bytes of an SY_SAVE are in a memory that lasts for `endurance` such saves. sy_store_save() returns
+// that number. For FRAM or a disk, pass UINT32_MAX.
+//
+// If the memory would not last for a year at the present pace, the node raises SY_ALARM_FLASH_WEARS. If it would not last for
+// 20 days, new values and campaigns wait.
 //
 // Errors: SY_ERROR_STATE_*. The save then counts as failed.
+int32_t sy_supervised_stored(sy_supervised *node, uint64_t now_us, const uint8_t *state, size_t size, uint32_t endurance);
+
+// Does the same for a memory of unknown endurance, as an `endurance` of 0 does. The alarm assumes 20,000 saves, and neither
+// values nor campaigns wait.
 int32_t sy_supervised_saved(sy_supervised *node, uint64_t now_us, const uint8_t *state, size_t size);
 
 // Tells the node that a state could not be saved. It asks again after a backoff, and raises an alarm if that lasts.
@@ -808,7 +900,8 @@ int32_t sy_supervised_work_stopped(sy_supervised *node, uint64_t now_us);
 int32_t sy_supervised_work_failed(sy_supervised *node, uint64_t now_us);
 
 // Tells the node whether it could do the work, for example whether a standby's sensor answers. While it could not, it leads
-// only if no other can, and both it and the leader raise an alarm.
+// only if no other can, and both it and the leader raise an alarm. On a leader, one failed test moves the work, with the
+// backoff of sy_supervised_work_failed().
 int32_t sy_supervised_set_self_test(sy_supervised *node, bool has_passed);
 
 // Confirms that the work is alive for the next `patience_us`. Use it if the work can hang while the loop goes on.
@@ -862,6 +955,20 @@ int32_t sy_supervised_raise_term(sy_supervised *node, uint64_t now_us, uint64_t 
 
 // Does what sy_set_keys() does.
 int32_t sy_supervised_set_keys(sy_supervised *node, const sy_keys *keys);
+
+// Opens a store, and reads the latest state into a buffer with a `capacity` of SY_STATE_MAX. `*size` becomes its size, or 0 if
+// the pages are erased. After an error it is SIZE_MAX, with which no node starts.
+//
+// It also reads what sy_save_state() has written, if both slots begin one of the pages.
+//
+// Errors: SY_ERROR_FLASH_*, SY_ERROR_STATE_BUFFER_TOO_SMALL.
+int32_t sy_store_open(sy_store *store, const sy_flash *flash, uint8_t *state, size_t capacity, size_t *size);
+
+// Saves the bytes of an SY_SAVE, and reads them back. A power failure leaves either the old state or the new one.
+// `*endurance` becomes the number of such saves that the pages last for: see sy_supervised_stored().
+//
+// Errors: SY_ERROR_FLASH_*, SY_ERROR_STATE_*.
+int32_t sy_store_save(sy_store *store, const sy_flash *flash, const uint8_t *state, size_t size, uint32_t *endurance);
 
 // Reads the latest state into a buffer with a `capacity` of SY_STATE_MAX. `*size` becomes its size, or 0 if the slots are
 // erased. After an error it is SIZE_MAX, with which no node starts.

@@ -9,6 +9,7 @@ use embassy_futures::yield_now;
 use embassy_sync::{blocking_mutex::raw::NoopRawMutex, signal::Signal};
 use embassy_time::{Duration, Timer};
 use embedded_storage_async::nor_flash::NorFlash;
+use symphony_raft::flash::Endurance;
 
 use crate::{
     capacity::State,
@@ -24,7 +25,7 @@ const RETRY_MAX: Duration = Duration::from_secs(30);
 /// newer one.
 pub(crate) struct Saver {
     requested: Signal<NoopRawMutex, State>,
-    saved: Signal<NoopRawMutex, State>,
+    saved: Signal<NoopRawMutex, (State, Endurance)>,
     is_busy: Cell<bool>,
     failures: Cell<u32>,
 }
@@ -39,8 +40,8 @@ impl Saver {
         self.requested.signal(state);
     }
 
-    /// Waits until a state is in flash, and returns it.
-    pub(crate) async fn saved(&self) -> State {
+    /// Waits until a state is in flash, and returns it with the endurance of the flash.
+    pub(crate) async fn saved(&self) -> (State, Endurance) {
         self.saved.wait().await
     }
 
@@ -54,28 +55,31 @@ impl Saver {
         self.failures.get()
     }
 
-    /// Carries out requests for ever.
-    pub(crate) async fn run<F: NorFlash<Error: Format>>(&self, storage: &mut Storage<F>) -> ! {
+    /// Carries out requests for ever. A page lasts for so many `erasures`.
+    pub(crate) async fn run<F: NorFlash<Error: Format>>(&self, storage: &mut Storage<F>, erasures: u32) -> ! {
         let mut retry = RETRY_MIN;
         loop {
             let state = self.requested.wait().await;
             self.is_busy.set(true);
-            let result = storage.save(&state).await;
+            let result = storage.append(&state, erasures).await;
             self.is_busy.set(false);
-            if let Err(error) = result {
-                self.failures.set(self.failures().saturating_add(1));
-                log::error!("cannot save the state, so this board cannot vote: {}", error);
-                Timer::after(retry).await;
-                retry = RETRY_MAX.min(retry * 2);
-                continue;
-            }
+            let endurance = match result {
+                Ok(endurance) => endurance,
+                Err(error) => {
+                    self.failures.set(self.failures().saturating_add(1));
+                    log::error!("cannot save the state, so this board cannot vote: {}", error);
+                    Timer::after(retry).await;
+                    retry = RETRY_MAX.min(retry * 2);
+                    continue;
+                }
+            };
             retry = RETRY_MIN;
             self.failures.set(0);
             // The node repeats its request while it waits.
             if let Some(newer) = self.requested.try_take().filter(|requested| *requested != state) {
                 self.request(newer);
             }
-            self.saved.signal(state);
+            self.saved.signal((state, endurance));
             // Lets the node answer, and feed the watchdog.
             yield_now().await;
         }

@@ -67,6 +67,7 @@ impl Settings {
             timing: self.timing,
             join: self.join,
             expects_work: false,
+            erasures: None,
             has_handle: false,
         }
     }

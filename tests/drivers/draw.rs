@@ -39,7 +39,7 @@ pub(super) fn draw(seed: u64) -> Story {
 }
 
 /// Any three seeds in a row have three voters, two voters with a witness, and five members.
-fn draw_founders(seed: u64, dice: &mut Dice) -> Vec<Member> {
+pub(super) fn draw_founders(seed: u64, dice: &mut Dice) -> Vec<Member> {
     let size = if seed % 3 == 2 { 5 } else { 3 };
     let witnesses = if size == 5 { dice.within(0..=2) } else { seed % 3 };
     let priority_max = if dice.chance(500) { 2 } else { 0 };

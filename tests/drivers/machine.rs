@@ -12,6 +12,10 @@ use std::{mem, time::Duration};
 pub(super) struct Machine {
     /// The output that was on last.
     pub(super) output: Option<Output>,
+    /// The sum of the times in which earlier outputs were on.
+    earlier_output_time: Duration,
+    /// The node whose self-test fails at present, although its work would not.
+    pub(super) glitching: Option<u16>,
     /// How often a work has started.
     pub(super) starts: usize,
     pub(super) wants_write: bool,
@@ -38,6 +42,12 @@ impl Machine {
         self.output.filter(|output| now < output.until)
     }
 
+    /// Returns for how long any output has been on so far.
+    pub(super) fn output_time(&self, now: Duration) -> Duration {
+        let latest = self.output.map(|output| output.until.min(now).saturating_sub(output.since));
+        self.earlier_output_time + latest.unwrap_or_default()
+    }
+
     /// Records that a work starts with this shared value.
     pub(super) fn start_work(&mut self, now: Duration, node: u16, value: &[u8]) {
         let set_point = value.try_into().map_or(0, u32::from_le_bytes);
@@ -54,6 +64,9 @@ impl Machine {
         let running = self.output_at(now);
         if let Some(other) = running.filter(|output| output.node != node) {
             self.fail(format!("two outputs: nodes {} and {node}, for {:?}", other.node, other.until - now));
+        }
+        if running.is_none() {
+            self.earlier_output_time = self.output_time(now);
         }
         self.output = Some(Output { node, since: running.map_or(now, |output| output.since), until });
     }

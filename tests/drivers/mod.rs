@@ -14,12 +14,15 @@
 //! | `duty.rs` | what the cluster must do in a situation, such as bring the output back, and how soon |
 //! | `weakness.rs` | the faults that an alarm must show before a failover meets them |
 //! | `oracle.rs` | finds the duties that are open, and fails if one is overdue |
+//! | `flaw.rs` | draws a slow, lossy or flickering fault of any strength |
+//! | `trial.rs` | lets such a fault last, and measures the output, the erasures and the alarms |
 //!
 //! Times are in *timeouts*: multiples of the longest election timeout.
 
 mod dice;
 mod draw;
 mod duty;
+mod flaw;
 mod machine;
 mod oracle;
 mod player;
@@ -27,11 +30,13 @@ mod program;
 mod rig;
 mod situation;
 mod story;
+mod trial;
 mod weakness;
 
 pub(crate) use self::{
     dice::Dice,
     player::play,
     program::Program,
-    rig::{Node, Rig, Start, View},
+    rig::{Node, Quality, Rig, Start, View},
+    trial::play_flaw,
 };

@@ -149,7 +149,7 @@ impl Scene<'_> {
         self.alarms().find(|(id, alarm)| match alarm {
             Alarm::WorkFailed(_) => !self.situation.is_healthy(*id),
             Alarm::KeepsRestarting { node } => self.situation.hosts[&node.0].restart_loop.is_some(),
-            _ => true,
+            _ => !is_about_results(*alarm),
         })
     }
 
@@ -202,7 +202,7 @@ impl Scene<'_> {
             Alarm::KeepsRestarting { node } => self.situation.hosts[&node.0].starts <= LOOP_RESTARTS,
             Alarm::CannotWork { node } => self.situation.hosts[&node.0].work.get() == Work::Healthy,
             // No story gives a cause for any other.
-            _ => true,
+            _ => !is_about_results(*alarm),
         })
     }
 
@@ -226,4 +226,9 @@ impl Scene<'_> {
             && situation.reaches_majority(worker)
             && situation.future_members().iter().any(|member| is_outdated(member.id.0))
     }
+}
+
+/// Returns whether an alarm sums up earlier chapters. The module `trial` judges these.
+const fn is_about_results(alarm: Alarm) -> bool {
+    matches!(alarm, Alarm::WorkInterrupted | Alarm::FlashWears { .. } | Alarm::MemberUnreliable { .. })
 }

@@ -18,6 +18,9 @@ pub(super) const WATCHDOG: u32 = 3;
 /// How often in a timeout the program does its rounds. A lease lasts for at least three of them.
 const ROUNDS_PER_TIMEOUT: u32 = 8;
 
+/// The pause between two steps is this part of a timeout.
+const PAUSES_PER_TIMEOUT: u32 = 40;
+
 pub(crate) struct Program {
     id: u16,
     /// The story changes it while the program runs.
@@ -51,7 +54,8 @@ impl Program {
     async fn report_health<N: Node>(&self, node: &N) {
         let mut has_passed = true;
         loop {
-            if has_passed == (self.work.get() == Work::FailsSelfTest) {
+            let fails = self.work.get() == Work::FailsSelfTest || self.machine.borrow().glitching == Some(self.id);
+            if has_passed == fails {
                 has_passed = !has_passed;
                 node.set_self_test(has_passed).await;
             }
@@ -84,12 +88,20 @@ impl Program {
                 Work::NoCall => next_round::<N>().await,
                 Work::Healthy => {
                     if race(N::handover_wanted(lease), next_round::<N>()).await == Winner::First {
-                        self.machine.borrow_mut().switch_off(N::now(), self.id);
-                        return Ok(());
+                        break;
+                    }
+                }
+                Work::Steps(time) => {
+                    node.take_step(time).await;
+                    if race(N::handover_wanted(lease), N::sleep(N::TIMEOUT / PAUSES_PER_TIMEOUT)).await == Winner::First
+                    {
+                        break;
                     }
                 }
             }
         }
+        self.machine.borrow_mut().switch_off(N::now(), self.id);
+        Ok(())
     }
 
     fn load_timer<N: Node>(&self, lease: &N::Lease) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use symphony_raft::{Alarm, Member, ValueError};
 
-use super::Program;
+use super::{Dice, Program};
 
 /// Nodes of one driver, with their power, their storage and their network.
 pub(crate) trait Rig {
@@ -21,6 +21,12 @@ pub(crate) trait Rig {
 
     /// Loses the datagrams in one direction, or lets them pass again.
     fn set_cut(&mut self, from: u16, to: u16, is_cut: bool);
+
+    /// Makes a link slow or lossy in one direction.
+    fn set_quality(&mut self, from: u16, to: u16, quality: Quality);
+
+    /// Returns how often each page of a node's flash was erased, on average. A disk has no pages.
+    fn erasures_per_page(&self, id: u16) -> f64;
 
     /// Lets every save of a running node fail, or mends its storage before its next start.
     fn set_storage_broken(&mut self, id: u16, is_broken: bool);
@@ -45,6 +51,11 @@ pub(crate) trait Node {
 
     async fn sleep(time: Duration);
 
+    /// Spends the time of a step of the work. In a superloop, that blocks the node too.
+    async fn take_step(&self, time: Duration) {
+        Self::sleep(time).await;
+    }
+
     fn remaining(lease: &Self::Lease) -> Option<Duration>;
 
     async fn handover_wanted(lease: &Self::Lease);
@@ -58,6 +69,19 @@ pub(crate) trait Node {
     fn value(&self) -> Vec<u8>;
 
     async fn write_value(&self, value: &[u8]) -> Result<(), ValueError>;
+}
+
+/// What a link does to datagrams. By default it is perfect.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Quality {
+    pub(crate) loss_per_mille: u64,
+    pub(crate) delay: Duration,
+}
+
+impl Quality {
+    pub(crate) fn loses(self, dice: &mut Dice) -> bool {
+        self.loss_per_mille > 0 && dice.chance(self.loss_per_mille)
+    }
 }
 
 /// The settings for one start of a node.

@@ -1,5 +1,7 @@
 //! A story: a cluster, and what happens to it.
 
+use std::time::Duration;
+
 use symphony_raft::Member;
 
 /// The timeouts that the slowest work takes to fail.
@@ -76,6 +78,8 @@ pub(super) struct Link {
 pub(super) enum Work {
     #[default]
     Healthy,
+    /// It is healthy, and loads its timer after each step of this length.
+    Steps(Duration),
     FailsAtOnce,
     /// It fails at once, and the program knows that beforehand.
     FailsSelfTest,

@@ -35,6 +35,21 @@ static bool write_slot(void *context, uint8_t slot, const uint8_t *bytes, size_t
 
 static const sy_slots slots = {read_slot, write_slot, memory};
 
+enum { PAGE = 1024 };
+static uint8_t pages[2 * PAGE];
+
+static bool read_flash(void *context, uint32_t offset, uint8_t *bytes, size_t size) {
+    return memcpy(bytes, (uint8_t *)context + offset, size);
+}
+
+static bool write_flash(void *context, uint32_t offset, const uint8_t *bytes, size_t size) {
+    return memcpy((uint8_t *)context + offset, bytes, size);
+}
+
+static bool erase_flash(void *context, uint32_t from, uint32_t to) {
+    return memset((uint8_t *)context + from, 0xff, to - from);
+}
+
 // Ignores an error of the slots, as a careless program does.
 static int32_t start(uint64_t stop_time_us) {
     size_t size = 0;
@@ -80,6 +95,31 @@ static void damaged_slots_start_no_new_node(void) {
     assert(start(0) == SY_ERROR_ARGUMENT);
 }
 
+static void a_store_takes_over_from_slots_and_refuses_mistakes(void) {
+    sy_flash flash = {read_flash, write_flash, erase_flash, pages, 0, sizeof pages, PAGE, 8, 1};
+    sy_store store = {0};
+    uint8_t state[SY_STATE_MAX];
+    size_t size, found;
+    uint32_t endurance;
+    assert(sy_load_state(&slots, state, sizeof state, &size) == SY_OK);
+    assert(sy_store_save(&store, &flash, state, size, &endurance) == SY_ERROR_FLASH_NOT_OPEN);
+    assert(sy_store_open(&store, &flash, out.data, sizeof out.data, &found) == SY_ERROR_FLASH_DAMAGED && found == SIZE_MAX);
+    assert(sy_store_save(&store, &flash, state, size, &endurance) == SY_ERROR_FLASH_DAMAGED);
+
+    memcpy(pages, memory[0], SY_SLOT_SIZE);
+    memcpy(pages + PAGE, memory[1], SY_SLOT_SIZE);
+    for (int i = 0; i < 50; i++) {
+        assert(sy_store_open(&store, &flash, out.data, sizeof out.data, &found) == SY_OK);
+        assert(found == size && memcmp(out.data, state, size) == 0);
+        assert(sy_store_save(&store, &flash, state, size, &endurance) == SY_OK && endurance > 20);
+    }
+
+    flash.erasures = 0;
+    assert(sy_store_open(&store, &flash, out.data, sizeof out.data, &found) == SY_ERROR_FLASH_RANGE);
+    flash.erase = NULL;
+    assert(sy_store_open(&store, &flash, out.data, sizeof out.data, &found) == SY_ERROR_FLASH_DRIVER);
+}
+
 static void the_longest_value_survives_a_restart(void) {
     uint8_t written[SY_VALUE_MAX] = {7}, read[SY_VALUE_MAX];
     assert(sy_supervised_write_value(&node, now, written, sizeof written) == SY_OK);
@@ -106,6 +146,7 @@ int main(void) {
         mistakes_are_refused,
         a_stopped_node_does_not_work,
         damaged_slots_start_no_new_node,
+        a_store_takes_over_from_slots_and_refuses_mistakes,
         the_longest_value_survives_a_restart,
         commands_and_changes_take_effect,
     };

@@ -11,7 +11,13 @@ use std::{
 };
 
 use symphony_raft::DATAGRAM_SIZE_MAX;
-use tokio::{net::UdpSocket, task::JoinSet};
+use tokio::{
+    net::UdpSocket,
+    task::{JoinSet, spawn_local},
+    time::sleep,
+};
+
+use crate::drivers::{Dice, Quality};
 
 /// A sender and a receiver.
 type Link = (u16, u16);
@@ -20,13 +26,15 @@ pub(crate) struct Relays {
     /// The socket to which the sender addresses its datagrams for the receiver.
     sockets: BTreeMap<Link, Rc<UdpSocket>>,
     cuts: Rc<RefCell<BTreeSet<Link>>>,
+    qualities: Rc<RefCell<BTreeMap<Link, Quality>>>,
     tasks: JoinSet<()>,
 }
 
 impl Relays {
     /// Connects the nodes that listen at `addresses`. It needs a [`tokio::task::LocalSet`].
     pub(crate) async fn new(addresses: &BTreeMap<u16, String>) -> Self {
-        let mut relays = Self { sockets: BTreeMap::new(), cuts: Rc::default(), tasks: JoinSet::new() };
+        let mut relays =
+            Self { sockets: BTreeMap::new(), cuts: Rc::default(), qualities: Rc::default(), tasks: JoinSet::new() };
         let listens: BTreeMap<u16, SocketAddr> =
             addresses.iter().map(|(id, address)| (*id, address.parse().unwrap())).collect();
 
@@ -57,18 +65,35 @@ impl Relays {
         }
     }
 
+    /// Makes a link slow or lossy in one direction.
+    pub(crate) fn set_quality(&self, from: u16, to: u16, quality: Quality) {
+        self.qualities.borrow_mut().insert((from, to), quality);
+    }
+
     fn spawn(&mut self, link @ (from, to): Link, target: SocketAddr) {
         let entrance = Rc::clone(&self.sockets[&link]);
         let exit = Rc::clone(&self.sockets[&(to, from)]);
         let cuts = Rc::clone(&self.cuts);
+        let qualities = Rc::clone(&self.qualities);
+        let mut dice = Dice(u64::from(from) << 16 | u64::from(to));
         self.tasks.spawn_local(async move {
             let mut buffer = vec![0; DATAGRAM_SIZE_MAX];
             loop {
                 // Some systems report here that an earlier datagram has found its node switched off.
                 let Ok(length) = entrance.recv(&mut buffer).await else { continue };
-                if !cuts.borrow().contains(&link) {
-                    let _ = exit.send_to(&buffer[..length], target).await;
+                let quality = qualities.borrow().get(&link).copied().unwrap_or_default();
+                if cuts.borrow().contains(&link) || quality.loses(&mut dice) {
+                    continue;
                 }
+
+                let exit = Rc::clone(&exit);
+                let datagram = buffer[..length].to_vec();
+                spawn_local(async move {
+                    if !quality.delay.is_zero() {
+                        sleep(quality.delay).await;
+                    }
+                    let _ = exit.send_to(&datagram, target).await;
+                });
             }
         });
     }

@@ -24,7 +24,7 @@ use tokio::{
 
 use crate::{
     cluster::Cluster,
-    drivers::{Node, Program, Rig, Start, View, play},
+    drivers::{Node, Program, Quality, Rig, Start, View, play, play_flaw},
     mortal_file::MortalFile,
     relays::Relays,
 };
@@ -45,7 +45,10 @@ async fn one_output_is_on_or_an_alarm_says_why() {
         let mut seeds = 0..env::var("SEEDS").map_or(6, |seeds| seeds.parse().unwrap());
         loop {
             for seed in seeds.by_ref().take(STORIES_AT_ONCE - stories.len()) {
-                stories.spawn_local(async move { play(seed, Site::new().await).await });
+                stories.spawn_local(async move {
+                    play(seed, Site::new().await).await?;
+                    play_flaw(seed, Site::new().await).await
+                });
             }
             match stories.join_next().await.map(Result::unwrap) {
                 Some(Ok(())) => {}
@@ -117,6 +120,14 @@ impl Rig for Site {
 
     fn set_cut(&mut self, from: u16, to: u16, is_cut: bool) {
         self.relays.set_cut(from, to, is_cut);
+    }
+
+    fn set_quality(&mut self, from: u16, to: u16, quality: Quality) {
+        self.relays.set_quality(from, to, quality);
+    }
+
+    fn erasures_per_page(&self, _: u16) -> f64 {
+        0.0
     }
 
     fn set_storage_broken(&mut self, id: u16, is_broken: bool) {

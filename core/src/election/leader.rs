@@ -24,6 +24,15 @@ pub(super) struct Leadership {
     pub(super) transfer_timer: Timer,
 }
 
+/// What a leader knows from a peer's latest answer to a heartbeat.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Answer {
+    pub(crate) heartbeat_sent: Instant,
+    pub(crate) promised_until: Instant,
+    /// The time on the peer's clock.
+    pub(crate) timestamp: Instant,
+}
+
 impl Leadership {
     pub(super) const fn new(elected_at: Instant) -> Self {
         Self {
@@ -126,6 +135,18 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             peer.got_extra_heartbeat = true;
             peer.send(Pending::Heartbeat);
         }
+    }
+
+    /// Returns the latest answer of the peer with this index, if it has a vote and has answered this leader.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 100 bytes on a Cortex-M3.
+    pub(crate) fn latest_answer(&self, index: usize) -> Option<Answer> {
+        let elected_at = self.leadership()?.elected_at;
+        let peer = self.peers.get(index)?;
+        (peer.member.kind.has_vote() && peer.answered_heartbeat_at > elected_at).then_some(Answer {
+            heartbeat_sent: peer.answered_heartbeat_at,
+            promised_until: peer.promised_until,
+            timestamp: peer.timestamp?,
+        })
     }
 
     /// Returns when the latest heartbeat was sent that has renewed the lease, or an earlier time.

@@ -1,6 +1,6 @@
 //! Saves of the persistent state, and the timers that wait for them.
 
-use super::Election;
+use super::{Election, RoleState};
 use crate::{
     state::PersistentState,
     time::{Duration, Instant},
@@ -39,6 +39,13 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             self.start_election_timer(timeout + self.save_time());
         }
         self.count_own_vote();
+    }
+
+    /// Returns whether a message, the confirmation of a document or a victory waits for the next save.
+    pub(crate) fn is_save_urgent(&self) -> bool {
+        !self.may_send()
+            || self.persistence.saved_document() != self.document().version
+            || matches!(self.role, RoleState::Candidate { .. })
     }
 
     pub(super) fn save_time(&self) -> Duration {

@@ -1,11 +1,13 @@
 //! What the drivers for tokio and embassy need beyond the public calls, because several tasks can share their lease, and
 //! because they know addresses. It is no part of the released interface.
 
+use core::ops::ControlFlow;
+
 use super::SupervisedNode;
 use crate::{
     CommandError, Config, DatagramError, DocumentVersion, Duration, Instant, MemberError, Node, PersistentState,
-    Receipt, Retirement, Term,
-    supervisor::{MemberTask, Progress, Supervisor, WorkDeadline, settled_retirement},
+    Receipt, Retirement, Term, ValueError,
+    supervisor::{MemberTask, Progress, Supervisor, WorkDeadline, WriteTask, settled_retirement},
 };
 
 /// The latest lease that the node has reported. It may have ended.
@@ -94,6 +96,14 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
     pub const fn node_mut(&mut self) -> &mut Node<P, V> {
         &mut self.node
+    }
+
+    /// Takes the next step of a write of the shared value.
+    pub fn step_write(&mut self, now: Instant, task: &mut WriteTask, value: &[u8]) -> Progress<ValueError> {
+        if !task.is_proposed() && self.delays_values(now) {
+            return Ok(ControlFlow::Continue(self.node.election.settings().timing.heartbeat_interval));
+        }
+        task.step(&mut self.node, now, value)
     }
 
     /// Takes the next step of a change of the members.

@@ -54,6 +54,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
             self.start_over(now);
         }
 
+        self.own_loop.pace.end_activity(now, &mut self.supervisor.redundancy.interruptions);
         let elapsed = self.own_loop.pace.note_poll(now);
         self.update_work(now, elapsed);
         self.update_requests(now);

@@ -1,12 +1,14 @@
 //! Watches how long the program's loop takes, and paces its saves.
+//!
+//! A leader needs three turns within one lease. It sends a heartbeat, and reads the answer at the end of the first turn.
+//! It loads its timer in the second, and that must last until the third.
 
-use crate::{Alarm, Duration, Instant, Stall, Timing, alarm::AlarmState};
+use crate::{Duration, Instant, Stall, Timing, supervisor::Interruptions};
 
 /// The longest backoff after a failed save. Each attempt blocks the loop, and wears the memory.
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
 
-/// How long a stall is shown, so that monitoring sees it.
-const ALARM_TIME: Duration = Duration::from_secs(600);
+const TURNS_PER_LEASE: u8 = 3;
 
 #[derive(Debug)]
 pub(super) struct Pace {
@@ -17,9 +19,12 @@ pub(super) struct Pace {
     /// What the program does since that poll, and when the next is due. None is due before the first.
     activity: Stall,
     due_at: Instant,
-    stall: Stall,
-    alarm: AlarmState,
-    alarm_until: Instant,
+    /// A longer turn is slow.
+    turn_max: Duration,
+    turn_began_at: Instant,
+    /// What has held this turn up.
+    slow_activity: Stall,
+    slow_turns_in_a_row: u8,
     /// The latest save has stalled the loop. The next one will too, however long the cluster is quiet until then.
     is_storage_slow: bool,
     is_saving: bool,
@@ -31,15 +36,19 @@ pub(super) struct Pace {
 
 impl Pace {
     pub(super) fn new(timing: &Timing, stop_time: Duration, now: Instant) -> Self {
+        let lease = timing.discount_drift(timing.election_timeout_min) - stop_time;
+        // A turn may sleep for a heartbeat interval, and wake a little late.
+        let sleep_micros = timing.heartbeat_interval.as_micros() / 4 * 5;
         Self {
             heartbeat_interval: timing.heartbeat_interval,
             stall_max: lease_reserve(timing) - stop_time,
             polled_at: now,
             activity: Stall::Other,
             due_at: Instant::MAX,
-            stall: Stall::Other,
-            alarm: AlarmState::Clear,
-            alarm_until: Instant::MIN,
+            turn_max: Duration::from_micros(sleep_micros.max(lease.as_micros() / u64::from(TURNS_PER_LEASE))),
+            turn_began_at: now,
+            slow_activity: Stall::Other,
+            slow_turns_in_a_row: 0,
             is_storage_slow: false,
             is_saving: false,
             backoff: Duration::ZERO,
@@ -54,35 +63,52 @@ impl Pace {
 
     pub(super) const fn start_over(&mut self, now: Instant) {
         self.polled_at = now;
-        self.alarm_until = now;
         self.retry_at = now;
         self.polled_before_save = now;
     }
 
     /// Returns the time since the previous poll, without a stall.
     pub(super) fn note_poll(&mut self, now: Instant) -> Duration {
-        self.end_activity(now);
-
         let elapsed = now - self.polled_at;
         self.polled_at += elapsed;
         self.due_at = self.polled_at;
         elapsed.min(self.heartbeat_interval)
     }
 
-    /// Updates the alarm, because the program has come back from a save, a send or a wait.
-    pub(super) fn end_activity(&mut self, now: Instant) {
+    /// Records that the program has come back from a save, a send or a wait.
+    pub(super) fn end_activity(&mut self, now: Instant, interruptions: &mut Interruptions) {
         let activity = core::mem::replace(&mut self.activity, Stall::Other);
-        let has_stalled = now - self.due_at > self.stall_max;
-        if activity == Stall::Save {
-            self.is_storage_slow = has_stalled;
+        let overdue = now - self.due_at;
+        if overdue > self.heartbeat_interval {
+            self.slow_activity = activity;
         }
+
+        let has_stalled = overdue > self.stall_max;
         if has_stalled {
-            self.stall = activity;
-            self.alarm_until = now + ALARM_TIME;
+            interruptions.note_stall(now, activity);
             // The next activity is not to blame.
             self.due_at = now;
         }
-        self.alarm.set(now < self.alarm_until || self.is_storage_slow);
+        if activity == Stall::Save {
+            self.is_storage_slow = has_stalled;
+        }
+        if self.is_storage_slow {
+            interruptions.note_stall(now, Stall::Save);
+        }
+    }
+
+    pub(super) fn end_turn(&mut self, now: Instant, interruptions: &mut Interruptions) {
+        let activity = core::mem::replace(&mut self.slow_activity, Stall::Other);
+        if now - core::mem::replace(&mut self.turn_began_at, now) <= self.turn_max {
+            self.slow_turns_in_a_row = 0;
+            return;
+        }
+
+        interruptions.note_slow_turn(activity);
+        self.slow_turns_in_a_row = self.slow_turns_in_a_row.saturating_add(1);
+        if self.slow_turns_in_a_row >= TURNS_PER_LEASE {
+            interruptions.note();
+        }
     }
 
     pub(super) const fn send_began(&mut self) {
@@ -117,15 +143,6 @@ impl Pace {
     /// interrupt.
     pub(super) fn may_have_lost_ticks_since(&self, time: Instant) -> bool {
         time <= self.polled_before_save
-    }
-
-    pub(super) fn alarm(&self) -> Option<Alarm> {
-        let stall = if self.is_storage_slow { Stall::Save } else { self.stall };
-        self.alarm.exists().then_some(Alarm::LoopStalled(stall))
-    }
-
-    pub(super) fn poll_alarm(&mut self) -> Option<Alarm> {
-        self.alarm().filter(|_| self.alarm.report())
     }
 }
 

@@ -6,7 +6,7 @@ use heapless::Vec;
 
 use super::SupervisedNode;
 use crate::{
-    ChangeError, Document, Instant, Member, MemberError, NodeId, ValueError,
+    ChangeError, Document, Instant, Member, MemberError, NodeId, Role, ValueError,
     supervisor::{MemberTask, Progress, WriteTask},
 };
 
@@ -37,6 +37,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
     ///
     /// Only the leader can write. Each new value wears the flash of all members. Do not call it if a member runs the
     /// program `symphony`, which keeps addresses there.
+    ///
+    /// A value waits if the flash would not last for 20 days at this pace: see [`Self::handle_stored`].
     ///
     /// # Errors
     /// [`ValueError`], if the write has failed at once.
@@ -90,17 +92,22 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         self.own_loop.requests.change.status()
     }
 
+    /// Returns whether a new value waits, to spare the flash. A follower refuses it at once.
+    pub(super) fn delays_values(&self, now: Instant) -> bool {
+        self.node.role() == Role::Leader && self.supervisor.redundancy.wear.delays_values(now)
+    }
+
     /// Takes the next step of both requests.
     pub(super) fn update_requests(&mut self, now: Instant) {
-        let is_work_held_up = self.is_work_held_up();
+        // A new value waits for the work's next step. With one save after the other, that step would never come.
+        let must_wait = self.is_work_held_up() || self.delays_values(now);
         let requests = &mut self.own_loop.requests;
         if self.node.election.committed() == self.node.document().version() {
             requests.adopt_value(self.node.document());
         }
 
-        // A new value waits for the work's next step. With one save after the other, that step would never come.
         if let Operation::Running(task) = &mut requests.write
-            && (task.is_proposed() || !is_work_held_up)
+            && (task.is_proposed() || !must_wait)
         {
             let progress = task.step(&mut self.node, now, &requests.wanted_value);
             requests.write.note(progress);

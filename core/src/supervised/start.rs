@@ -29,7 +29,7 @@ pub enum SetupError {
 }
 
 impl<const P: usize, const V: usize> Setup<P, V> {
-    /// Checks a configuration, and the state that [`crate::slots::load`] has returned. Leases are always exclusive.
+    /// Checks a configuration, and the state that [`crate::flash::Store::load`] has returned. Leases are always exclusive.
     ///
     /// `stop_time` is how long the output takes to go off, such as the time in which a relay opens. Add a tick of your
     /// clock, and one of your timer. No successor begins before it has passed.

@@ -75,6 +75,8 @@ pub(super) struct Runs {
     is_held_up: bool,
     /// When the output is certain to be off.
     off_at: Instant,
+    /// When the output's timer runs out, unless the present step loads it before.
+    timer_end: Instant,
     /// The end of the backoff.
     retry_at: Instant,
     /// When the lease began; none after a transfer.
@@ -105,6 +107,7 @@ impl Runs {
             asking: Asking::JustStarted,
             is_held_up: false,
             off_at: Instant::MIN,
+            timer_end: Instant::MAX,
             retry_at: Instant::MIN,
             lease_began_at: None,
             hasty_transfers: 0,
@@ -130,6 +133,7 @@ impl Runs {
     fn stop(&mut self) {
         self.phase = RunPhase::Stopped(ConfirmTask::default());
         self.is_held_up = false;
+        self.timer_end = Instant::MAX;
     }
 }
 
@@ -139,7 +143,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
     /// A voter that has not asked yet, or not for two election timeouts, leads only if no other can. It raises
     /// [`crate::Alarm::WorkFailed`].
     pub fn work(&mut self, now: Instant) -> Work {
-        self.own_loop.pace.end_activity(now);
+        self.own_loop.pace.end_activity(now, &mut self.supervisor.redundancy.interruptions);
+        self.check_timer(now);
         self.own_loop.has_news = false;
 
         let asking = &mut self.own_loop.runs.asking;
@@ -199,6 +204,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
     /// Records whether this node could do the work, for example whether a standby's sensor answers. While it could not,
     /// it leads only if no other can, and both it and the leader raise an alarm.
+    ///
+    /// On a leader, one failed test moves the work as [`Self::work_failed`] does, with the same backoff and alarm.
     pub fn set_self_test(&mut self, has_passed: bool) {
         self.supervisor.set_self_test(has_passed);
     }
@@ -213,6 +220,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
     /// Notices a program that does not ask for its work, and releases a lease that is ending.
     pub(super) fn update_work(&mut self, now: Instant, elapsed: Duration) {
+        self.check_timer(now);
+
         let unasked_max = self.timeout() * UNASKED_TIMEOUTS;
         let runs = &mut self.own_loop.runs;
         match &mut runs.asking {
@@ -250,6 +259,17 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
     /// Returns whether only a recent save keeps the work from its next step.
     pub(super) const fn is_work_held_up(&self) -> bool {
         self.own_loop.runs.is_held_up && !self.lease.is_ending
+    }
+
+    /// Notices an output that has gone off while the work runs. Any step has ended by now, and has loaded the timer.
+    fn check_timer(&mut self, now: Instant) {
+        let runs = &mut self.own_loop.runs;
+        if now >= runs.timer_end {
+            self.supervisor.timer_ran_out();
+        }
+        if runs.is_running() {
+            runs.timer_end = runs.off_at - runs.stop_time;
+        }
     }
 
     /// Returns the rest of a lease under which the work may run.

@@ -4,30 +4,41 @@
 //! vote, save, stay up, and be able to work. So followers probe each other with handshake requests, which every release
 //! answers and nobody saves. They tell the leader what they find in a [`Report`].
 //!
-//! Time is counted in *ticks*, of which the grace time has [`GRACE`]. A process that was frozen counts one tick, because
-//! it has not listened.
+//! Three modules watch a result, whatever its cause: [`interruptions`], [`wear`] and [`presence`].
+//!
+//! Time is counted in *ticks*, of which the grace time has [`GRACE`]. With [`crate::Timing::ETHERNET`], a tick is 2 s.
 
-mod campaigns;
+mod interruptions;
 mod member;
+mod metronome;
+mod presence;
 mod raised;
 mod report;
-mod restarts;
 mod saves;
+mod series;
+mod wear;
 
 use heapless::Vec;
 
+pub(crate) use self::{interruptions::Interruptions, wear::Wear};
 use self::{
-    campaigns::Campaigns,
     member::Checked,
+    metronome::Metronome,
     raised::Raised,
     report::{Finding, Report},
     saves::Saves,
 };
 use super::silence::Silence;
-use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, Receipt, Role};
+use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, Receipt, Role, config::Settings};
 
 /// The ticks of the grace time, after which a member is [silent](Alarm::MemberSilent).
 const GRACE: u16 = 20;
+
+/// The ticks for which an alarm about a result outlasts its cause, so that a person sees it.
+const ALARM_TICKS: u16 = 15 * GRACE;
+
+/// The most links that a follower probes in every heartbeat interval: all that it has among five members.
+const DOUBTED_LINKS_MAX: usize = 3;
 
 /// The fewest ticks between two probes of a member that answers. In a large cluster, each member has its own tick.
 const ROUND_MIN: usize = 10;
@@ -36,28 +47,32 @@ const ROUND_MIN: usize = 10;
 const REPORT_INTERVAL: usize = 3;
 
 #[derive(Debug)]
-pub(super) struct Redundancy<const P: usize> {
-    tick: Duration,
-    ticked_at: Instant,
+pub(crate) struct Redundancy<const P: usize> {
+    tick: Metronome,
+    beat: Metronome,
+    updated_at: Instant,
     /// Begins at this node's id, so that nodes that start together do not probe the same member at once.
     ticks: usize,
     members: Vec<Checked, P>,
     saves: Saves,
-    campaigns: Campaigns,
+    pub(crate) interruptions: Interruptions,
+    pub(crate) wear: Wear,
     /// The ticks for which this node has been unable to work.
     unfit_for: u16,
     raised: Raised,
 }
 
 impl<const P: usize> Redundancy<P> {
-    pub(super) fn new(own: NodeId, grace: Duration) -> Self {
+    pub(super) fn new(settings: &Settings, grace: Duration) -> Self {
         Self {
-            tick: Duration::from_micros(grace.as_micros() / u64::from(GRACE)),
-            ticked_at: Instant::MIN,
-            ticks: own.0.into(),
+            tick: Metronome::new(Duration::from_micros(grace.as_micros() / u64::from(GRACE))),
+            beat: Metronome::new(settings.timing.heartbeat_interval),
+            updated_at: Instant::MIN,
+            ticks: settings.id.0.into(),
             members: Vec::new(),
             saves: Saves::default(),
-            campaigns: Campaigns::default(),
+            interruptions: Interruptions::default(),
+            wear: Wear::default(),
             unfit_for: 0,
             raised: Raised::default(),
         }
@@ -82,19 +97,24 @@ impl<const P: usize> Redundancy<P> {
         silence: &Silence<P>,
         is_unfit: bool,
     ) {
-        self.campaigns.note_lease(node, now);
-        if !self.begin_tick(now) {
+        self.check_promises(node, now);
+        self.interruptions.update(node, now);
+        if self.beat.advance(now) {
+            self.probe_doubted_links(node);
+        }
+        if !self.tick.advance(now) {
             return;
         }
 
-        self.saves.tick(node.stats().waits_for_save);
-        self.campaigns.tick(node);
+        self.ticks = self.ticks.wrapping_add(1);
+        self.saves.tick(node.stats().waits_for_save && !self.delays_save(node, now));
+        self.interruptions.tick(node, now, &mut self.raised);
         self.unfit_for = if is_unfit { self.unfit_for.saturating_add(1) } else { 0 };
-        self.update_members(node);
+        self.update_members(node, now);
         self.probe(node);
 
-        self.raise_alarms(node, silence);
-        self.send_report(node, silence);
+        self.raise_alarms(node, now, silence);
+        self.send_report(node, now, silence);
     }
 
     pub(super) fn alarms(&self) -> impl Iterator<Item = Alarm> {
@@ -105,26 +125,44 @@ impl<const P: usize> Redundancy<P> {
         self.raised.poll_alarm()
     }
 
-    /// Returns whether a tick is due. Ticks wake nobody up, but come with the next heartbeat.
-    fn begin_tick(&mut self, now: Instant) -> bool {
-        // The clock may have gone back.
-        self.ticked_at = self.ticked_at.min(now);
-        let due_at = self.ticked_at + self.tick;
-        if now < due_at {
-            return false;
-        }
+    /// Returns whether the node's next save waits, to spare the flash. To the election, that is slow storage.
+    pub(crate) fn delays_save<const V: usize>(&self, node: &Node<P, V>, now: Instant) -> bool {
+        self.wear.delays_restarts(now) && !node.election.is_save_urgent()
+    }
 
-        self.ticked_at = if now - due_at < self.tick { due_at } else { now };
-        self.ticks = self.ticks.wrapping_add(1);
-        true
+    fn check_promises<const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {
+        let since = core::mem::replace(&mut self.updated_at, now);
+        // A leader that misses all members is itself to blame.
+        if !self.interruptions.has_kept_lease(now) {
+            return;
+        }
+        for (index, member) in self.members.iter_mut().enumerate() {
+            if let Some(answer) = node.election.latest_answer(index) {
+                member.check_promise(since, now, &node.election.settings().timing, answer);
+            }
+        }
+    }
+
+    /// Probes as often as a leader sends heartbeats, to learn whether a link could keep a lease.
+    fn probe_doubted_links<const V: usize>(&mut self, node: &mut Node<P, V>) {
+        let mut probes = 0;
+        for member in &mut self.members {
+            let may_probe = probes < DOUBTED_LINKS_MAX && member.is_probed && node.leader().is_some();
+            if may_probe && member.beat(&node.election.settings().timing) {
+                node.connections.probe(member.id);
+                probes += 1;
+            }
+        }
     }
 
     /// Keeps a record for each peer, at the peer's index.
-    fn update_members<const V: usize>(&mut self, node: &Node<P, V>) {
+    fn update_members<const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {
         for (index, peer) in node.state().peers().iter().enumerate() {
             match self.members.get_mut(index) {
                 Some(member) if member.id == peer.id && node.document().lists(peer.id) => {
                     member.tick(peer.incarnation.boot);
+                    let answer = node.election.latest_answer(index);
+                    member.judge(now, self.tick.interval, &node.election.settings().timing, answer);
                 }
                 Some(former) => *former = Checked::new(peer),
                 None => drop(self.members.push(Checked::new(peer))),
@@ -142,7 +180,8 @@ impl<const P: usize> Redundancy<P> {
             // The leader names a dead member. The same news from each follower would bury that alarm.
             let is_missed_by_leader =
                 leader_finds == Some(Finding::Silent(member.id)) || leader_finds == Some(Finding::SeveralSilent);
-            if is_missed_by_leader || !must_probe(node, member.id) {
+            member.is_probed = !is_missed_by_leader && must_probe(node, member.id);
+            if !member.is_probed {
                 member.forget_probes();
             } else if member.is_probe_due(index == turn, leader.is_some()) {
                 node.connections.probe(member.id);
@@ -150,16 +189,20 @@ impl<const P: usize> Redundancy<P> {
         }
     }
 
-    fn raise_alarms<const V: usize>(&mut self, node: &Node<P, V>, silence: &Silence<P>) {
+    fn raise_alarms<const V: usize>(&mut self, node: &Node<P, V>, now: Instant, silence: &Silence<P>) {
         let own = node.id();
         let raised = &mut self.raised;
         raised.keep_if(self.saves.are_failing(), Alarm::CannotSave { node: own });
-        raised.keep_if(self.campaigns.are_failing(), Alarm::ElectionsFail);
+        raised.keep_if(self.wear.is_too_fast(now), Alarm::FlashWears { node: own });
 
         for member in &mut self.members {
             let id = member.id;
-            raised.keep_if(member.restarts.is_loop(), Alarm::KeepsRestarting { node: id });
-            raised.keep_if(member.is_unreachable() && !silence.names(id), unreachable(own, id));
+            raised.keep_if(member.keeps_restarting(), Alarm::KeepsRestarting { node: id });
+            if !silence.names(id) {
+                raised.keep_if(member.is_unreachable(), unreachable(own, id));
+                raised.keep_if(member.health.in_heartbeats.is_too_low(), Alarm::MemberUnreliable { node: id });
+                raised.keep_if(member.health.clock.has_failed(), Alarm::ClockDiffers { node: id });
+            }
 
             if node.role() == Role::Leader {
                 raise_reported(raised, member, node);
@@ -172,12 +215,13 @@ impl<const P: usize> Redundancy<P> {
     }
 
     /// Sends a follower's report to the leader, and a leader's to those with a vote. A healthy cluster sends none.
-    fn send_report<const V: usize>(&self, node: &mut Node<P, V>, silence: &Silence<P>) {
+    fn send_report<const V: usize>(&self, node: &mut Node<P, V>, now: Instant, silence: &Silence<P>) {
         let leads = node.role() == Role::Leader;
         let report = if leads {
             Report::new(find_silent(node, silence), node.document())
         } else {
-            let report = Report::new(self.first_finding(), node.document());
+            let wearing = self.wear.is_too_fast(now).then_some(Finding::Wearing(node.id()));
+            let report = Report::new(self.first_finding().or(wearing), node.document());
             report.with_own_faults(self.saves.are_failing(), self.unfit_for > GRACE)
         };
 
@@ -198,7 +242,7 @@ impl<const P: usize> Redundancy<P> {
         if let Some(member) = self.members.iter().find(|member| member.is_unreachable()) {
             return Some(Finding::Unreachable(member.id));
         }
-        self.members.iter().find(|member| member.restarts.is_loop()).map(|member| Finding::Restarting(member.id))
+        self.members.iter().find(|member| member.keeps_restarting()).map(|member| Finding::Restarting(member.id))
     }
 }
 
@@ -222,6 +266,7 @@ fn raise_reported<const P: usize, const V: usize>(raised: &mut Raised, member: &
         Some(Finding::Unreachable(peer)) => raised.keep(unreachable(member.id, peer)),
         // A leader that restarts forgets that it does.
         Some(Finding::Restarting(peer)) => raised.keep(Alarm::KeepsRestarting { node: peer }),
+        Some(Finding::Wearing(peer)) => raised.keep(Alarm::FlashWears { node: peer }),
         Some(Finding::Silent(_) | Finding::SeveralSilent) | None => {}
     }
 }

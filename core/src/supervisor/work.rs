@@ -7,7 +7,7 @@
 //!
 //! A reset erases both. The wait after a reset is kept by the healthy leader: see the election's module `resets`.
 
-use crate::{Duration, Instant, NodeId, WorkFailure, election::ATTEMPT_MAX};
+use crate::{Duration, Instant, NodeId, WorkFailure, alarm::ALARM_TIME, election::ATTEMPT_MAX};
 
 /// The longest backoff, in election timeouts. Each retry may cost an election, and so wears the flash of boards.
 const BACKOFF_TIMEOUTS_MAX: u32 = 64;
@@ -15,9 +15,6 @@ const BACKOFF_TIMEOUTS_MAX: u32 = 64;
 /// The longest deferral, as a multiple of the failed attempt. Work that always fails after 35 s is then tried every
 /// 19 minutes.
 const DEFERRAL_FACTOR_MAX: u32 = 32;
-
-/// How long a failure is shown after its backoff, so that monitoring sees it.
-const ALARM_TIME: Duration = Duration::from_secs(600);
 
 #[derive(Debug)]
 pub(super) struct WorkHistory {
@@ -152,6 +149,10 @@ impl WorkHistory {
     /// Returns the failure for which this node defers; none if it does not.
     pub(super) fn deferral_cause(&self, now: Instant) -> Option<WorkFailure> {
         (now < self.defers_until).then_some(self.deferral_cause)
+    }
+
+    pub(super) fn is_backing_off(&self, now: Instant) -> bool {
+        now < self.retry_at
     }
 
     pub(super) fn longest_backoff(&self) -> Duration {

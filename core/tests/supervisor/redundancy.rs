@@ -1,6 +1,6 @@
 //! Alarms about members that answer the leader, but would fail in the next election.
 
-use symphony_raft::{Alarm, Change, Command, Duration, Member, NodeId, WorkFailure};
+use symphony_raft::{Alarm, Change, Command, Duration, Member, NodeId, WorkFailure, flash::Endurance};
 
 use super::world::{PAIR, TIMEOUT, VOTERS, World};
 
@@ -145,7 +145,7 @@ fn the_fifth_restart_raises_an_alarm_that_lasts_as_long_as_the_loop() {
 #[test]
 fn restarts_that_are_far_apart_make_no_loop() {
     let mut world = World::working(&PAIR);
-    for wait in [TIMEOUT * 2, TIMEOUT * 2, TIMEOUT * 2, GRACE * 21, TIMEOUT * 2] {
+    for wait in [TIMEOUT * 2, TIMEOUT * 2, TIMEOUT * 2, GRACE * 46, TIMEOUT * 2] {
         world.start(3);
         world.run(wait);
     }
@@ -185,7 +185,7 @@ fn a_failed_self_test_moves_the_work_and_shows_on_the_next_leader_until_it_passe
     assert_eq!(world.alarms(2), [Alarm::CannotWork { node: NodeId(1) }]);
 
     world.driver(1).supervisor.set_self_test(true);
-    world.run_until(TIMEOUT * 3, |world| all_show(world, &[]));
+    world.run_until(TIMEOUT * 3, |world| world.alarms(2).is_empty());
 }
 
 #[test]
@@ -205,7 +205,51 @@ fn elections_that_slow_storage_keeps_from_ending_raise_an_alarm() {
     assert_eq!(world.worker(), None);
 
     world.driver(2).host.save_time = Duration::ZERO;
-    world.run_until(GRACE, |world| all_show(world, &[]));
+    world.run_until(GRACE, |world| all_show(world, &[Alarm::WorkInterrupted]));
+}
+
+#[test]
+fn the_sixth_interruption_raises_an_alarm() {
+    let mut world = World::working(&PAIR);
+    // The founding election is the first.
+    for interruptions in 2..=6 {
+        world.start(world.worker().unwrap()).begin_call();
+        world.run(TIMEOUT * 4);
+        assert_eq!(world.alarms(3) == [Alarm::WorkInterrupted], interruptions == 6);
+    }
+}
+
+#[test]
+fn hand_overs_are_no_interruptions() {
+    let mut world = World::working(&PAIR);
+    for leader in [1, 2].repeat(5) {
+        world.driver(leader).command(Command::Transfer(None));
+        world.run(TIMEOUT * 2);
+    }
+    assert_none_reported(&world);
+}
+
+#[test]
+fn a_cable_may_be_pulled_twice() {
+    let mut world = World::working(&PAIR);
+    for outages in 1..=3 {
+        world.cut(1, 3);
+        world.run(TIMEOUT * 5);
+        world.heal();
+        world.run(TIMEOUT * 3);
+        assert_eq!(world.alarms(1) == [Alarm::MemberUnreliable { node: NodeId(3) }], outages == 3);
+    }
+}
+
+#[test]
+fn the_leader_names_a_member_whose_flash_wears() {
+    for (endurance, wears) in [(Endurance::from_saves(20_000), true), (Endurance::UNLIMITED, false)] {
+        let mut world = World::working(&PAIR);
+        let now = world.now;
+        (0..100).for_each(|_| world.driver(3).supervisor.note_wear(now, endurance, true));
+        world.run(TIMEOUT * 3);
+        assert_eq!(world.alarms(1) == [Alarm::FlashWears { node: NodeId(3) }], wears);
+    }
 }
 
 const fn unreachable(node: u16, peer: u16) -> Alarm {

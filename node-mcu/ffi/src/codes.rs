@@ -115,6 +115,14 @@ pub enum sy_alarm_kind {
     /// This machine has resumed from a snapshot of its memory. Change the key.
     /// A node that is not supervised raises this alarm too.
     SY_ALARM_SNAPSHOT_RESUMED = 127,
+    /// The work keeps being interrupted, or would be on this node. Look for slow steps, resets and bad links.
+    SY_ALARM_WORK_INTERRUPTED = 128,
+    /// A member saves too often for its flash. Look for frequent values and elections.
+    SY_ALARM_FLASH_WEARS = 129,
+    /// A member answers too little of the time. Check its network and its load.
+    SY_ALARM_MEMBER_UNRELIABLE = 130,
+    /// A member's clock stands, or has another speed than this node's.
+    SY_ALARM_CLOCK_DIFFERS = 131,
 }
 
 /// Why a node has its role, or why it makes no progress.
@@ -323,4 +331,16 @@ pub enum sy_error {
     SY_ERROR_SLOTS_OVERLAP = -118,
     /// The state was not read back. The memory is worn out, protected, or too small.
     SY_ERROR_SLOTS_UNWRITABLE = -119,
+    /// A function of the flash is NULL, or has returned false.
+    SY_ERROR_FLASH_DRIVER = -120,
+    /// The range needs two whole pages that each hold a state, with words of up to 32 bytes. Is `erasures` set?
+    SY_ERROR_FLASH_RANGE = -121,
+    /// The pages hold no state. Erase them, and give a node that has run a new id.
+    SY_ERROR_FLASH_DAMAGED = -122,
+    /// A later or larger library has written the pages. Keep them, and run that library.
+    SY_ERROR_FLASH_INCOMPATIBLE = -123,
+    /// The state was not read back. The flash is worn out or protected.
+    SY_ERROR_FLASH_UNWRITABLE = -124,
+    /// The store is not open. Call sy_store_open() first.
+    SY_ERROR_FLASH_NOT_OPEN = -125,
 }

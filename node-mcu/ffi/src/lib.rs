@@ -17,6 +17,7 @@ pub mod sizes;
 // The header lists functions in the order of their modules.
 pub mod supervised;
 
+pub mod flash;
 pub mod slots;
 
 pub mod node;

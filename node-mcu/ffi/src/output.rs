@@ -33,7 +33,7 @@ pub struct sy_output {
 /// The kinds of sy_output.
 #[repr(C)]
 pub enum sy_output_kind {
-    /// Save the state, and tell the node. A power failure must leave either the old state or the new one: sy_save_state()
+    /// Save the state, and tell the node. A power failure must leave either the old state or the new one: sy_store_save()
     /// does that. A plain node is not told of a failed write, and asks again after a heartbeat interval.
     SY_SAVE = 1,
     /// Send the datagram. It may get lost, so ignore errors.
@@ -181,6 +181,10 @@ impl From<Alarm> for sy_alarm {
             Alarm::CannotWork { node } => (SY_ALARM_CANNOT_WORK, Some(node)),
             Alarm::SnapshotResumed => (SY_ALARM_SNAPSHOT_RESUMED, None),
             Alarm::ElectionsFail => (SY_ALARM_ELECTIONS_FAIL, None),
+            Alarm::WorkInterrupted => (SY_ALARM_WORK_INTERRUPTED, None),
+            Alarm::FlashWears { node } => (SY_ALARM_FLASH_WEARS, Some(node)),
+            Alarm::MemberUnreliable { node } => (SY_ALARM_MEMBER_UNRELIABLE, Some(node)),
+            Alarm::ClockDiffers { node } => (SY_ALARM_CLOCK_DIFFERS, Some(node)),
             _ => return Self::default(),
         };
         Self { kind: kind as i32, peer: id_or_nobody(peer) }

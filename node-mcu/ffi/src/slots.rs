@@ -14,8 +14,8 @@ use crate::{
     sizes::{SY_SLOT_SIZE, State},
 };
 
-/// Two slots of flash or EEPROM with SY_SLOT_SIZE bytes each, and the numbers 0 and 1. On flash, each needs a page of its own.
-/// Erase them before the first start, and never again. Saves take turns between them.
+/// Two slots of EEPROM or FRAM with SY_SLOT_SIZE bytes each, and the numbers 0 and 1. Erase them before the first start, and
+/// never again. Saves take turns between them. On flash, each needs a page of its own, and an sy_store lasts much longer.
 #[repr(C)]
 pub struct sy_slots {
     /// Reads from the beginning of a slot, and returns whether that has worked. A slot that was never written is all 0xff, or

@@ -23,7 +23,7 @@ use crate::{
 pub struct sy_status {
     /// The id of this node.
     pub id: u16,
-    /// Whether the node waits for sy_handle_saved(). If this lasts, the storage is broken.
+    /// Whether the node waits for sy_handle_saved(). If this lasts for over five minutes, the storage is broken.
     pub waits_for_save: bool,
     /// An sy_role.
     pub role: i32,

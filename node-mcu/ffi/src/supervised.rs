@@ -8,7 +8,7 @@ pub mod commands;
 
 use core::{mem::MaybeUninit, ptr::NonNull};
 
-use symphony_raft::{Duration, Instant, supervised::SetupError};
+use symphony_raft::{Duration, Instant, flash::Endurance, supervised::SetupError};
 
 use crate::{
     Error, bytes, bytes_mut, code,
@@ -31,7 +31,7 @@ pub struct sy_supervised {
 /// Starts a supervised node. `node_size` is sizeof(sy_supervised). `options` may be NULL: leases are always exclusive.
 ///
 /// `stop_time_us` is how long the output takes to go off, such as the time in which a relay opens. Add a tick of your
-/// clock, and one of your timer. No successor begins before it has passed. `state` is the result of sy_load_state().
+/// clock, and one of your timer. No successor begins before it has passed. `state` is the result of sy_store_open().
 ///
 /// Errors: those of sy_start(), and SY_ERROR_STOP_TIME.
 #[unsafe(no_mangle)]
@@ -66,7 +66,7 @@ pub unsafe extern "C" fn sy_supervised_start(
 
 /// Fills `output` with the next thing to do. In every turn of your loop, call it until that is SY_WAIT.
 ///
-/// Answer each SY_SAVE with sy_supervised_saved() or sy_supervised_save_failed(). You may poll meanwhile, and get no other
+/// Answer each SY_SAVE with sy_supervised_stored() or sy_supervised_save_failed(). You may poll meanwhile, and get no other
 /// state. Events need no answer, and none concerns the lease. A wait is a heartbeat interval at most.
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_supervised_poll(
@@ -80,9 +80,37 @@ pub extern "C" fn sy_supervised_poll(
     })
 }
 
-/// Tells the node that the bytes of an SY_SAVE are on stable storage.
+/// Tells the node that the bytes of an SY_SAVE are in a memory that lasts for `endurance` such saves. sy_store_save() returns
+/// that number. For FRAM or a disk, pass UINT32_MAX.
+///
+/// If the memory would not last for a year at the present pace, the node raises SY_ALARM_FLASH_WEARS. If it would not last for
+/// 20 days, new values and campaigns wait.
 ///
 /// Errors: SY_ERROR_STATE_*. The save then counts as failed.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn sy_supervised_stored(
+    node: Option<&mut sy_supervised>,
+    now_us: u64,
+    state: *const u8,
+    size: usize,
+    endurance: u32,
+) -> i32 {
+    code(|| {
+        let now = Instant::from_micros(now_us);
+        let node = running_mut(node)?;
+        // SAFETY: the caller passes that many bytes.
+        let state = unsafe { bytes(state, size) }.and_then(|bytes| Ok(State::decode(bytes)?));
+        match &state {
+            Ok(state) if endurance == 0 => node.handle_saved(now, state),
+            Ok(state) => node.handle_stored(now, state, Endurance::from_saves(endurance)),
+            Err(_) => node.handle_save_failed(now),
+        }
+        state.map(drop)
+    })
+}
+
+/// Does the same for a memory of unknown endurance, as an `endurance` of 0 does. The alarm assumes 20,000 saves, and neither
+/// values nor campaigns wait.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sy_supervised_saved(
     node: Option<&mut sy_supervised>,
@@ -90,17 +118,8 @@ pub unsafe extern "C" fn sy_supervised_saved(
     state: *const u8,
     size: usize,
 ) -> i32 {
-    code(|| {
-        let node = running_mut(node)?;
-        let now = Instant::from_micros(now_us);
-        // SAFETY: the caller passes that many bytes.
-        let state = unsafe { bytes(state, size) }.and_then(|bytes| Ok(State::decode(bytes)?));
-        match &state {
-            Ok(state) => node.handle_saved(now, state),
-            Err(_) => node.handle_save_failed(now),
-        }
-        state.map(drop)
-    })
+    // SAFETY: both functions have the same rules.
+    unsafe { sy_supervised_stored(node, now_us, state, size, 0) }
 }
 
 /// Tells the node that a state could not be saved. It asks again after a backoff, and raises an alarm if that lasts.

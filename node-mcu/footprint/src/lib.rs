@@ -7,7 +7,10 @@
 pub mod processor;
 pub mod stack;
 
-use symphony_raft::{SupervisedNode, slots::SlotMemory};
+use symphony_raft::{
+    SupervisedNode,
+    flash::{ErrorType, NorFlash, NorFlashErrorKind, ReadNorFlash},
+};
 
 /// The capacity of the node that is measured.
 pub const PEERS_MAX: usize = 4;
@@ -18,26 +21,46 @@ pub const VALUE_MAX: usize = 4;
 /// The supervised node that is measured.
 pub type Supervised = SupervisedNode<PEERS_MAX, VALUE_MAX>;
 
-/// Two slots in RAM.
-pub struct RamSlots([[u8; Supervised::BUFFER_SIZE]; 2]);
+/// Two pages of flash in RAM.
+pub struct RamFlash([u8; 2 * Self::ERASE_SIZE]);
 
-impl RamSlots {
-    /// The slots of a new board.
-    pub const ERASED: Self = Self([[0; _]; 2]);
+impl RamFlash {
+    /// The flash of a new board.
+    pub const ERASED: Self = Self([0xff; _]);
+
+    fn cells(&mut self, offset: u32, size: usize) -> Result<&mut [u8], NorFlashErrorKind> {
+        self.0.get_mut(offset as usize..).and_then(|rest| rest.get_mut(..size)).ok_or(NorFlashErrorKind::OutOfBounds)
+    }
 }
 
-impl SlotMemory for RamSlots {
-    type Error = ();
+impl ErrorType for RamFlash {
+    type Error = NorFlashErrorKind;
+}
 
-    fn read(&mut self, slot: u8, bytes: &mut [u8]) -> Result<(), ()> {
-        let stored = self.0.get(usize::from(slot)).ok_or(())?;
-        bytes.iter_mut().zip(stored).for_each(|(byte, stored)| *byte = *stored);
+impl ReadNorFlash for RamFlash {
+    const READ_SIZE: usize = 1;
+
+    fn read(&mut self, offset: u32, bytes: &mut [u8]) -> Result<(), Self::Error> {
+        self.cells(offset, bytes.len())?.iter().zip(bytes).for_each(|(cell, byte)| *byte = *cell);
         Ok(())
     }
 
-    fn write(&mut self, slot: u8, bytes: &[u8]) -> Result<(), ()> {
-        let stored = self.0.get_mut(usize::from(slot)).ok_or(())?;
-        stored.iter_mut().zip(bytes).for_each(|(stored, byte)| *stored = *byte);
+    fn capacity(&self) -> usize {
+        self.0.len()
+    }
+}
+
+impl NorFlash for RamFlash {
+    const WRITE_SIZE: usize = 4;
+    const ERASE_SIZE: usize = Supervised::BUFFER_SIZE.next_multiple_of(Self::WRITE_SIZE);
+
+    fn write(&mut self, offset: u32, bytes: &[u8]) -> Result<(), Self::Error> {
+        self.cells(offset, bytes.len())?.iter_mut().zip(bytes).for_each(|(cell, byte)| *cell = *byte);
+        Ok(())
+    }
+
+    fn erase(&mut self, from: u32, to: u32) -> Result<(), Self::Error> {
+        self.cells(from, (to - from) as usize)?.fill(0xff);
         Ok(())
     }
 }

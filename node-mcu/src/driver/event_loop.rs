@@ -20,6 +20,7 @@ use crate::{
     log::{self, Format},
     network::transport::{Evidence, Transport},
     saver::Saver,
+    storage::ERASURES_ASSUMED,
 };
 
 /// The shortest time between two log lines about refused datagrams.
@@ -31,6 +32,8 @@ pub(crate) struct EventLoop<'d> {
     refusals: Refusals,
     /// See [`Config::has_handle`].
     has_handle: bool,
+    /// See [`Config::erasures`].
+    erasures: Option<u32>,
 }
 
 impl<'d> EventLoop<'d> {
@@ -65,6 +68,7 @@ impl<'d> EventLoop<'d> {
             transport,
             refusals: Refusals { count: 0, log_at: Instant::MIN },
             has_handle: config.has_handle,
+            erasures: config.erasures,
         })
     }
 
@@ -79,7 +83,8 @@ impl<'d> EventLoop<'d> {
         saver: &Saver,
         board: &mut impl Board,
     ) -> ! {
-        join(self.run_node(saver, board), saver.run(storage)).await.0
+        let erasures = self.erasures.unwrap_or(ERASURES_ASSUMED);
+        join(self.run_node(saver, board), saver.run(storage, erasures)).await.0
     }
 
     async fn run_node(&mut self, saver: &Saver, board: &mut impl Board) -> ! {
@@ -134,7 +139,11 @@ impl<'d> EventLoop<'d> {
         let timer = Timer::after_micros(time.min(FEED_INTERVAL_MAX).as_micros());
         let next_poll = select(timer, self.shared.needs_poll.wait());
         match select4(saver.saved(), self.transport.receive(buffer), next_poll, board.command()).await {
-            Either4::First(state) => self.shared.node.borrow_mut().handle_saved(now(), &state),
+            Either4::First((state, endurance)) => {
+                let mut node = self.shared.node.borrow_mut();
+                node.handle_saved(now(), &state);
+                node.supervisor_mut().note_wear(now(), endurance, self.erasures.is_some());
+            }
             Either4::Second((datagram, source)) => self.handle_datagram(datagram, source),
             Either4::Third(_) => {}
             Either4::Fourth(command) => {

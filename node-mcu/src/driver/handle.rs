@@ -84,7 +84,8 @@ impl<'d> Handle<'d> {
 
     /// Reports the latest test of what the work needs, such as a sensor. Test on the standby too.
     ///
-    /// While the test fails, a voter raises [`symphony_raft::Alarm::WorkFailed`], and leads only if no other can.
+    /// While the test fails, a voter raises [`symphony_raft::Alarm::WorkFailed`], and leads only if no other can. On a
+    /// leader, one failed test moves the work as an error does, with the same backoff and alarm.
     ///
     /// # Panics
     /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.

@@ -28,6 +28,9 @@ impl<'d> Lease<'d> {
     ///
     /// This time holds even if the work fails or is dropped: no other node works before it is over. Only work that
     /// returns without an error gives it up, and must switch its outputs off before.
+    ///
+    /// Work that keeps asking only after that time raises [`symphony_raft::Alarm::WorkInterrupted`], because its timer
+    /// has run out. To look at the lease without a timer, use [`crate::Status::lease`].
     #[must_use]
     pub fn remaining(&self) -> Option<Duration> {
         let remaining = self.time_left()?;

@@ -38,6 +38,9 @@ pub(super) struct Shared {
     /// Wakes the runner after a command.
     pub(super) needs_poll: Signal<NoopRawMutex, ()>,
     work_deadline: Cell<WorkDeadline>,
+    /// The end of the time that the running work has learned last, and whether it has asked again too late.
+    timer_end: Cell<Instant>,
+    has_timer_run_out: Cell<bool>,
     /// Counts the runs of work that have failed or were dropped.
     pub(super) failed_runs: Cell<u32>,
     /// The number of [`Hold`]s.
@@ -62,6 +65,8 @@ impl Shared {
             failed_saves: Cell::new(0),
             needs_poll: Signal::new(),
             work_deadline: Cell::default(),
+            timer_end: Cell::new(Instant::MAX),
+            has_timer_run_out: Cell::new(false),
             failed_runs: Cell::new(0),
             holds: Cell::new(0),
             waiting: RefCell::new(MultiWakerRegistration::new()),
@@ -94,6 +99,10 @@ impl Shared {
 
     /// Records that the work has learned the rest of its lease. It has begun after `failed_runs` failures.
     pub(super) fn tell(&self, remaining: Duration, failed_runs: u32) {
+        if self.timer_end.replace(now() + remaining) < now() {
+            self.has_timer_run_out.set(true);
+        }
+
         self.change_work_deadline(|deadline| deadline.extend_to(now() + remaining));
         if failed_runs != self.failed_runs.get() {
             // The caller may be a task that failed work has left behind, with a copy of its lease.
@@ -121,6 +130,9 @@ impl Shared {
         if let Some(until) = self.fed_until.take() {
             node.feed_watchdog(now, until - now);
         }
+        if self.has_timer_run_out.take() {
+            node.supervisor_mut().timer_ran_out();
+        }
         if self.holds.get() == 0 {
             node.release_if_ending(now, self.work_deadline.get());
         }
@@ -138,6 +150,7 @@ impl Shared {
 
     pub(super) fn hold(&self) -> Hold<'_> {
         self.holds.update(|holds| holds + 1);
+        self.timer_end.set(Instant::MAX);
         self.change_work_deadline(WorkDeadline::run_began);
         Hold { shared: self, has_ended_in_order: false }
     }

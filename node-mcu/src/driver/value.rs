@@ -13,6 +13,8 @@ impl Handle<'_> {
     /// Only the leader can write, from the first moment of its lease until its work has returned. Each new value wears
     /// the flash of all members. Do not call it if a member runs the program `symphony`, which keeps addresses there.
     ///
+    /// Frequent values first wait for some seconds: see [`super::Config::erasures`].
+    ///
     /// # Errors
     /// [`ValueError`], within 20 election timeouts.
     pub async fn write_value(&self, value: &[u8]) -> Result<(), ValueError> {
@@ -20,6 +22,6 @@ impl Handle<'_> {
         yield_now().await;
 
         let mut task = WriteTask::default();
-        self.shared.finish(|node| task.step(node.node_mut(), now(), value)).await
+        self.shared.finish(|node| node.step_write(now(), &mut task, value)).await
     }
 }

@@ -1,17 +1,21 @@
 //! What the firmware needs from a board.
 
-use smoltcp::{
-    iface::{Interface, SocketHandle, SocketSet},
-    wire::IpEndpoint,
-};
+use core::ops::Range;
+
 use symphony_raft::{
     Duration, Instant,
-    slots::{SlotError, SlotMemory},
+    flash::{FlashError, NorFlash},
     supervised::SetupError,
 };
 
 /// The hardware of a controller.
-pub trait Board: SlotMemory {
+pub trait Board: NorFlash {
+    /// The part of the flash that holds the node's state: at least two pages.
+    const STATE_PAGES: Range<u32>;
+
+    /// The data sheet's limit of erasures for a page.
+    const ERASURES: u32;
+
     /// Returns the time on a clock that does not wrap.
     fn now(&self) -> Instant;
 
@@ -31,25 +35,11 @@ pub trait Board: SlotMemory {
     fn set_alarm_lamp(&mut self, is_on: bool);
 }
 
-/// The board's network.
-pub struct Network<'a, D> {
-    /// The Ethernet driver.
-    pub device: D,
-    /// The interface on that device.
-    pub interface: Interface,
-    /// All sockets of the firmware.
-    pub sockets: SocketSet<'a>,
-    /// A bound UDP socket, with room for a datagram to each member.
-    pub udp: SocketHandle,
-    /// The subnet's broadcast address, with the port of that socket.
-    pub broadcast: IpEndpoint,
-}
-
 /// Why a board does not start.
 #[derive(Debug)]
 pub enum StartError<E> {
     /// The state cannot be read.
-    Slots(SlotError<E>),
+    Flash(FlashError<E>),
     /// The key, a random number or the timing is wrong.
     Setup(SetupError),
 }

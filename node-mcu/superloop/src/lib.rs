@@ -1,19 +1,23 @@
 //! The pump of `docs/two-controllers.md` as a superloop on smoltcp. Both controllers and the witness run it.
 //!
-//! Pass the result of [`set_up`] to [`Node::new`], and then call [`control`] and [`serve`] for ever. Between two turns, the
+//! Pass the setup of [`set_up`] to [`Node::new`], and then call [`control`] and [`serve`] for ever. Between two turns, the
 //! board may sleep for the time that `serve` returns, or until a frame arrives.
 
 #![no_std]
 
 mod board;
+mod network;
 
-use smoltcp::{iface::PollIngressSingleResult, phy::Device, socket::udp::Socket};
 use symphony_raft::{
-    Config, Duration, Output, SupervisedNode, slots,
+    Config, Duration, Output, SupervisedNode,
+    flash::Store,
     supervised::{Setup, Work},
 };
 
-pub use self::board::{Board, Network, StartError};
+pub use self::{
+    board::{Board, StartError},
+    network::{Network, Smoltcp},
+};
 
 /// Room for five members and a spare.
 pub const PEERS_MAX: usize = 5;
@@ -34,16 +38,18 @@ const RELAY_OPENS: Duration = Duration::from_millis(25);
 const FIRST_SET_POINT: u16 = 300;
 
 /// A flood must not stop the control loop.
-const FRAMES_PER_TURN: usize = 32;
+const DATAGRAMS_PER_TURN: usize = 32;
 
 /// Reads and checks what the node starts with. `salt` comes from the board's random generator.
 pub fn set_up<B: Board>(
     config: Config<PEERS_MAX>,
     salt: [u8; 8],
     board: &mut B,
-) -> Result<Setup<PEERS_MAX, VALUE_MAX>, StartError<B::Error>> {
-    let state = slots::load(board, salt, &mut [0; Node::BUFFER_SIZE]).map_err(StartError::Slots)?;
-    Setup::new(config, state, RELAY_OPENS).map_err(StartError::Setup)
+) -> Result<(Setup<PEERS_MAX, VALUE_MAX>, Store), StartError<B::Error>> {
+    let mut store = Store::new(board, B::STATE_PAGES, B::ERASURES);
+    let state = store.load(board, salt, &mut [0; Node::BUFFER_SIZE]).map_err(StartError::Flash)?;
+    let setup = Setup::new(config, state, RELAY_OPENS).map_err(StartError::Setup)?;
+    Ok((setup, store))
 }
 
 /// Takes one step of the work.
@@ -66,29 +72,21 @@ pub fn control(node: &mut Node, board: &mut impl Board) {
 }
 
 /// Moves datagrams and states, and returns the time until the next turn.
-pub fn serve(node: &mut Node, board: &mut impl Board, network: &mut Network<'_, impl Device>) -> Duration {
-    let Network { device, interface, sockets, udp, broadcast } = network;
-    let timestamp = smoltcp::time::Instant::from_micros(board.now().as_micros().cast_signed());
+pub fn serve(node: &mut Node, store: &mut Store, board: &mut impl Board, network: &mut impl Network) -> Duration {
     let mut buffer = [0; Node::BUFFER_SIZE];
-
-    for _ in 0..FRAMES_PER_TURN {
-        if interface.poll_ingress_single(timestamp, device, sockets) == PollIngressSingleResult::None {
-            break;
-        }
-        while let Ok((size, _)) = sockets.get_mut::<Socket>(*udp).recv_slice(&mut buffer) {
-            let _ = node.receive(board.now(), buffer.get_mut(..size).unwrap_or_default());
-        }
+    for _ in 0..DATAGRAMS_PER_TURN {
+        let Some(datagram) = network.receive(board.now(), &mut buffer) else { break };
+        let _ = node.receive(board.now(), datagram);
     }
 
     loop {
-        interface.poll_egress(timestamp, device, sockets);
         match node.poll(board.now(), &mut buffer) {
-            Output::Save(state) => match slots::save(board, &state, &mut buffer) {
-                Ok(()) => node.handle_saved(board.now(), &state),
+            Output::Save(state) => match store.save(board, &state, &mut buffer) {
+                Ok(endurance) => node.handle_stored(board.now(), &state, endurance),
                 Err(_) => node.handle_save_failed(board.now()),
             },
             // A broadcast needs no ARP, so a dead member cannot block the socket.
-            Output::Send { datagram, .. } => drop(sockets.get_mut::<Socket>(*udp).send_slice(datagram, *broadcast)),
+            Output::Send { datagram, .. } => network.broadcast(board.now(), datagram),
             Output::Event(_) => {}
             Output::Wait(time) => return time.min(STEP),
         }

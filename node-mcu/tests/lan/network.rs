@@ -12,7 +12,7 @@ use embassy_net::driver::{Capabilities, Driver, HardwareAddress, LinkState, RxTo
 use embassy_time::{Duration, Instant};
 use smoltcp::wire::{IpProtocol, Ipv4Packet, Ipv4Repr};
 
-use crate::{Dice, dhcp};
+use crate::{Dice, dhcp, drivers::Quality};
 
 pub(crate) const IPV4: [u8; 2] = [0x08, 0x00];
 const ARP: [u8; 2] = [0x08, 0x06];
@@ -30,6 +30,9 @@ pub(crate) struct Network {
     pub(crate) dhcp: dhcp::Server,
     /// The sender and the receiver of frames that are lost.
     cuts: BTreeSet<(Ipv4Addr, Ipv4Addr)>,
+    pub(crate) qualities: BTreeMap<(Ipv4Addr, Ipv4Addr), Quality>,
+    /// Frames on a slow link, with their receivers, by the time of their arrival.
+    delayed: BTreeMap<Instant, Vec<(Ipv4Addr, Vec<u8>)>>,
     dice: Dice,
 }
 
@@ -56,6 +59,8 @@ impl Network {
             frame_time: Duration::MIN,
             dhcp: dhcp::Server::default(),
             cuts: BTreeSet::new(),
+            qualities: BTreeMap::new(),
+            delayed: BTreeMap::new(),
             dice: Dice(seed),
         }))
     }
@@ -96,9 +101,25 @@ impl Network {
         }
     }
 
+    /// Delivers the delayed frames that are due, and returns when the next one is.
+    pub(crate) fn deliver_delayed(&mut self) -> Option<Instant> {
+        while let Some(due) = self.delayed.first_entry().filter(|entry| *entry.key() <= Instant::now()) {
+            due.remove().iter().for_each(|(to, frame)| self.deliver(*to, frame));
+        }
+        self.delayed.keys().next().copied()
+    }
+
     fn forward(&mut self, from: Ipv4Addr, to: Ipv4Addr, frame: &[u8]) {
-        if !self.cuts.contains(&(from, to)) {
+        let quality = self.qualities.get(&(from, to)).copied().unwrap_or_default();
+        if self.cuts.contains(&(from, to)) || quality.loses(&mut self.dice) {
+            return;
+        }
+
+        if quality.delay.is_zero() {
             self.deliver(to, frame);
+        } else {
+            let arrives_at = Instant::now() + Duration::try_from(quality.delay).unwrap();
+            self.delayed.entry(arrives_at).or_default().push((to, frame.to_vec()));
         }
     }
 

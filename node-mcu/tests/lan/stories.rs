@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use embassy_futures::block_on;
 use embassy_time::{Instant, Timer};
+use embedded_storage_async::nor_flash::NorFlash;
 use symphony_node_mcu::{
     driver::{Config, Handle, Lease},
     example::ETHERNET,
@@ -11,7 +12,8 @@ use symphony_node_mcu::{
 use symphony_raft::{Key, KeyRing, Member, NodeId, ValueError};
 
 use crate::{
-    drivers::{Node, Program, Rig, Start, View, play},
+    chip::Lm3s,
+    drivers::{Node, Program, Quality, Rig, Start, View, play, play_flaw},
     for_seeds,
     plant::{FIRST_KEY, Plant},
 };
@@ -28,6 +30,15 @@ fn one_output_is_on_or_an_alarm_says_why() {
     });
 }
 
+#[test]
+fn a_flaw_does_no_harm_or_raises_an_alarm() {
+    for_seeds(27, |seed| {
+        if let Err(report) = block_on(play_flaw(seed, Plant::switched_off(seed, BOARDS))) {
+            panic!("{report}");
+        }
+    });
+}
+
 impl Rig for Plant {
     type Node = Handle<'static>;
 
@@ -39,6 +50,7 @@ impl Rig for Plant {
         let mut config = Config::new(NodeId(start.id), &members, KeyRing::new(key));
         config.join = start.join;
         config.expects_work = start.expects_work;
+        config.erasures = Some(10_000);
 
         self.start_node(config);
         self.world.spawn(start.id, program.run(self.units[&start.id].handle));
@@ -50,6 +62,15 @@ impl Rig for Plant {
 
     fn set_cut(&mut self, from: u16, to: u16, is_cut: bool) {
         self.world.network.borrow_mut().set_cut(*self.address(from).ip(), *self.address(to).ip(), is_cut);
+    }
+
+    fn set_quality(&mut self, from: u16, to: u16, quality: Quality) {
+        self.world.network.borrow_mut().qualities.insert((*self.address(from).ip(), *self.address(to).ip()), quality);
+    }
+
+    fn erasures_per_page(&self, id: u16) -> f64 {
+        let cells = self.world.boards[&id].state.cells();
+        cells.erasures as f64 / (cells.bytes.len() / Lm3s::ERASE_SIZE) as f64
     }
 
     fn set_storage_broken(&mut self, id: u16, is_broken: bool) {

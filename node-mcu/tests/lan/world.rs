@@ -189,7 +189,8 @@ impl World {
             for (id, term) in leases {
                 assert_eq!(*self.leaders.entry(term).or_insert(id), id, "{term:?}");
             }
-            let due = self.boards.values().flat_map(|host| &host.tasks).map(Task::due_at).min();
+            let next_arrival = self.network.borrow_mut().deliver_delayed();
+            let due = self.boards.values().flat_map(|host| &host.tasks).map(Task::due_at).chain(next_arrival).min();
             // A poll takes some time.
             clock::advance_to(due.unwrap_or(end).min(end) + Duration::from_micros(self.dice.within(10..=100)));
         }
@@ -225,6 +226,9 @@ impl Board for Panel {
                     | Alarm::Unreachable { .. }
                     | Alarm::CannotSave { .. }
                     | Alarm::KeepsRestarting { .. }
+                    | Alarm::WorkInterrupted
+                    | Alarm::MemberUnreliable { .. }
+                    | Alarm::FlashWears { .. }
             );
             assert!(has_cause, "{alarm:?}");
         }

@@ -139,6 +139,10 @@ const fn endangers_failover(alarm: Alarm) -> bool {
             | Alarm::KeepsRestarting { .. }
             | Alarm::CannotWork { .. }
             | Alarm::ElectionsFail
+            | Alarm::WorkInterrupted
+            | Alarm::FlashWears { .. }
+            | Alarm::MemberUnreliable { .. }
+            | Alarm::ClockDiffers { .. }
     )
 }
 

@@ -1,7 +1,18 @@
 //! What the checks know about one other member.
 
-use super::{GRACE, report::Report, restarts::Restarts};
-use crate::{Boot, KnownPeer, NodeId, node::Proof};
+use super::{
+    ALARM_TICKS, GRACE,
+    presence::{ClockCheck, OUTAGE_TIMEOUTS_MAX, Presence},
+    report::Report,
+    series::Series,
+};
+use crate::{Boot, Duration, Instant, KnownPeer, NodeId, Timing, election::Answer, node::Proof};
+
+/// The restarts that make a loop. A change of the key takes up to three, and an update one more.
+const LOOP_RESTARTS_MIN: u16 = 5;
+
+/// The heartbeat intervals after which a probe without an answer puts the link in doubt.
+const LATE_BEATS: u16 = 2;
 
 /// The ticks between two probes of a member that owes an answer. Ten must fail for an alarm, so that a network that
 /// loses a tenth of its datagrams raises none.
@@ -11,12 +22,29 @@ const RETRY_INTERVAL: u16 = 2;
 pub(super) struct Checked {
     pub(super) id: NodeId,
     pub(super) report: Report,
-    pub(super) restarts: Restarts,
+    restarts: Series,
+    pub(super) health: Health,
+    /// Nothing but probes tests the link to the member.
+    pub(super) is_probed: bool,
     boot: Boot,
     /// The ticks since the report has arrived.
     report_age: u16,
     /// The ticks since the first probe without an answer, including its own; zero if there is none.
     unanswered_for: u16,
+    /// The same in heartbeat intervals.
+    unanswered_beats: u16,
+}
+
+/// What this node has measured of the member's present incarnation.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Health {
+    pub(super) in_heartbeats: Presence,
+    pub(super) in_probes: Presence,
+    pub(super) clock: ClockCheck,
+    /// For this many more ticks, the member gets a probe in every heartbeat interval.
+    doubt_ticks: u16,
+    /// It has done so in this tick.
+    has_answered_probe: bool,
 }
 
 impl Checked {
@@ -24,16 +52,22 @@ impl Checked {
         Self {
             id: peer.id,
             report: Report::NONE,
-            restarts: Restarts::default(),
+            restarts: Series::default(),
+            health: Health::default(),
+            is_probed: false,
             boot: peer.incarnation.boot,
             report_age: 0,
             unanswered_for: 0,
+            unanswered_beats: 0,
         }
     }
 
     pub(super) const fn heard(&mut self, proof: Proof) {
         match proof {
-            Proof::RoundTrip => self.forget_probes(),
+            Proof::RoundTrip => {
+                self.health.has_answered_probe = true;
+                self.forget_probes();
+            }
             Proof::Report(bits) => {
                 self.report = Report(bits);
                 self.report_age = 0;
@@ -49,6 +83,9 @@ impl Checked {
         // Zero stands for a member that this node has never met.
         let has_restarted = earlier != boot && earlier != Boot(0);
         self.restarts.tick(has_restarted);
+        if has_restarted {
+            self.health = Health::default();
+        }
 
         self.report_age = self.report_age.saturating_add(1);
         if has_restarted || self.report_age > GRACE {
@@ -56,9 +93,48 @@ impl Checked {
         }
     }
 
+    /// Judges the answers of this tick. Only a leader has an `answer`.
+    pub(super) fn judge(&mut self, now: Instant, tick: Duration, timing: &Timing, answer: Option<Answer>) {
+        let health = &mut self.health;
+        health.doubt_ticks = health.doubt_ticks.saturating_sub(1);
+        health.in_probes.tick(tick, core::mem::take(&mut health.has_answered_probe));
+
+        let age = answer.map_or(Duration::MAX, |answer| now - answer.heartbeat_sent);
+        health.in_heartbeats.tick(tick, age < timing.election_timeout_max);
+        health.clock.tick(tick, timing, answer.filter(|_| age < timing.election_timeout_min));
+    }
+
+    /// Counts the time since the previous update that the member's promise to this leader has not covered.
+    pub(super) fn check_promise(&mut self, since: Instant, now: Instant, timing: &Timing, answer: Answer) {
+        if now - answer.heartbeat_sent < timing.election_timeout_max * OUTAGE_TIMEOUTS_MAX {
+            self.health.in_heartbeats.note_absence(now - answer.promised_until.max(since));
+        }
+    }
+
+    /// Lets a heartbeat interval pass, and returns whether the member gets a probe in it.
+    pub(super) fn beat(&mut self, timing: &Timing) -> bool {
+        let health = &mut self.health;
+        if self.unanswered_for == 0 && health.doubt_ticks == 0 {
+            return false;
+        }
+        if self.unanswered_beats == LATE_BEATS {
+            health.doubt_ticks = ALARM_TICKS;
+        }
+
+        self.unanswered_beats = self.unanswered_beats.saturating_add(1);
+        let answered_ago = timing.heartbeat_interval * self.unanswered_beats.into();
+        if health.doubt_ticks == 0 || answered_ago >= timing.election_timeout_max * OUTAGE_TIMEOUTS_MAX {
+            return false;
+        }
+        if answered_ago >= timing.election_timeout_min {
+            health.in_probes.note_absence(timing.heartbeat_interval);
+        }
+        true
+    }
+
     /// Returns whether the member gets a probe in this tick, and counts the ticks without an answer.
     pub(super) const fn is_probe_due(&mut self, is_its_turn: bool, has_leader: bool) -> bool {
-        if self.is_unreachable() {
+        if self.unanswered_for > GRACE {
             return is_its_turn;
         }
         // Without a leader, the election itself shows who is silent.
@@ -73,9 +149,14 @@ impl Checked {
 
     pub(super) const fn forget_probes(&mut self) {
         self.unanswered_for = 0;
+        self.unanswered_beats = 0;
     }
 
     pub(super) const fn is_unreachable(&self) -> bool {
-        self.unanswered_for > GRACE
+        self.unanswered_for > GRACE || self.health.in_probes.is_too_low()
+    }
+
+    pub(super) fn keeps_restarting(&self) -> bool {
+        self.restarts.lasts(LOOP_RESTARTS_MIN, GRACE)
     }
 }

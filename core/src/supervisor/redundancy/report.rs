@@ -14,6 +14,7 @@ const UNREACHABLE: u16 = 1;
 const RESTARTING: u16 = 2;
 const SILENT: u16 = 3;
 const SEVERAL_SILENT: u16 = 4;
+const WEARING: u16 = 5;
 
 const NAME_SHIFT: u32 = 5;
 const RANK_BITS: u32 = 6;
@@ -30,6 +31,8 @@ pub(super) enum Finding {
     /// This member does not answer the leader.
     Silent(NodeId),
     SeveralSilent,
+    /// This member, which is the follower itself, saves too often.
+    Wearing(NodeId),
 }
 
 impl Report {
@@ -42,6 +45,7 @@ impl Report {
             Some(Finding::Unreachable(member)) => (UNREACHABLE, member),
             Some(Finding::Restarting(member)) => (RESTARTING, member),
             Some(Finding::Silent(member)) => (SILENT, member),
+            Some(Finding::Wearing(member)) => (WEARING, member),
         };
         Self(kind << FINDING_SHIFT | short_name(member, document) << NAME_SHIFT)
     }
@@ -69,6 +73,7 @@ impl Report {
             UNREACHABLE => Finding::Unreachable,
             RESTARTING => Finding::Restarting,
             SILENT => Finding::Silent,
+            WEARING => Finding::Wearing,
             SEVERAL_SILENT => return Some(Finding::SeveralSilent),
             // Nothing, or a finding of a later release.
             _ => return None,

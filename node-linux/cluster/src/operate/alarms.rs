@@ -27,6 +27,9 @@ impl Cluster {
             Alarm::Unreachable { node, .. }
             | Alarm::CannotSave { node }
             | Alarm::KeepsRestarting { node }
+            | Alarm::FlashWears { node }
+            | Alarm::MemberUnreliable { node }
+            | Alarm::ClockDiffers { node }
             | Alarm::CannotWork { node } => AlarmDetail { node: node.0, ..own("redundancy", alarm.to_string()) },
             _ => own("election", alarm.to_string()),
         };

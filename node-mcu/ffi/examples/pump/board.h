@@ -8,9 +8,8 @@
 // Returns the time on a clock that does not wrap.
 uint64_t board_now_us(void);
 
-// See sy_slots.
-bool board_read_slot(void *context, uint8_t slot, uint8_t *bytes, size_t size);
-bool board_write_slot(void *context, uint8_t slot, const uint8_t *bytes, size_t size);
+// Returns the pages that hold the node's state.
+const sy_flash *board_flash(void);
 
 // Sends a datagram to the subnet's broadcast address. That needs no ARP, so it never waits for a dead member.
 void board_broadcast(const uint8_t *datagram, size_t size);

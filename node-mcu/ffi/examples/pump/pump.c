@@ -11,12 +11,10 @@ enum {
     DATAGRAMS_PER_TURN = 32, // A flood must not stop the control loop.
 };
 
-static const sy_slots slots = {.read = board_read_slot, .write = board_write_slot};
-
-int32_t pump_start(sy_supervised *node, const sy_config *config) {
+int32_t pump_start(sy_supervised *node, sy_store *store, const sy_config *config) {
     uint8_t state[SY_STATE_MAX];
     size_t size;
-    int32_t error = sy_load_state(&slots, state, sizeof state, &size);
+    int32_t error = sy_store_open(store, board_flash(), state, sizeof state, &size);
     if (error) return error;
     return sy_supervised_start(node, sizeof *node, board_now_us(), config, NULL, RELAY_OPENS_US, state, size);
 }
@@ -51,7 +49,7 @@ void pump_control(sy_supervised *node) {
     board_set_alarm_lamp(sy_supervised_get_status(node, board_now_us(), &status) != SY_OK || status.alarm_count > 0);
 }
 
-uint64_t pump_serve(sy_supervised *node) {
+uint64_t pump_serve(sy_supervised *node, sy_store *store) {
     sy_output out;
     size_t size;
     for (int i = 0; i < DATAGRAMS_PER_TURN && (size = board_receive(out.data, sizeof out.data)) > 0; i++) {
@@ -62,8 +60,10 @@ uint64_t pump_serve(sy_supervised *node) {
         if (out.kind == SY_WAIT) return out.wait_us < STEP_US ? out.wait_us : STEP_US;
         if (out.kind == SY_SEND) board_broadcast(out.data, out.size);
         if (out.kind == SY_SAVE) {
-            if (sy_save_state(&slots, out.data, out.size)) sy_supervised_save_failed(node, board_now_us());
-            else sy_supervised_saved(node, board_now_us(), out.data, out.size);
+            uint32_t endurance;
+            int32_t error = sy_store_save(store, board_flash(), out.data, out.size, &endurance);
+            if (error) sy_supervised_save_failed(node, board_now_us());
+            else sy_supervised_stored(node, board_now_us(), out.data, out.size, endurance);
         }
     }
     return STEP_US;

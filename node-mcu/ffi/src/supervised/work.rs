@@ -59,7 +59,8 @@ pub extern "C" fn sy_supervised_work_failed(node: Option<&mut sy_supervised>, no
 }
 
 /// Tells the node whether it could do the work, for example whether a standby's sensor answers. While it could not, it leads
-/// only if no other can, and both it and the leader raise an alarm.
+/// only if no other can, and both it and the leader raise an alarm. On a leader, one failed test moves the work, with the
+/// backoff of sy_supervised_work_failed().
 #[unsafe(no_mangle)]
 pub extern "C" fn sy_supervised_set_self_test(node: Option<&mut sy_supervised>, has_passed: bool) -> i32 {
     change(node, |node| node.set_self_test(has_passed))

@@ -1,11 +1,11 @@
-//! The supervised node with all its calls, and the two slots.
+//! The supervised node with all its calls, and its store.
 
 #![no_std]
 #![no_main]
 
 use symphony_footprint::processor::entry;
-use symphony_footprint::{PEERS_MAX, RamSlots, Supervised, VALUE_MAX, link};
-use symphony_raft::{Config, slots, supervised::Setup};
+use symphony_footprint::{PEERS_MAX, RamFlash, Supervised, VALUE_MAX, link};
+use symphony_raft::{Config, flash::Store, supervised::Setup};
 
 symphony_footprint::halt_on_panic!();
 
@@ -20,7 +20,7 @@ fn main() -> ! {
         Supervised::new,
         Supervised::poll::<SIZE>,
         Supervised::receive,
-        Supervised::handle_saved,
+        Supervised::handle_stored,
         Supervised::handle_save_failed,
         Supervised::handle_command,
         Supervised::work,
@@ -35,8 +35,8 @@ fn main() -> ! {
         Supervised::members_status,
         Supervised::set_keys,
         read_alarms,
-        slots::load::<RamSlots, PEERS_MAX, VALUE_MAX, SIZE>,
-        slots::save::<RamSlots, PEERS_MAX, VALUE_MAX, SIZE>,
+        Store::load::<RamFlash, PEERS_MAX, VALUE_MAX, SIZE>,
+        Store::save::<RamFlash, PEERS_MAX, VALUE_MAX, SIZE>,
     ];
     loop {
         core::hint::spin_loop();

@@ -37,7 +37,7 @@ crate::in_both_languages!(10:
 
 impl<F: Firmware> Plant<F> {
     /// Returns a plant whose controller 1 drives the pump.
-    fn pumping(seed: u64) -> Self {
+    pub(crate) fn pumping(seed: u64) -> Self {
         let mut plant = Self::switched_off(seed);
         plant.start_all(Timing::ETHERNET);
         plant.wait(60);
@@ -45,7 +45,7 @@ impl<F: Firmware> Plant<F> {
         plant
     }
 
-    fn start_all(&mut self, timing: Timing) {
+    pub(crate) fn start_all(&mut self, timing: Timing) {
         for id in 1..=3 {
             let settings = Settings { timing, ..self.settings(id) };
             self.start(&settings);
@@ -53,14 +53,14 @@ impl<F: Firmware> Plant<F> {
         }
     }
 
-    fn restart(&mut self, id: u16) {
+    pub(crate) fn restart(&mut self, id: u16) {
         let settings = self.settings(id);
         self.start(&settings);
     }
 
     /// Lets these seconds and a random moment pass, and checks that two relays were never closed at once.
     #[track_caller]
-    fn wait(&mut self, seconds: u64) {
+    pub(crate) fn wait(&mut self, seconds: u64) {
         let moment = Duration::from_micros(self.dice.within(0..=300_000));
         self.pass(Duration::from_secs(seconds) + moment);
         for one in &self.hardware(1).closed {
@@ -71,20 +71,20 @@ impl<F: Firmware> Plant<F> {
     }
 
     /// Returns whether a relay was closed for the last seconds, without a break.
-    fn has_pumped(&self, id: u16, seconds: u64) -> bool {
+    pub(crate) fn has_pumped(&self, id: u16, seconds: u64) -> bool {
         let since = NOW.get() - Duration::from_secs(seconds);
         self.hardware(id).closed.last().is_some_and(|closed| closed.start <= since && NOW.get() < closed.end)
     }
 
-    fn has_lamp_on(&self) -> bool {
+    pub(crate) fn has_lamp_on(&self) -> bool {
         self.running.keys().any(|id| self.hardware(*id).is_lamp_on)
     }
 
-    fn has_alarm(&self, id: u16, alarm: Alarm) -> bool {
+    pub(crate) fn has_alarm(&self, id: u16, alarm: Alarm) -> bool {
         self.firmware(id).view().alarms.contains(&alarm)
     }
 
-    fn replace_control(&mut self, id: u16, control: fn(&mut F, &mut Wiring)) {
+    pub(crate) fn replace_control(&mut self, id: u16, control: fn(&mut F, &mut Wiring)) {
         let mut board = self.wiring(id);
         let unit = self.running.get_mut(&id).unwrap();
         unit.control = Box::new(move |firmware| control(&mut firmware.borrow_mut(), &mut board));

@@ -6,7 +6,7 @@ use std::{cell::RefCell, ffi::c_void, ptr::NonNull, slice, task::Poll};
 
 use symphony_raft::{
     Alarm, ChangeError, Duration, Instant, Member, MemberKind, NodeId, Stall, Timing, ValueError, WorkFailure,
-    slots::SlotMemory,
+    flash::{NorFlash, ReadNorFlash},
 };
 use symphony_superloop::Board;
 
@@ -84,7 +84,7 @@ unsafe extern "C" {
     fn probe_alarms(node: CNode, alarms: *mut CAlarm, capacity: usize) -> usize;
     fn probe_members(node: CNode, members: *mut CMember, capacity: usize) -> usize;
     safe fn pump_control(node: CNode);
-    safe fn pump_serve(node: CNode) -> u64;
+    safe fn probe_serve(node: CNode) -> u64;
     safe fn sy_supervised_work(node: CNode, now_us: u64, lease: &mut CLease) -> i32;
     safe fn sy_supervised_work_stopped(node: CNode, now_us: u64) -> i32;
     safe fn sy_supervised_work_failed(node: CNode, now_us: u64) -> i32;
@@ -134,7 +134,7 @@ impl Firmware for InC {
     }
 
     fn serve(&mut self) -> Duration {
-        Duration::from_micros(pump_serve(self.enter()))
+        Duration::from_micros(probe_serve(self.enter()))
     }
 
     fn work(&mut self) -> Order {
@@ -236,6 +236,10 @@ fn next_alarm(entries: &mut impl Iterator<Item = CAlarm>) -> Option<Alarm> {
         124 => Alarm::KeepsRestarting { node },
         125 => Alarm::CannotWork { node },
         126 => Alarm::ElectionsFail,
+        128 => Alarm::WorkInterrupted,
+        129 => Alarm::FlashWears { node },
+        130 => Alarm::MemberUnreliable { node },
+        131 => Alarm::ClockDiffers { node },
         other => panic!("no test gives a cause for the alarm {other}"),
     })
 }
@@ -250,13 +254,18 @@ extern "C" fn board_now_us() -> u64 {
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn board_read_slot(_: *mut c_void, slot: u8, bytes: *mut u8, size: usize) -> bool {
-    board().read(slot, unsafe { slice::from_raw_parts_mut(bytes, size) }).is_ok()
+unsafe extern "C" fn board_read(_: *mut c_void, offset: u32, bytes: *mut u8, size: usize) -> bool {
+    board().read(offset, unsafe { slice::from_raw_parts_mut(bytes, size) }).is_ok()
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn board_write_slot(_: *mut c_void, slot: u8, bytes: *const u8, size: usize) -> bool {
-    board().write(slot, unsafe { slice::from_raw_parts(bytes, size) }).is_ok()
+unsafe extern "C" fn board_write(_: *mut c_void, offset: u32, bytes: *const u8, size: usize) -> bool {
+    board().write(offset, unsafe { slice::from_raw_parts(bytes, size) }).is_ok()
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn board_erase(_: *mut c_void, from: u32, to: u32) -> bool {
+    board().erase(from, to).is_ok()
 }
 
 #[unsafe(no_mangle)]

@@ -9,8 +9,10 @@ use smoltcp::{
     time::Instant,
     wire::{EthernetAddress, Ipv4Cidr},
 };
-use symphony_raft::{ClusterId, Command, Config, Duration, Key, KeyRing, Member, NodeId, ValueError, supervised::Work};
-use symphony_superloop::{Board, Network, Node, PEERS_MAX, control, serve, set_up};
+use symphony_raft::{
+    ClusterId, Command, Config, Duration, Key, KeyRing, Member, NodeId, ValueError, flash::Store, supervised::Work,
+};
+use symphony_superloop::{Board, Node, PEERS_MAX, Smoltcp, control, serve, set_up};
 
 use crate::{
     drivers::View,
@@ -22,8 +24,9 @@ const PORT: u16 = 7400;
 
 pub(crate) struct InRust {
     node: Node,
+    store: Store,
     board: Wiring,
-    network: Network<'static, Wiring>,
+    network: Smoltcp<'static, Wiring>,
 }
 
 impl Firmware for InRust {
@@ -32,9 +35,9 @@ impl Firmware for InRust {
         let configure = if join { Config::join } else { Config::new };
         let keys = KeyRing::new(Key::new(1, [key; 32]));
         let config = configure(ClusterId([1; 16]), NodeId(id), members, timing, keys, seed).unwrap();
-        let setup = set_up(config, salt.to_le_bytes(), &mut board).ok()?;
+        let (setup, store) = set_up(config, salt.to_le_bytes(), &mut board).ok()?;
         let node = Node::new(setup, board.now());
-        Some(Self { node, network: network(id as u8, board.clone()), board })
+        Some(Self { node, store, network: network(id as u8, board.clone()), board })
     }
 
     fn control(&mut self) {
@@ -42,7 +45,7 @@ impl Firmware for InRust {
     }
 
     fn serve(&mut self) -> Duration {
-        serve(&mut self.node, &mut self.board, &mut self.network)
+        serve(&mut self.node, &mut self.store, &mut self.board, &mut self.network)
     }
 
     fn work(&mut self) -> Order {
@@ -94,7 +97,7 @@ impl Firmware for InRust {
     }
 }
 
-fn network(host: u8, mut device: Wiring) -> Network<'static, Wiring> {
+fn network(host: u8, mut device: Wiring) -> Smoltcp<'static, Wiring> {
     let address = Ipv4Cidr::new(Ipv4Addr::new(10, 0, 0, host), 24);
     let config = iface::Config::new(EthernetAddress([2, 0, 0, 0, 0, host]).into());
     let mut interface = Interface::new(config, &mut device, Instant::ZERO);
@@ -104,7 +107,7 @@ fn network(host: u8, mut device: Wiring) -> Network<'static, Wiring> {
     socket.bind(PORT).unwrap();
     let mut sockets = SocketSet::new(vec![SocketStorage::EMPTY].leak());
     let udp = sockets.add(socket);
-    Network { device, interface, sockets, udp, broadcast: (address.broadcast().unwrap(), PORT).into() }
+    Smoltcp { device, interface, sockets, udp, broadcast: (address.broadcast().unwrap(), PORT).into() }
 }
 
 fn packet_buffer() -> PacketBuffer<'static> {

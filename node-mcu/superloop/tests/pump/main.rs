@@ -12,7 +12,9 @@ mod firmware;
 mod hardware;
 mod in_c;
 mod in_rust;
+mod manual;
 mod plant;
+mod results;
 mod stories;
 
 /// Defines a test for each language, which calls a function with so many seeds.

@@ -10,7 +10,7 @@ use std::{
 use symphony_raft::{Duration, Instant, Member, Timing};
 
 use crate::{
-    drivers::Dice,
+    drivers::{Dice, Quality},
     firmware::{Firmware, Settings},
     hardware::{Hardware, NOW, Wiring},
 };
@@ -26,6 +26,7 @@ pub(crate) struct Plant<F> {
     pub(crate) running: BTreeMap<u16, Unit<F>>,
     /// The sender and the receiver of frames that are lost.
     pub(crate) cuts: BTreeSet<(u16, u16)>,
+    pub(crate) qualities: BTreeMap<(u16, u16), Quality>,
     boards: BTreeMap<u16, Wiring>,
 }
 
@@ -34,6 +35,8 @@ pub(crate) struct Unit<F> {
     /// The first half of each turn. By default it is the firmware's own.
     pub(crate) control: Control<F>,
     wake_at: Instant,
+    /// The first half of the turn has blocked. The other boards go on meanwhile.
+    is_in_step: bool,
 }
 
 type Control<F> = Box<dyn FnMut(&RefCell<F>)>;
@@ -42,7 +45,7 @@ impl<F: Firmware> Plant<F> {
     pub(crate) fn switched_off(seed: u64) -> Self {
         NOW.set(Instant::from_secs(1));
         let boards = (1..=BOARDS).map(|id| (id, Wiring::default())).collect();
-        Self { dice: Dice(seed), running: BTreeMap::new(), cuts: BTreeSet::new(), boards }
+        Self { dice: Dice(seed), running: BTreeMap::new(), cuts: BTreeSet::new(), qualities: BTreeMap::new(), boards }
     }
 
     /// Returns the settings for a start of two controllers and a witness. Controller 1 is preferred.
@@ -76,6 +79,7 @@ impl<F: Firmware> Plant<F> {
             firmware: Rc::new(RefCell::new(F::start(settings, self.wiring(settings.id)).unwrap())),
             control: Box::new(|firmware| firmware.borrow_mut().control()),
             wake_at: NOW.get(),
+            is_in_step: false,
         };
         self.running.entry(settings.id).insert_entry(unit).into_mut()
     }
@@ -99,7 +103,15 @@ impl<F: Firmware> Plant<F> {
 
     fn turn(&mut self, id: u16) {
         let unit = self.running.get_mut(&id).unwrap();
-        (unit.control)(&unit.firmware);
+        if !mem::take(&mut unit.is_in_step) {
+            (unit.control)(&unit.firmware);
+            if self.boards[&id].0.borrow().time() > NOW.get() {
+                unit.is_in_step = true;
+                unit.wake_at = NOW.get();
+                return;
+            }
+        }
+
         let wait = unit.firmware.borrow_mut().serve();
         assert!(wait >= Duration::from_millis(1), "lwIP would sleep for ever");
         unit.wake_at = self.boards[&id].0.borrow().time() + wait;
@@ -110,13 +122,20 @@ impl<F: Firmware> Plant<F> {
         }
     }
 
-    fn deliver_from(&self, from: u16) {
+    fn deliver_from(&mut self, from: u16) {
         let frames = mem::take(&mut self.hardware(from).outbox);
         for frame in frames {
             for to in self.running.keys().filter(|to| **to != from && !self.cuts.contains(&(from, **to))) {
+                let quality = self.qualities.get(&(from, *to)).copied().unwrap_or_default();
+                if quality.loses(&mut self.dice) {
+                    continue;
+                }
+                let mut frame = frame.clone();
+                frame.arrives_at += quality.delay.into();
+
                 let inbox = &mut self.hardware(*to).inbox;
                 let place = inbox.partition_point(|other| other.arrives_at <= frame.arrives_at);
-                inbox.insert(place, frame.clone());
+                inbox.insert(place, frame);
                 inbox.truncate(INBOX_MAX);
             }
         }

@@ -15,6 +15,25 @@ typedef struct {
     uint64_t timing_us[3], seed, salt;
 } settings;
 
+// A pointer to the node is also one to this.
+typedef struct {
+    sy_supervised node;
+    sy_store store;
+} controller;
+
+bool board_read(void *context, uint32_t offset, uint8_t *bytes, size_t size);
+bool board_write(void *context, uint32_t offset, const uint8_t *bytes, size_t size);
+bool board_erase(void *context, uint32_t from, uint32_t to);
+
+const sy_flash *board_flash(void) {
+    static const sy_flash flash = {
+        board_read, board_write, board_erase, .to = 8192, .erase_size = 4096, .word_size = 4, .erasures = 10000,
+    };
+    return &flash;
+}
+
+uint64_t probe_serve(controller *pump) { return pump_serve(&pump->node, &pump->store); }
+
 // Returns NULL if the pump refuses to start.
 sy_supervised *probe_start(const settings *given) {
     sy_config config = {
@@ -30,9 +49,9 @@ sy_supervised *probe_start(const settings *given) {
     memcpy(config.members, given->members, given->member_count * sizeof(sy_member));
     memset(config.keys.send.secret, given->key, sizeof config.keys.send.secret);
 
-    sy_supervised *node = malloc(sizeof *node);
-    if (pump_start(node, &config) == SY_OK) return node;
-    free(node);
+    controller *pump = malloc(sizeof *pump);
+    if (pump_start(&pump->node, &pump->store, &config) == SY_OK) return &pump->node;
+    free(pump);
     return NULL;
 }
 

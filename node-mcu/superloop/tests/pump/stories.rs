@@ -13,16 +13,25 @@ use std::{
 use symphony_raft::{Member, Timing, ValueError};
 
 use crate::{
-    drivers::{Node, Program, Rig, Start, View, play},
+    drivers::{Node, Program, Quality, Rig, Start, View, play, play_flaw},
     firmware::{Firmware, Order},
-    hardware::NOW,
+    hardware::{NOW, Wiring},
     plant::Plant,
 };
 
 crate::in_both_languages!(90: one_output_is_on_or_an_alarm_says_why);
+crate::in_both_languages!(27: a_flaw_does_no_harm_or_raises_an_alarm);
 
 fn one_output_is_on_or_an_alarm_says_why<F: Firmware>(seed: u64) {
-    match pin!(play(seed, Plant::<F>::switched_off(seed))).poll(&mut Context::from_waker(Waker::noop())) {
+    finish(play(seed, Plant::<F>::switched_off(seed)));
+}
+
+fn a_flaw_does_no_harm_or_raises_an_alarm<F: Firmware>(seed: u64) {
+    finish(play_flaw(seed, Plant::<F>::switched_off(seed)));
+}
+
+fn finish(story: impl Future<Output = Result<(), String>>) {
+    match pin!(story).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(Ok(())) => {}
         Poll::Ready(Err(report)) => panic!("{report}"),
         Poll::Pending => panic!("nothing waits in virtual time"),
@@ -44,8 +53,9 @@ impl<F: Firmware> Rig for Plant<F> {
             settings.key = 100 + id as u8;
         }
 
+        let board = self.wiring(id);
         let unit = self.start(&settings);
-        let mut program = Box::pin(program.run(Calls(Rc::clone(&unit.firmware))));
+        let mut program = Box::pin(program.run(Calls(Rc::clone(&unit.firmware), board)));
         unit.control = Box::new(move |_| {
             assert!(program.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
         });
@@ -61,6 +71,14 @@ impl<F: Firmware> Rig for Plant<F> {
         } else {
             self.cuts.remove(&(from, to));
         }
+    }
+
+    fn set_quality(&mut self, from: u16, to: u16, quality: Quality) {
+        self.qualities.insert((from, to), quality);
+    }
+
+    fn erasures_per_page(&self, id: u16) -> f64 {
+        self.hardware(id).erasures as f64 / 2.0
     }
 
     fn set_storage_broken(&mut self, id: u16, is_broken: bool) {
@@ -81,7 +99,7 @@ impl<F: Firmware> Rig for Plant<F> {
 }
 
 /// The program's access to its node.
-pub(crate) struct Calls<F>(Rc<RefCell<F>>);
+pub(crate) struct Calls<F>(Rc<RefCell<F>>, Wiring);
 
 /// What the node has answered in this turn.
 type LatestOrder = Rc<RefCell<Order>>;
@@ -119,6 +137,10 @@ impl<F: Firmware> Node for Calls<F> {
     async fn sleep(time: Duration) {
         let end = Self::now() + time;
         until(|| Self::now() >= end).await;
+    }
+
+    async fn take_step(&self, time: Duration) {
+        self.1.0.borrow_mut().block_for(time.into());
     }
 
     fn remaining(lease: &LatestOrder) -> Option<Duration> {

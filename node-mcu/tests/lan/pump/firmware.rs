@@ -35,6 +35,7 @@ pub(crate) fn config(id: NodeId, members: &[(Member, SocketAddrV4)], keys: KeyRi
     let mut config = Config::new(id, members, keys);
     config.join = join;
     config.expects_work = true;
+    config.erasures = Some(10_000);
     config
 }
 

@@ -1,0 +1,99 @@
+//! The firmware's own loop, with faults that only their result gives away.
+
+use symphony_raft::{Alarm, Duration, NodeId, Stall, WorkFailure};
+
+use crate::{drivers::Quality, firmware::Firmware, hardware::NOW, plant::Plant};
+
+crate::in_both_languages!(2:
+    a_step_of_any_length_lets_the_pump_run_or_is_named,
+    a_standby_whose_loop_is_too_slow_for_a_leader_says_so,
+    a_standby_whose_tick_stands_is_named,
+    a_lossy_witness_is_named_for_ten_minutes,
+    a_lossy_link_between_the_followers_is_named,
+    one_failed_self_test_of_the_leader_is_failed_work,
+    one_failed_self_test_of_the_standby_shows_for_a_while,
+    a_restart_loop_costs_few_saves_and_delays_no_value_or_vote,
+);
+
+const LOSSY: Quality = Quality { loss_per_mille: 300, delay: std::time::Duration::ZERO };
+
+fn a_step_of_any_length_lets_the_pump_run_or_is_named<F: Firmware>(seed: u64) {
+    for millis in [100, 200, 300, 330, 375, 450, 500, 700, 1000, 3000] {
+        let mut plant = Plant::<F>::pumping(seed);
+        plant.hardware(1).time_per_step = Duration::from_millis(millis);
+        plant.wait(60);
+
+        let is_named = plant.has_alarm(1, Alarm::LoopStalled(Stall::Other));
+        assert!(if millis <= 300 { plant.has_pumped(1, 50) && !plant.has_lamp_on() } else { is_named }, "{millis} ms");
+    }
+}
+
+fn a_standby_whose_loop_is_too_slow_for_a_leader_says_so<F: Firmware>(seed: u64) {
+    for (id, millis, is_named) in [(2, 200, false), (2, 350, true), (3, 350, false)] {
+        let mut plant = Plant::<F>::pumping(seed);
+        plant.hardware(id).time_per_test = Duration::from_millis(millis);
+        plant.wait(60);
+        assert_eq!(plant.has_alarm(id, Alarm::LoopStalled(Stall::Other)), is_named);
+    }
+}
+
+fn a_standby_whose_tick_stands_is_named<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.hardware(2).tick_stopped_at = Some(NOW.get());
+    plant.wait(45);
+    assert!(plant.has_alarm(1, Alarm::ClockDiffers { node: NodeId(2) }));
+}
+
+fn a_lossy_witness_is_named_for_ten_minutes<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.qualities.extend([((1, 3), LOSSY), ((3, 1), LOSSY)]);
+    plant.wait(80);
+
+    plant.qualities.clear();
+    plant.wait(560);
+    assert!(plant.has_alarm(1, Alarm::MemberUnreliable { node: NodeId(3) }));
+    plant.wait(60);
+    assert!(!plant.has_lamp_on());
+}
+
+fn a_lossy_link_between_the_followers_is_named<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.qualities.extend([((2, 3), LOSSY), ((3, 2), LOSSY)]);
+    plant.wait(180);
+    assert!(plant.has_alarm(1, Alarm::Unreachable { node: NodeId(2), peer: NodeId(3) }));
+}
+
+fn one_failed_self_test_of_the_leader_is_failed_work<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.firmware(1).set_self_test(false);
+    plant.wait(60);
+    assert!(plant.has_pumped(2, 55));
+    plant.wait(500);
+    assert!(plant.has_alarm(1, Alarm::WorkFailed(WorkFailure::SelfTest)));
+}
+
+fn one_failed_self_test_of_the_standby_shows_for_a_while<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.firmware(2).set_self_test(false);
+    plant.wait(35);
+    assert!(plant.has_alarm(2, Alarm::WorkFailed(WorkFailure::SelfTest)));
+    plant.wait(10);
+    assert!(!plant.has_lamp_on());
+}
+
+fn a_restart_loop_costs_few_saves_and_delays_no_value_or_vote<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    for _ in 0..200 {
+        plant.restart(3);
+        plant.wait(1);
+    }
+    assert!(plant.hardware(1).writes < 50);
+    assert_eq!(plant.firmware(1).view().alarms, [Alarm::KeepsRestarting { node: NodeId(3) }]);
+
+    plant.hardware(1).keypad = Some(200);
+    plant.wait(1);
+    assert_eq!(plant.hardware(1).set_point, 200);
+    plant.running.remove(&1);
+    plant.wait(5);
+    assert!(plant.has_pumped(2, 2));
+}
