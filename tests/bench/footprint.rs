@@ -28,6 +28,8 @@ struct MeasuredBoard {
     timer_hz: u64,
     /// The limit for the code of the core in bytes. Some instruction sets are less dense than that of the Cortex-M3.
     code_max: u64,
+    /// The same for the supervised node, if it has one.
+    supervised_max: Option<u64>,
 }
 
 const BOARDS: [MeasuredBoard; 4] = [
@@ -38,6 +40,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         emulator: ("qemu-system-arm", "-M microbit"),
         timer_hz: 16_000_000,
         code_max: 44 * 1024,
+        supervised_max: None,
     },
     MeasuredBoard {
         processor: "Cortex-M3",
@@ -46,6 +49,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         emulator: ("qemu-system-arm", "-M mps2-an385"),
         timer_hz: 25_000_000,
         code_max: 40 * 1024,
+        supervised_max: Some(60 * 1024),
     },
     MeasuredBoard {
         processor: "Cortex-M4",
@@ -54,6 +58,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         emulator: ("qemu-system-arm", "-M mps2-an386"),
         timer_hz: 25_000_000,
         code_max: 40 * 1024,
+        supervised_max: None,
     },
     MeasuredBoard {
         processor: "RISC-V",
@@ -62,6 +67,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         emulator: ("qemu-system-riscv32", "-M virt -bios none"),
         timer_hz: 1_000_000_000,
         code_max: 52 * 1024,
+        supervised_max: None,
     },
 ];
 
@@ -86,6 +92,7 @@ const FORBIDDEN: [&str; 8] = [
 pub struct Measurement {
     processor: &'static str,
     code_max: u64,
+    supervised_max: Option<u64>,
     /// Code of the election without authentication.
     election: u64,
     /// Code of the whole core.
@@ -112,7 +119,7 @@ pub struct Measurement {
     c_code: u64,
     c_run: LoopRun,
     c_supervised: StartRun,
-    /// Code of the supervised node with its slots, including the core.
+    /// Code of the supervised node with its store, including the core.
     supervised: u64,
     supervised_run: LoopRun,
     /// Rows of a table with the RAM and the state of a node for each `PEERS_MAX`. They are the same on all processors.
@@ -170,6 +177,7 @@ impl Measurement {
     pub fn check(&self) -> Result<(), Box<dyn Error>> {
         let sizes = [
             ("code", self.core, self.code_max),
+            ("code of the supervised node", self.supervised, self.supervised_max.unwrap_or(u64::MAX)),
             ("RAM of a node", self.node, NODE_MAX),
             ("stack", self.stack, STACK_MAX),
         ];
@@ -204,6 +212,7 @@ fn measure_board(board: &MeasuredBoard) -> Result<Measurement, Box<dyn Error>> {
     Ok(Measurement {
         processor: board.processor,
         code_max: board.code_max,
+        supervised_max: board.supervised_max,
         election: election.own_code() - empty.own_code(),
         core: core.own_code() - empty.own_code(),
         memory_functions: core.memory_functions - empty.memory_functions,

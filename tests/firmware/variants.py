@@ -90,8 +90,9 @@ def sizes(image: Path) -> dict[str, int]:
 
 def check_manual(memory: str, measured: float) -> None:
     print(f"the driver adds {measured:.1f} KiB of {memory}", flush=True)
-    [stated] = re.findall(rf"(\d+) KiB of {memory}", (REPOSITORY / "docs/own-firmware.md").read_text())
-    assert abs(int(stated) - measured) <= TOLERANCE * measured, f"docs/own-firmware.md says {stated} KiB"
+    paragraph = (REPOSITORY / "docs/performance.md").read_text().split("[embassy driver]")[1].split("\n\n")[0]
+    [stated] = re.findall(rf"(\d+) KiB of {memory}", paragraph)
+    assert abs(int(stated) - measured) <= TOLERANCE * measured, f"docs/performance.md says {stated} KiB"
     if memory == "flash":
         assert f"The driver adds {stated} KiB" in (REPOSITORY / "README.md").read_text(), "README.md has another size"
 

@@ -25,7 +25,7 @@ const ROWS: [Row; 20] = [
     ("instructions: build a heartbeat", |measured| measured.build),
     ("instructions: handle a heartbeat", |measured| measured.handle),
     ("instructions: refuse a forged heartbeat", |measured| measured.refuse),
-    ("supervised node: code, with the core and two slots", |measured| measured.supervised),
+    ("supervised node: code, with the core and the store", |measured| measured.supervised),
     ("supervised node: RAM", |measured| measured.supervised_run.memory),
     ("supervised node: stack of the start", |measured| measured.supervised_run.start_stack),
     ("supervised node: stack of a turn", |measured| measured.supervised_run.stack),
