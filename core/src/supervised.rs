@@ -109,7 +109,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
     /// [`crate::flash::Store::save`] returns that.
     ///
     /// If the memory would not last for a year at the present pace, the node raises [`Alarm::FlashWears`]. If it would
-    /// not last for 20 days, new values and campaigns wait.
+    /// not last for 20 days, new values and votes wait.
     pub fn handle_stored(&mut self, now: Instant, state: &PersistentState<PEERS_MAX, VALUE_MAX>, endurance: Endurance) {
         self.node.handle_saved(now, state);
         self.end_save(now, true);
@@ -117,7 +117,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> SupervisedNode<PEERS_MAX, V
     }
 
     /// Does what [`Self::handle_stored`] does, for a memory of unknown endurance. The alarm assumes 20,000 saves, and
-    /// neither values nor campaigns wait.
+    /// neither values nor votes wait.
     pub fn handle_saved(&mut self, now: Instant, state: &PersistentState<PEERS_MAX, VALUE_MAX>) {
         self.node.handle_saved(now, state);
         self.end_save(now, true);

@@ -57,8 +57,6 @@ pub struct Supervisor<const P: usize, const V: usize> {
     has_new_test_failure: bool,
     /// Until when the alarm shows that, even if the next test passes.
     test_alarm_until: Instant,
-    /// The node does not campaign, because it has saved too often.
-    spares_flash: bool,
     /// The program sees no renewal of the lease beyond this time, and the supervisor releases the lease then.
     lease_limit: Instant,
     /// The program has given [`Command::Pause`].
@@ -99,7 +97,6 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
             watchdog: Watchdog::Off,
             has_new_test_failure: false,
             test_alarm_until: Instant::MIN,
-            spares_flash: false,
             lease_limit: Instant::MAX,
             wants_pause: false,
             wants_reluctance: false,
@@ -373,9 +370,6 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         let pause_before = self.pause_command();
         let reluctance_before = self.reluctance_command();
 
-        // An election that has begun is paid for, so it goes on.
-        let is_before_election = matches!(node.role(), Role::Follower | Role::PreCandidate);
-        self.spares_flash = is_before_election && self.redundancy.wear.delays_campaigns(now);
         self.handover.update(node, now, &self.work);
         self.reluctant_until = Some(self.handover.reluctance_end(node, &self.work)).filter(|end| now < *end);
 
@@ -412,8 +406,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
 
     #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 140 bytes on a Cortex-M3.
     fn pause_command(&self) -> Command {
-        let must_pause =
-            self.wants_pause || self.is_watchdog_expired() || self.handover.needs_pause() || self.spares_flash;
+        let must_pause = self.wants_pause || self.is_watchdog_expired() || self.handover.needs_pause();
         if must_pause { Command::Pause } else { Command::Resume }
     }
 

@@ -859,13 +859,13 @@ int32_t sy_supervised_poll(sy_supervised *node, uint64_t now_us, sy_output *outp
 // that number. For FRAM or a disk, pass UINT32_MAX.
 //
 // If the memory would not last for a year at the present pace, the node raises SY_ALARM_FLASH_WEARS. If it would not last for
-// 20 days, new values and campaigns wait.
+// 20 days, new values and votes wait.
 //
 // Errors: SY_ERROR_STATE_*. The save then counts as failed.
 int32_t sy_supervised_stored(sy_supervised *node, uint64_t now_us, const uint8_t *state, size_t size, uint32_t endurance);
 
 // Does the same for a memory of unknown endurance, as an `endurance` of 0 does. The alarm assumes 20,000 saves, and neither
-// values nor campaigns wait.
+// values nor votes wait.
 int32_t sy_supervised_saved(sy_supervised *node, uint64_t now_us, const uint8_t *state, size_t size);
 
 // Tells the node that a state could not be saved. It asks again after a backoff, and raises an alarm if that lasts.

@@ -127,7 +127,7 @@ impl<const P: usize> Redundancy<P> {
 
     /// Returns whether the node's next save waits, to spare the flash. To the election, that is slow storage.
     pub(crate) fn delays_save<const V: usize>(&self, node: &Node<P, V>, now: Instant) -> bool {
-        self.wear.delays_restarts(now) && !node.election.is_save_urgent()
+        self.wear.delays_all(now) || self.wear.delays_restarts(now) && !node.election.is_save_urgent()
     }
 
     fn check_promises<const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {

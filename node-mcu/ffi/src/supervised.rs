@@ -84,7 +84,7 @@ pub extern "C" fn sy_supervised_poll(
 /// that number. For FRAM or a disk, pass UINT32_MAX.
 ///
 /// If the memory would not last for a year at the present pace, the node raises SY_ALARM_FLASH_WEARS. If it would not last for
-/// 20 days, new values and campaigns wait.
+/// 20 days, new values and votes wait.
 ///
 /// Errors: SY_ERROR_STATE_*. The save then counts as failed.
 #[unsafe(no_mangle)]
@@ -110,7 +110,7 @@ pub unsafe extern "C" fn sy_supervised_stored(
 }
 
 /// Does the same for a memory of unknown endurance, as an `endurance` of 0 does. The alarm assumes 20,000 saves, and neither
-/// values nor campaigns wait.
+/// values nor votes wait.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn sy_supervised_saved(
     node: Option<&mut sy_supervised>,

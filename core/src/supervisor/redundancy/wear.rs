@@ -8,15 +8,15 @@
 //! | 30 | 400 days | the save of a peer's restart waits, for at most 300 s |
 //! | 60 | 400 days | the alarm is raised |
 //! | 100 | 20 days | a leader's next value waits |
-//! | 120 | 20 days | a follower's next campaign waits |
+//! | 120 | 20 days | all saves wait, until there is room for those of a whole election |
 //!
 //! So a value that changes every second raises the alarm after 62 s, and after 183 s it is written only every 2.2 s.
-//! Votes never wait, because that would make elections fail. The last two rows need an endurance that the program
-//! has stated.
+//! A witness whose controllers keep resetting is silent for about 10 s, and then saves five times. With a pause before each
+//! save, every vote would come too late. The last two rows need an endurance that the program has stated.
 
 use crate::{Duration, Instant, alarm::ALARM_TIME, flash::Endurance};
 
-/// A year and ten days, with margins. A witness can save three times in an election whose winner saves twice.
+/// A year and ten days, with margins.
 const GOOD_LIFE: Duration = Duration::from_secs(400 * 24 * 3600);
 const SHORTEST_LIFE: Duration = Duration::from_secs(20 * 24 * 3600);
 
@@ -24,9 +24,9 @@ const SAVES_AHEAD_FOR_RESTARTS: u32 = 30;
 /// Founding a cluster of eight and updating it takes fewer.
 const SAVES_AHEAD_FOR_ALARM: u32 = 60;
 const SAVES_AHEAD_FOR_VALUES: u32 = 100;
-const SAVES_AHEAD_FOR_CAMPAIGNS: u32 = 120;
+const SAVES_AHEAD_FOR_PAUSE: u32 = 120;
 
-/// A campaign waits for the time of at most this many saves, even if others have caused more.
+/// The state that has waited, a term, a vote and the new leader's document.
 const SAVES_PER_ELECTION_MAX: u32 = 4;
 
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(300);
@@ -38,7 +38,7 @@ pub(crate) struct Wear {
     restarts_wait_until: Instant,
     alarm_until: Instant,
     values_wait_until: Instant,
-    campaigns_wait_until: Instant,
+    all_wait_until: Instant,
 }
 
 #[derive(Debug, Default)]
@@ -63,9 +63,11 @@ impl Wear {
         self.restarts_wait_until = self.good.ahead_until(SAVES_AHEAD_FOR_RESTARTS).min(now + RESTART_DELAY_MAX);
 
         if is_stated {
-            self.shortest.spend(now, SHORTEST_LIFE, endurance, SAVES_AHEAD_FOR_CAMPAIGNS + SAVES_PER_ELECTION_MAX);
+            self.shortest.spend(now, SHORTEST_LIFE, endurance, SAVES_AHEAD_FOR_PAUSE + 1);
             self.values_wait_until = self.shortest.ahead_until(SAVES_AHEAD_FOR_VALUES);
-            self.campaigns_wait_until = self.shortest.ahead_until(SAVES_AHEAD_FOR_CAMPAIGNS);
+            if now < self.shortest.ahead_until(SAVES_AHEAD_FOR_PAUSE) {
+                self.all_wait_until = self.shortest.ahead_until(SAVES_AHEAD_FOR_PAUSE - SAVES_PER_ELECTION_MAX);
+            }
         }
     }
 
@@ -81,8 +83,8 @@ impl Wear {
         now < self.values_wait_until
     }
 
-    pub(crate) fn delays_campaigns(&self, now: Instant) -> bool {
-        now < self.campaigns_wait_until
+    pub(super) fn delays_all(&self, now: Instant) -> bool {
+        now < self.all_wait_until
     }
 }
 
@@ -126,8 +128,8 @@ mod tests {
     }
 
     #[test]
-    fn values_and_campaigns_wait_only_if_a_stated_endurance_would_end_within_20_days() {
-        for delays in [Wear::delays_values, Wear::delays_campaigns] {
+    fn values_and_votes_wait_only_if_a_stated_endurance_would_end_within_20_days() {
+        for delays in [Wear::delays_values, Wear::delays_all] {
             assert!(first_save(2, true, delays).is_some());
             assert_eq!(first_save(3, true, delays), None);
             assert_eq!(first_save(0, false, delays), None);
@@ -140,14 +142,14 @@ mod tests {
         for saves in [780_000, 700_000].repeat(100) {
             wear.note_save(Instant::MIN, Endurance::from_saves(saves), true);
         }
-        assert!(wear.delays_campaigns(Instant::from_secs(8)));
+        assert!(wear.delays_all(Instant::from_secs(8)));
     }
 
     #[test]
-    fn no_number_of_saves_delays_a_campaign_or_a_restart_for_long() {
+    fn no_number_of_saves_delays_a_vote_or_a_restart_for_long() {
         let mut wear = Wear::default();
         (0..10_000).for_each(|_| wear.note_save(Instant::MIN, TWO_PAGES, true));
-        assert!(wear.delays_campaigns(Instant::from_secs(8)) && !wear.delays_campaigns(Instant::from_secs(9)));
+        assert!(wear.delays_all(Instant::from_secs(8)) && !wear.delays_all(Instant::from_secs(12)));
         assert!(wear.delays_restarts(Instant::from_secs(299)) && !wear.delays_restarts(Instant::from_secs(300)));
     }
 }

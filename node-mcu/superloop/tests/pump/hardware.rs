@@ -24,6 +24,7 @@ thread_local! {
 
 #[derive(Default)]
 pub(crate) struct Hardware {
+    pub(crate) starts: u32,
     /// A call that blocks moves this board ahead of [`NOW`].
     pub(crate) busy_until: Instant,
     /// Milliseconds that are added to the tick, which has 32 bits.

@@ -15,11 +15,12 @@ crate::in_both_languages!(2: a_board_is_replaced_as_described);
 /// Its name in the manual, the seconds between two occurrences, and what happens then.
 type Fault = (&'static str, u64, fn(&mut Plant<InRust>));
 
-const FAULTS: [Fault; 7] = [
+const FAULTS: [Fault; 8] = [
     ("a new set-point every minute", 60, enter_set_point),
     ("a new set-point every second", 1, enter_set_point),
     ("the witness restarts every second", 1, |plant| plant.restart(3)),
     ("the leader resets every 15 minutes", 900, |plant| plant.restart(leader(plant))),
+    ("each leader resets within a second", 1, |plant| plant.restart(leader(plant))),
     ("the leader's self-test fails once a minute", 60, |plant| plant.firmware(leader(plant)).set_self_test(false)),
     ("the work fails on both controllers", 1, |plant| plant.firmware(leader(plant)).work_failed()),
     ("a step takes 1.5 s on both controllers", 60, |plant| {
@@ -70,13 +71,13 @@ fn a_board_is_replaced_as_described<F: Firmware>(seed: u64) {
     assert!(plant.has_pumped(2, 5));
 }
 
-/// Returns the table's row for a fault, from the saves in its third hour.
+/// Returns the table's row for a fault, from the saves in its second hour.
 fn measure((name, seconds, happen): Fault) -> String {
     let mut plant = Plant::pumping(1);
     enter_set_point(&mut plant);
     plant.wait(1);
 
-    for _hour in 0..3 {
+    for _hour in 0..2 {
         for id in 1..=3 {
             plant.hardware(id).writes = 0;
         }
@@ -90,8 +91,7 @@ fn measure((name, seconds, happen): Fault) -> String {
         let hardware = plant.hardware(id);
         hardware.writes as f64 * hardware.pages_per_write
     };
-    // A witness that restarts is no healthy board.
-    let healthy = if name.contains("witness") { 1..=2 } else { 1..=3 };
+    let healthy = (1..=3).filter(|id| plant.hardware(*id).starts == 1);
     let days = f64::from(2 * Wiring::ERASURES) / healthy.map(erasures_per_hour).fold(0.0, f64::max) / 24.0;
     assert!(days > if plant.has_lamp_on() { 10.0 } else { 365.0 }, "{name}: {days} days");
 

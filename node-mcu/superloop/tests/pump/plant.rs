@@ -75,6 +75,7 @@ impl<F: Firmware> Plant<F> {
 
     pub(crate) fn start(&mut self, settings: &Settings) -> &mut Unit<F> {
         self.hardware(settings.id).inbox.clear();
+        self.hardware(settings.id).starts += 1;
         let unit = Unit {
             firmware: Rc::new(RefCell::new(F::start(settings, self.wiring(settings.id)).unwrap())),
             control: Box::new(|firmware| firmware.borrow_mut().control()),

@@ -13,6 +13,7 @@ crate::in_both_languages!(2:
     one_failed_self_test_of_the_leader_is_failed_work,
     one_failed_self_test_of_the_standby_shows_for_a_while,
     a_restart_loop_costs_few_saves_and_delays_no_value_or_vote,
+    a_witness_that_spares_its_flash_still_elects,
 );
 
 const LOSSY: Quality = Quality { loss_per_mille: 300, delay: std::time::Duration::ZERO };
@@ -96,4 +97,18 @@ fn a_restart_loop_costs_few_saves_and_delays_no_value_or_vote<F: Firmware>(seed:
     plant.running.remove(&1);
     plant.wait(5);
     assert!(plant.has_pumped(2, 2));
+}
+
+fn a_witness_that_spares_its_flash_still_elects<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.hardware(1).keypad = Some(200);
+    for id in [1, 2].repeat(200) {
+        plant.wait(2);
+        plant.restart(id);
+    }
+    assert!(plant.hardware(3).writes < 560, "{}", plant.hardware(3).writes);
+
+    plant.running.remove(&1);
+    plant.wait(30);
+    assert!(plant.has_pumped(2, 10));
 }
