@@ -194,7 +194,7 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
     /// others. With none, it waits until the leader speaks to it. The cluster must add the node: see
     /// [`crate::Node::change`].
     ///
-    /// An entry for this node is ignored, so all members can have the same list.
+    /// **Leave this node out of `known`.** Otherwise its id counts as taken.
     ///
     /// # Errors
     /// [`ConfigError`]: the first mistake found.
@@ -206,8 +206,10 @@ impl<const PEERS_MAX: usize> Config<PEERS_MAX> {
         keys: KeyRing,
         seed: u64,
     ) -> Result<Self, ConfigError> {
-        let peers = known.iter().filter(|member| member.id != id).count();
-        check_members(known, peers, PEERS_MAX)?;
+        check_members(known, known.len(), PEERS_MAX)?;
+        if known.iter().any(|member| member.id == id) {
+            return Err(ConfigError::DuplicateId(id));
+        }
         timing.check()?;
         Ok(Self::build(Member::outside(id), known, 0, Settings { id, timing, cluster, keys }, seed))
     }
@@ -356,15 +358,6 @@ mod tests {
         }
         assert!(config(3, &three, local).is_ok());
         assert!(config(1, &[1, 2, 3, 4, 5].map(Member::voter), local).is_ok(), "5 members need PEERS_MAX = 4");
-    }
-
-    #[test]
-    fn a_node_that_joins_ignores_its_own_entry() {
-        let members = [1, 2, 4].map(Member::voter);
-        let keys = KeyRing::new(Key::new(1, [1; 32]));
-        let config = Config::<2>::join(ClusterId([0; 16]), NodeId(4), &members, Timing::LOCAL, keys, 1).unwrap();
-        assert_eq!(config.peers(), [1, 2].map(Member::voter));
-        assert_eq!(config.own.kind, MemberKind::NonMember);
     }
 
     /// The number comes from another implementation.

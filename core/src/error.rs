@@ -20,7 +20,7 @@ use crate::types::NodeId;
 pub enum ConfigError {
     /// The members do not include this node.
     OwnIdMissing,
-    /// Two members have this id.
+    /// Two members have this id, or a node that joins lists itself.
     DuplicateId(NodeId),
     /// `PEERS_MAX` is too small. It counts the other members: a cluster of 5 needs `PEERS_MAX = 4`.
     PeersMaxTooSmall {
@@ -72,7 +72,7 @@ impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OwnIdMissing => f.write_str("the members do not include this node's own id"),
-            Self::DuplicateId(id) => write!(f, "two members have the id {}", id.0),
+            Self::DuplicateId(id) => write!(f, "two members have the id {}, or a node that joins lists itself", id.0),
             Self::PeersMaxTooSmall { needed } => {
                 write!(f, "PEERS_MAX must be at least {needed}: the number of members, not counting this node")
             }

@@ -25,6 +25,7 @@ use crate::{
 
 /// The pages that hold a node's state. Each call borrows the flash, so the program can use its other pages.
 #[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Store {
     range: Range<u32>,
     page_size: u32,
@@ -173,10 +174,3 @@ impl<E: fmt::Debug> fmt::Display for FlashError<E> {
 }
 
 impl<E: fmt::Debug> core::error::Error for FlashError<E> {}
-
-#[cfg(feature = "defmt")]
-impl defmt::Format for Store {
-    fn format(&self, f: defmt::Formatter<'_>) {
-        defmt::write!(f, "Store({})", self.range);
-    }
-}

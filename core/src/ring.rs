@@ -27,6 +27,7 @@ const FAILURES_MAX: u8 = 3;
 ///
 /// Each step of a save leaves the cursor as it must be if the next access to the flash fails, or is dropped.
 #[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Cursor {
     layout: Layout,
     page: u32,

@@ -406,7 +406,7 @@ typedef enum {
     SY_PENDING = 9,
     // The members must include this node's own id.
     SY_ERROR_CONFIG_OWN_ID_MISSING = -1,
-    // Two members have the same id.
+    // Two members have the same id, or a node that joins lists itself.
     SY_ERROR_CONFIG_DUPLICATE_ID = -2,
     // There are too many members. Build the library with a larger SY_MEMBERS_MAX.
     SY_ERROR_CONFIG_PEERS_MAX_TOO_SMALL = -3,
@@ -618,8 +618,8 @@ typedef struct {
     uint16_t member_count;
     // All members, including this node. The list counts only at the very first start: later, use sy_change().
     sy_member members[SY_MEMBERS_MAX];
-    // Set this if the node joins a running cluster. Then `members` lists the present members, with or without this node, and
-    // the leader must add it.
+    // Set this if the node joins a running cluster. Then `members` lists the present members, without this node, and the
+    // leader must add it with sy_change().
     bool joins;
     // The keys.
     sy_keys keys;

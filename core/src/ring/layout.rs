@@ -12,6 +12,7 @@ pub(super) const CHUNK_SIZE: usize = 2 * WORD_SIZE_MAX;
 
 /// At least two pages. A page is named by the address of its first byte.
 #[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Layout {
     pub(super) start: u32,
     pub(super) end: u32,
@@ -22,6 +23,7 @@ pub struct Layout {
 
 /// Memory to read into and write from. Some drivers need the alignment for DMA.
 #[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[repr(align(4))]
 pub struct Chunk([u8; CHUNK_SIZE]);
 

@@ -28,6 +28,7 @@ const CRC_POLYNOMIAL: u32 = 0xedb8_8320;
 
 /// A record that is being written.
 #[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Record<'a> {
     header: [[u8; 4]; 4],
     payload: &'a [u8],
@@ -39,6 +40,7 @@ pub struct Record<'a> {
 
 /// A header that was read.
 #[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub(super) struct RingHeader {
     pub(super) is_of_slot: bool,
     pub(super) checksum: u32,

@@ -11,6 +11,7 @@ use crate::encoding::fnv1a;
 
 /// Fill the bytes of [`Self::next_read`] and pass them to [`Self::take`], until there are none.
 #[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Scan<'b> {
     layout: Layout,
     /// It holds the largest record.
@@ -34,6 +35,7 @@ pub struct Scan<'b> {
 
 /// An intact record that is later than all that were found before.
 #[derive(Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Found<'a> {
     /// Its payload.
     Payload(&'a [u8]),
@@ -43,6 +45,7 @@ pub enum Found<'a> {
 
 /// A record whose first `size` bytes were read.
 #[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
 struct Reading {
     header: RingHeader,
     size: usize,

@@ -199,7 +199,7 @@ pub enum sy_error {
     SY_PENDING = 9,
     /// The members must include this node's own id.
     SY_ERROR_CONFIG_OWN_ID_MISSING = -1,
-    /// Two members have the same id.
+    /// Two members have the same id, or a node that joins lists itself.
     SY_ERROR_CONFIG_DUPLICATE_ID = -2,
     /// There are too many members. Build the library with a larger SY_MEMBERS_MAX.
     SY_ERROR_CONFIG_PEERS_MAX_TOO_SMALL = -3,

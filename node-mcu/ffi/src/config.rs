@@ -20,8 +20,8 @@ pub struct sy_config {
     pub member_count: u16,
     /// All members, including this node. The list counts only at the very first start: later, use sy_change().
     pub members: [sy_member; SY_MEMBERS_MAX],
-    /// Set this if the node joins a running cluster. Then `members` lists the present members, with or without this node, and
-    /// the leader must add it.
+    /// Set this if the node joins a running cluster. Then `members` lists the present members, without this node, and the
+    /// leader must add it with sy_change().
     pub joins: bool,
     /// The keys.
     pub keys: sy_keys,

@@ -58,7 +58,7 @@ impl<'a> Config<'a> {
     /// Checks the configuration, and returns the part that the election needs.
     pub(crate) fn for_election(&self, seed: u64) -> Result<symphony_raft::Config<PEERS_MAX>, ConfigError> {
         let mut members = Vec::<Member, MEMBERS_MAX>::new();
-        for (member, _) in self.members {
+        for (member, _) in self.members.iter().filter(|(member, _)| !self.join || member.id != self.id) {
             members.push(*member).map_err(|_| ConfigError::TooManyMembers)?;
         }
 

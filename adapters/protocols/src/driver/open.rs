@@ -103,8 +103,10 @@ impl Settings {
     fn config(&self) -> Result<Config<PEERS_MAX>, OpenError> {
         let keys = KeyFile::read_own(&self.key_file)?.ring();
         let seed = getrandom::u64().map_err(|error| DriverError::Start(io::Error::other(error)))?;
+        let members: Vec<_> =
+            self.members.iter().copied().filter(|member| !self.join || member.id != self.id).collect();
         let configure = if self.join { Config::join } else { Config::new };
-        let config = configure(cluster_id(&self.cluster), self.id, &self.members, self.timing, keys, seed)?;
+        let config = configure(cluster_id(&self.cluster), self.id, &members, self.timing, keys, seed)?;
         Ok(config.with_exclusive_leases())
     }
 

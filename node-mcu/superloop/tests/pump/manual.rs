@@ -51,9 +51,10 @@ fn lifetimes() {
 
 fn a_board_is_replaced_as_described<F: Firmware>(seed: u64) {
     let mut plant = Plant::<F>::pumping(seed);
-    let members = vec![Member::voter(1).with_priority(1), Member::voter(2), Member::witness(4)];
+    let members = [Member::voter(1).with_priority(1), Member::voter(2), Member::witness(4)];
     let start_with_new_list = |plant: &mut Plant<F>, id| {
-        let settings = Settings { members: members.clone(), join: true, ..plant.settings(id) };
+        let others = members.into_iter().filter(|member| member.id.0 != id).collect();
+        let settings = Settings { members: others, join: true, ..plant.settings(id) };
         plant.start(&settings);
         plant.wait(10);
     };

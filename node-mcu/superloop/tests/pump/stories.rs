@@ -47,7 +47,7 @@ impl<F: Firmware> Rig for Plant<F> {
         // A supervised node always expects its work.
         let Start { id, members, join, has_wrong_key, expects_work: _always } = start;
         let mut settings = self.settings(id);
-        settings.members = members;
+        settings.members = members.into_iter().filter(|member| !join || member.id.0 != id).collect();
         settings.join = join;
         if has_wrong_key {
             settings.key = 100 + id as u8;
