@@ -103,6 +103,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Document<PEERS_MAX, VALUE_M
     }
 
     /// Returns whether a node is a member.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 60 bytes on a Cortex-M3.
     pub(crate) fn lists(&self, id: NodeId) -> bool {
         self.member(id).kind != MemberKind::NonMember
     }

@@ -79,6 +79,7 @@ pub struct Node<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> {
     /// Starts a node with the state that it saved last, or with [`PersistentState::new`] if it has never run.
     #[must_use]
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 1,600 bytes of stack on a Cortex-M3.
     pub fn new(config: Config<PEERS_MAX>, mut state: PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
         state.start(&config);
         Self { connections: Connections::new(&config, &state, now), election: MaybeRecorded::start(config, state, now) }

@@ -73,6 +73,7 @@ impl<const P: usize> Silence<P> {
     }
 
     /// Updates the alarms. `moved` is the member that has [`Alarm::AddressChanged`].
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 40 bytes on a Cortex-M3.
     pub(super) fn update<const V: usize>(&mut self, node: &Node<P, V>, now: Instant, moved: Option<NodeId>) {
         let Self { limit, carried_max, .. } = *self;
         let elapsed = now - core::mem::replace(&mut self.updated_at, now);
