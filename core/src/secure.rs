@@ -126,14 +126,12 @@ pub(crate) struct Connections<const PEERS_MAX: usize, const VALUE_MAX: usize> {
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
     #[inline(never)] // See the measurement at `Election::start`.
     pub(crate) fn new(config: &Config<PEERS_MAX>, state: &PersistentState<PEERS_MAX, VALUE_MAX>, now: Instant) -> Self {
-        let mut rng = Rng::new([config.seed, u64::from_le_bytes(state.salt), state.boot.0.into()]);
         let timing = &config.settings.timing;
         // One heartbeat more than fit into the shortest election timeout. A follower answers each one that it hears, so
         // a peer that leaves this many unanswered has been silent for longer than that timeout.
         let heartbeats = timing.election_timeout_min.as_micros() / timing.heartbeat_interval.as_micros().max(1) + 1;
         let mut connections = Self {
-            // Zero stands for no session.
-            session: Session(rng.up_to(u32::MAX - 1) + 1),
+            session: draw_session([config.seed, u64::from_le_bytes(state.salt), state.boot.0.into()]),
             connections: Vec::new(),
             unanswered_max: u16::try_from(heartbeats).unwrap_or(u16::MAX).max(UNANSWERED_MIN),
             unknown_id_limit: RateLimit::new(now),
@@ -182,7 +180,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
 
     /// Starts over with the next boot. Counters begin at 1 again, and peers must learn of the new incarnation.
     pub(crate) fn restart(&mut self, now: Instant, heartbeat_interval: Duration) {
-        self.session = Session(self.session.0.wrapping_add(1).max(1));
+        // A snapshot that is resumed twice counts the same boot twice. Only the time can keep the nonces apart then.
+        self.session = draw_session([self.session.0.into(), now.as_micros(), 0]);
         self.unknown_id_limit = RateLimit::new(now);
         self.visitor = None;
         self.sent_to_visitors = 0;
@@ -357,6 +356,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
             connection.wear_out();
         }
     }
+}
+
+fn draw_session(seeds: [u64; 3]) -> Session {
+    // Zero stands for no session.
+    Session(Rng::new(seeds).up_to(u32::MAX - 1) + 1)
 }
 
 const fn cluster_tag(cluster: ClusterId) -> [u8; 2] {

@@ -147,9 +147,8 @@ fn only_a_stranger_that_leads_retires_one_of_several_voters() {
         let mut stranger = Peer::new(4);
         let reply = remembering(host, Boot(2));
         let request = Handshake { voted_term: if leads { LEADS } else { 0 }, ..reply };
-        if host.receive(&encrypt_request(&mut stranger, &request)).is_ok() {
-            stranger.answer(host, &reply).unwrap();
-        }
+        host.receive(&encrypt_request(&mut stranger, &request)).unwrap();
+        stranger.answer(host, &reply).unwrap();
 
         let by = stranger.id;
         let expected =
@@ -183,6 +182,38 @@ fn a_machine_of_an_earlier_founding_is_named_while_it_runs_and_retires_nobody() 
         cluster.stop(4);
         cluster.run_until(|cluster| cluster.hosts.values().all(|host| host.node.alarms().count() == 0));
     }
+}
+
+/// Node 3 cannot tell that node 4 is old, and passes on the document in which node 4 has a vote.
+#[test]
+fn the_document_of_an_earlier_founding_lets_its_voter_retire_nobody() {
+    let mut cluster = Cluster::voters(3);
+    cluster.stop(3);
+    let leader = cluster.elect();
+    cluster.join(4, Member::voter(leader));
+    cluster.change(leader, set(Member::voter(4)));
+    cluster.run(SECOND);
+
+    [1, 2, 4].into_iter().for_each(|id| cluster.stop(id));
+    cluster.states.extend((1..=3).map(|id| (id, State::with_value([99; 8]))));
+    (1..=4).for_each(|id| cluster.start(id));
+    cluster.run(SECOND * 5);
+    assert_eq!(cluster.voters_of(1), [1, 2, 3, 4]);
+    assert!(retired(&cluster).is_empty());
+    assert_eq!(cluster.lease_holders().len(), 1);
+}
+
+#[test]
+fn a_snapshot_that_is_noticed_at_another_time_takes_another_session() {
+    let [first, second] = [0, 1].map(|millis| {
+        let mut host = acquainted_host();
+        host.pass(millis);
+        let request = Handshake { known: host.node.incarnation(), voted_term: 99 << 16, ..agreeing() };
+        host.receive(&encrypt_request(&mut Peer::new(2), &request)).unwrap();
+        host.node.incarnation()
+    });
+    assert_eq!(first.boot, second.boot);
+    assert_ne!(first.session, second.session);
 }
 
 #[test]

@@ -183,14 +183,16 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
 
             // One of the two nodes is outdated, so the stranger must not become a peer, nor bring its document.
             FromStranger::Request { source, origin, leads, conflict: Some(conflict), .. } if own_origin != 0 => {
-                match self.decision(conflict) {
+                let decision = self.decision(conflict);
+                if matches!(decision, Decision::Retire(_)) {
                     // A request can be a replay, so only a reply may retire this node.
-                    Decision::Retire(_) => self.connections.ask_stranger(id, source, origin, leads),
-                    Decision::NewIncarnation => self.resolve(now, conflict),
-                    Decision::Alarm | Decision::Nothing => {
-                        self.resolve(now, conflict);
-                        return Err(DatagramError::Sender);
-                    }
+                    self.connections.ask_stranger(id, source, origin, leads);
+                } else {
+                    self.resolve(now, conflict);
+                }
+                if decision == Decision::Alarm && !self.connections.needs_visitor() {
+                    // The stranger then keeps asking in turn, so the alarm lasts while it runs.
+                    self.connections.ask_stranger(id, source, origin, leads);
                 }
             }
             // The cluster may have two leaders. A reply tells more than a request.

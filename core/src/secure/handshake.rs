@@ -247,5 +247,7 @@ fn is_familiar<const PEERS_MAX: usize, const VALUE_MAX: usize>(
 ) -> bool {
     let kind = state.document.member(peer.id).kind;
     let is_configured = state.document.version == DocumentVersion::NONE && kind != MemberKind::NonMember;
-    kind.has_vote() || peer.incarnation.is_known() || is_configured
+    // A later document may itself be from an earlier founding, so it does not vouch for its voters.
+    let is_founder = state.document.version == DocumentVersion::FIRST && kind.has_vote();
+    peer.incarnation.is_known() || is_founder || is_configured
 }

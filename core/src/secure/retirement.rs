@@ -26,7 +26,8 @@ pub(crate) struct Conflict {
 /// What the sender of a handshake is to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
-    /// A peer that has a vote, or that this node has met. For a joining node, a member in its configuration.
+    /// A peer that this node has met. Until the node gets a document from a leader, also a founder with a vote, or a
+    /// member in the configuration of a joining node.
     Familiar,
     /// Any other node with the key. It may be left over from an earlier founding of the cluster.
     Unfamiliar { leads: bool },

@@ -145,6 +145,11 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         self.visitor = Some(Visitor { id, incarnation, purpose: Purpose::Reply { leads }, origin, request, owed });
     }
 
+    /// Returns whether the visitor may bring a document, or may be a second leader.
+    pub(crate) fn needs_visitor(&self) -> bool {
+        self.visitor.as_ref().is_some_and(|visitor| visitor.purpose != Purpose::Reply { leads: false })
+    }
+
     /// Remembers the request in which an unfamiliar peer has said that it leads. Its connection asks for the reply.
     pub(super) fn note_leading_peer(&mut self, id: NodeId, request: Source, origin: u32) {
         let purpose = Purpose::Reply { leads: true };

@@ -57,12 +57,13 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         let is_met = self.known(from) != Some(Incarnation::default());
         let is_configured =
             self.approved.document().version() < DocumentVersion::FIRST && self.kind_of(from) != MemberKind::NonMember;
-        let has_vote = self.record.document.electorate().contains(&from);
+        let is_founder = self.approved.document().version() == DocumentVersion::FIRST
+            && self.record.document.electorate().contains(&from);
         let may_lead = self.record.ledger.link(from).is_some_and(|link| link.statements.has_claimed_to_lead);
 
         if self.must_doubt(from) {
             self.expect_retired(false);
-        } else if is_met || is_configured || has_vote || self.has_only_vote() {
+        } else if is_met || is_configured || is_founder || self.has_only_vote() {
             self.expect_retired(true);
         } else if !may_lead {
             self.expect_retired(false);
