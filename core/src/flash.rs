@@ -19,7 +19,7 @@ pub use embedded_storage::nor_flash::{ErrorType, NorFlash, NorFlashErrorKind, Re
 
 use crate::{
     PersistentState,
-    ring::{Chunk, Cursor, Found, Layout, Scan},
+    ring::{Chunk, Cursor, Found, PageLayout, Scan},
     slots::record_size_max,
 };
 
@@ -82,7 +82,7 @@ impl Store {
     ) -> Result<PersistentState<PEERS_MAX, VALUE_MAX>, FlashError<F::Error>> {
         const { assert!(SIZE >= record_size_max::<PEERS_MAX, VALUE_MAX>(), "the buffer needs `BUFFER_SIZE` bytes") };
         self.cursor = None;
-        let layout = Layout::new(self.range.clone(), self.page_size, self.word_size).ok_or(FlashError::Range)?;
+        let layout = PageLayout::new(self.range.clone(), self.page_size, self.word_size).ok_or(FlashError::Range)?;
         let buffer = buffer.get_mut(..record_size_max::<PEERS_MAX, VALUE_MAX>()).unwrap_or_default();
         if buffer.len() as u32 > self.page_size {
             return Err(FlashError::Range);

@@ -14,7 +14,7 @@ mod scan;
 use core::ops::Range;
 
 pub use self::{
-    layout::{Chunk, Layout, WORD_SIZE_MAX},
+    layout::{Chunk, PageLayout, WORD_SIZE_MAX},
     record::{HEADER_SIZE, Record},
     scan::{Found, Scan},
 };
@@ -29,7 +29,7 @@ const FAILURES_MAX: u8 = 3;
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Cursor {
-    layout: Layout,
+    layout: PageLayout,
     page: u32,
     /// The erased bytes at the end of that page. A record that does not fit goes to the next one.
     free: u32,
@@ -44,7 +44,7 @@ pub struct Cursor {
 impl Cursor {
     /// Returns the cursor of a ring without records, whose first record must spare `page`.
     #[must_use]
-    pub const fn after(layout: Layout, page: u32) -> Self {
+    pub const fn after(layout: PageLayout, page: u32) -> Self {
         Self { kept: Some(page), ..Self::first(layout, page, 0) }
     }
 
@@ -101,7 +101,7 @@ impl Cursor {
         Endurance::from_saves(self.layout.records_in_round(record.size).saturating_mul(erasures))
     }
 
-    const fn first(layout: Layout, page: u32, free: u32) -> Self {
+    const fn first(layout: PageLayout, page: u32, free: u32) -> Self {
         Self { layout, page, free, failures: 0, kept: None, sequence: 0 }
     }
 }

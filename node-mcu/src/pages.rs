@@ -3,7 +3,7 @@
 use core::ops::Range;
 
 use embedded_storage_async::nor_flash::NorFlash;
-use symphony_raft::ring::{Layout, WORD_SIZE_MAX};
+use symphony_raft::ring::{PageLayout, WORD_SIZE_MAX};
 
 use crate::storage::StorageError;
 
@@ -26,7 +26,7 @@ impl<const SIZE: usize> Buffer<SIZE> {
 /// At least two pages. A page is named by the address of its first byte.
 pub(crate) struct Pages<F> {
     pub(crate) flash: F,
-    pub(crate) layout: Layout,
+    pub(crate) layout: PageLayout,
     range: Range<u32>,
 }
 
@@ -41,7 +41,7 @@ impl<F: NorFlash> Pages<F> {
     const WORD: usize = Self::CHIP_WORD.next_multiple_of(4);
 
     pub(crate) fn new(flash: F, range: Range<u32>) -> Result<Self, StorageError<F::Error>> {
-        let layout = Layout::new(range.clone(), Self::SIZE, Self::CHIP_WORD as u32).ok_or(StorageError::Range)?;
+        let layout = PageLayout::new(range.clone(), Self::SIZE, Self::CHIP_WORD as u32).ok_or(StorageError::Range)?;
         Ok(Self { flash, layout, range })
     }
 

@@ -13,7 +13,7 @@ pub(super) const CHUNK_SIZE: usize = 2 * WORD_SIZE_MAX;
 /// At least two pages. A page is named by the address of its first byte.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
-pub struct Layout {
+pub struct PageLayout {
     pub(super) start: u32,
     pub(super) end: u32,
     pub(super) page_size: u32,
@@ -27,7 +27,7 @@ pub struct Layout {
 #[repr(align(4))]
 pub struct Chunk([u8; CHUNK_SIZE]);
 
-impl Layout {
+impl PageLayout {
     /// Returns none unless `range` has at least two whole pages. `chip_word` is the larger one of the chip's units for
     /// reads and writes.
     #[must_use]

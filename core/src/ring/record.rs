@@ -11,7 +11,7 @@
 //!
 //! A record of [`crate::slots`] has a header of the same size. The ring reads it, and continues its sequence.
 
-use super::layout::{Chunk, ERASED, Layout};
+use super::layout::{Chunk, ERASED, PageLayout};
 use crate::slots;
 
 /// The bytes before the payload.
@@ -66,7 +66,7 @@ impl<'a> Record<'a> {
         (offset < end).then_some((offset, words))
     }
 
-    pub(super) fn new(layout: Layout, sequence: u32, payload: &'a [u8]) -> Option<Self> {
+    pub(super) fn new(layout: PageLayout, sequence: u32, payload: &'a [u8]) -> Option<Self> {
         let length = u16::try_from(payload.len()).ok()?;
         let format_and_length = (u32::from(FORMAT) | u32::from(length) << 16).to_le_bytes();
         let sequence = sequence.to_le_bytes();

@@ -4,7 +4,7 @@
 
 use super::{
     Cursor,
-    layout::{Chunk, ERASED, Layout},
+    layout::{Chunk, ERASED, PageLayout},
     record::{FORMAT, HEADER_SIZE, MAGIC, RingHeader, UNCHECKED_SIZE, crc32},
 };
 use crate::encoding::fnv1a;
@@ -13,7 +13,7 @@ use crate::encoding::fnv1a;
 #[derive(Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Scan<'b> {
-    layout: Layout,
+    layout: PageLayout,
     /// It holds the largest record.
     buffer: &'b mut [u8],
     own_until: u32,
@@ -54,7 +54,7 @@ struct Reading {
 
 impl<'b> Scan<'b> {
     /// Begins a scan. Data below the address `own_until` count as a torn attempt at the first record.
-    pub const fn new(layout: Layout, buffer: &'b mut [u8], own_until: u32) -> Self {
+    pub const fn new(layout: PageLayout, buffer: &'b mut [u8], own_until: u32) -> Self {
         Self {
             layout,
             buffer,
