@@ -29,7 +29,7 @@ pub use self::{
     reading::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey, ListReading},
     versions::ListVersion,
 };
-use crate::secret::Secret;
+use crate::{number::Separator, secret::Secret};
 
 /// The name of code page 850 in [`FeedSettings::encoding`]. All other names are those of the web.
 pub const DOS_ENCODING: &str = "cp850";
@@ -109,6 +109,11 @@ pub struct FeedSettings {
 }
 
 impl FeedSettings {
+    /// Returns the setting `decimal`.
+    pub fn separator(&self) -> Option<Separator> {
+        self.decimal.as_deref().map(|mark| if mark == "," { Separator::Comma } else { Separator::Point })
+    }
+
     /// Returns the name of the only sheet that is read, if the settings have one.
     pub fn named_sheet(&self) -> Option<&str> {
         self.sheet.as_deref().filter(|name| *name != ALL_SHEETS)

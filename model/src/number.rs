@@ -19,7 +19,7 @@ const TELEPHONE_DIGITS_MIN: usize = 7;
 
 /// A decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Decimal {
+pub enum Separator {
     /// As in `1,234.5`.
     #[serde(rename = ".")]
     Point,
@@ -56,7 +56,7 @@ enum Sign {
     AccountingMinus,
 }
 
-impl Decimal {
+impl Separator {
     /// Returns its character.
     pub fn mark(self) -> char {
         match self {
@@ -75,7 +75,7 @@ impl Decimal {
 
 impl<'a> Digits<'a> {
     /// Reads digits and separators. Returns none if they are no number with this decimal separator.
-    pub fn parse(text: &'a str, decimal: Decimal) -> Option<Self> {
+    pub fn parse(text: &'a str, decimal: Separator) -> Option<Self> {
         let (grouped, fraction) = text.split_once(decimal.mark()).unwrap_or((text, ""));
         let is_number = is_digits(fraction) && (is_digits(grouped) || has_thousands(grouped, decimal.other().mark()));
         is_number.then_some(Self { grouped, fraction })
@@ -112,15 +112,15 @@ impl<'a> NumberText<'a> {
             let parsed = Digits::parse(digits, decimal)?;
             (exponent.is_none() || (!parsed.grouped.is_empty() && is_digits(parsed.grouped))).then_some(parsed)
         };
-        let number = Self { sign, with_point: read(Decimal::Point), with_comma: read(Decimal::Comma), exponent };
+        let number = Self { sign, with_point: read(Separator::Point), with_comma: read(Separator::Comma), exponent };
         (number.with_point.is_some() || number.with_comma.is_some()).then_some(number)
     }
 
     /// Returns the decimal separator if only one is possible.
-    pub fn decimal(&self) -> Option<Decimal> {
+    pub fn decimal(&self) -> Option<Separator> {
         match (self.with_point, self.with_comma) {
-            (Some(_), None) => Some(Decimal::Point),
-            (None, Some(_)) => Some(Decimal::Comma),
+            (Some(_), None) => Some(Separator::Point),
+            (None, Some(_)) => Some(Separator::Comma),
             _ => None,
         }
     }
@@ -163,11 +163,11 @@ impl<'a> NumberText<'a> {
 
     /// Returns the number as JSON writes it, with all of its decimal places. An ambiguous one needs the separator of its
     /// `column`.
-    pub fn to_json(self, column: Option<Decimal>) -> Option<String> {
+    pub fn to_json(self, column: Option<Separator>) -> Option<String> {
         let digits = match column {
             _ if !self.is_ambiguous() => self.with_point.or(self.with_comma)?,
-            Some(Decimal::Point) => self.with_point?,
-            Some(Decimal::Comma) => self.with_comma?,
+            Some(Separator::Point) => self.with_point?,
+            Some(Separator::Comma) => self.with_comma?,
             None => return None,
         };
 
@@ -209,7 +209,7 @@ fn has_thousands(whole: &str, mark: char) -> bool {
 mod tests {
     use super::*;
 
-    fn read(text: &str, column: Option<Decimal>) -> Option<String> {
+    fn read(text: &str, column: Option<Separator>) -> Option<String> {
         NumberText::parse(text)?.to_json(column)
     }
 
@@ -236,7 +236,7 @@ mod tests {
 
     #[test]
     fn the_column_decides_only_what_is_ambiguous() {
-        let by_column = |text| [Decimal::Point, Decimal::Comma].map(|column| read(text, Some(column)).unwrap());
+        let by_column = |text| [Separator::Point, Separator::Comma].map(|column| read(text, Some(column)).unwrap());
         assert_eq!(by_column("12.500"), ["12.500", "12500"]);
         assert_eq!(by_column("12,500"), ["12500", "12.500"]);
         assert_eq!(by_column("12.5"), ["12.5", "12.5"]);
@@ -247,7 +247,7 @@ mod tests {
         for text in
             ["", "-", "-1+2", "=1", "--1", "12,-", "1,2,3", "1.2.2027", "2027-01", "12E3", "E-3", "1E+999", "5 kg"]
         {
-            assert_eq!(read(text, Some(Decimal::Point)), None, "{text}");
+            assert_eq!(read(text, Some(Separator::Point)), None, "{text}");
         }
     }
 

@@ -25,7 +25,7 @@ use super::{Change, ChangeKind};
 use crate::{
     api::ItemsRequest,
     item::Money,
-    number::{Decimal, NumberText},
+    number::{NumberText, Separator},
     records::Incoming,
     stock,
 };
@@ -170,7 +170,9 @@ fn is_misread_count(count: &Number, stock: &Value) -> bool {
     let Some(number) = NumberText::parse(cell).or_else(without_unit).filter(NumberText::is_ambiguous) else {
         return false;
     };
-    [Decimal::Point, Decimal::Comma].into_iter().any(|decimal| number.to_json(Some(decimal)) == Some(count.to_string()))
+    [Separator::Point, Separator::Comma]
+        .into_iter()
+        .any(|decimal| number.to_json(Some(decimal)) == Some(count.to_string()))
 }
 
 #[cfg(test)]

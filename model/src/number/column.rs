@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, ops::Range};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Decimal, NumberText};
+use super::{NumberText, Separator};
 use crate::{
     change::{FieldChange, NumberChange},
     item::nested,
@@ -31,7 +31,7 @@ pub struct NumberColumns(pub BTreeMap<String, NumberColumn>);
 pub struct NumberColumn {
     /// The column's decimal separator, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub decimal: Option<Decimal>,
+    pub decimal: Option<Separator>,
     /// The units that follow the numbers, as in the stock `12,5 kg`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub units: Vec<String>,
@@ -271,7 +271,7 @@ mod tests {
     fn the_sheets_that_need_a_separator_decide_it_or_have_a_problem() {
         let sheet = |decimal: &str, needs: bool| weight(&json!({"decimal": decimal, "needs_decimal": needs}));
         for (sheets, decimal, problems) in [
-            ([sheet(".", false), sheet(",", true), sheet(".", false)], Some(Decimal::Comma), 0),
+            ([sheet(".", false), sheet(",", true), sheet(".", false)], Some(Separator::Comma), 0),
             ([sheet(".", true), sheet(",", true), sheet(".", true)], None, 1),
             ([sheet(".", false), sheet(",", false), sheet(".", false)], None, 0),
         ] {

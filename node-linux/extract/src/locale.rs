@@ -10,6 +10,7 @@ pub(crate) mod sign;
 use std::cell::OnceCell;
 
 use scraper::{ElementRef, Html};
+pub use symphony_model::number::Separator;
 use url::Url;
 
 pub use self::{
@@ -47,15 +48,6 @@ const COMMA_LANGUAGES: &[&str] = &[
 
 /// Countries that write a decimal point in one of the [`COMMA_LANGUAGES`].
 const POINT_COUNTRIES: &[&str] = &["ch", "do", "gt", "hn", "li", "mx", "ni", "pa", "pe", "pr", "sv", "us"];
-
-/// A decimal separator.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Separator {
-    /// `1,234.50`
-    Point,
-    /// `1.234,50`
-    Comma,
-}
 
 /// What the user has set for a site.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

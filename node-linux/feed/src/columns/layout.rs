@@ -8,7 +8,7 @@ pub(crate) mod skipped_rows;
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
-use symphony_extract::locale::{Separator, Sign};
+use symphony_extract::locale::Sign;
 use symphony_model::{
     feed::{ColumnRole, FeedMemory, FeedSettings, ListColumn, ListReading},
     number::NumberColumns,
@@ -198,7 +198,7 @@ impl Layout {
             inferred: inferred.map(|it| (it.role.name().to_owned(), self.headings.setting(it.column))).collect(),
             headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
             key: self.key.describe(&self.headings),
-            decimal: self.decimal_of_prices().map(|it| it.mark().to_string()),
+            decimal: self.prices.separator().map(|it| it.mark().to_string()),
             divisor: self.price.as_ref().map(|it| it.scale.divisor()).filter(|divisor| *divisor > 1),
             confirmed_currency: self.confirmed_currency.clone(),
             ..ListReading::default()
@@ -297,15 +297,13 @@ impl Layout {
         self.confirmed_currency = settings.currency.clone().filter(|_| was_confirmed || is_stated == Some(true));
         let overruling = stated.filter(|_| was_confirmed && is_stated == Some(false));
         let set_sign = overruling.or(currency.map(Sign::from_currency));
-        let separator =
-            settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
         let signs = [heading_sign, set_sign, headings.title_sign, note_sign];
         self.remove_columns_with_roles(&mut used, settings);
         // The second "Note" stays `note_2` when the first is left out.
         used.extend(headings.ignored.iter().map(|(column, heading)| (*column, heading.as_str())));
         self.others = field_names(&used, &self.roles);
         self.others.retain(|column, _| !headings.ignored.contains_key(column));
-        self.prices = statistics.decide(separator, signs.into_iter().flatten());
+        self.prices = statistics.decide(settings.separator(), signs.into_iter().flatten());
         self.lines = lines;
         self.footer = footer.filter(|_| has_prices);
         self.last_row = last_row;

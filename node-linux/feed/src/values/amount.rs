@@ -2,10 +2,9 @@
 //!
 //! `1.234` may be 1.234 or 1234. The other cells of its column decide later which value counts.
 
-use symphony_extract::locale::Separator;
 use symphony_model::{
     item::Money,
-    number::{Decimal, Digits},
+    number::{Digits, Separator},
 };
 
 /// Most decimal places of a price. A spreadsheet computes more.
@@ -24,13 +23,13 @@ pub(crate) struct Amount {
 impl Amount {
     /// Reads digits and separators. Returns none if they are no number either way.
     pub(crate) fn from_text(text: &str) -> Option<Self> {
-        let amount = Self { with_point: read(text, Decimal::Point), with_comma: read(text, Decimal::Comma) };
+        let amount = Self { with_point: read(text, Separator::Point), with_comma: read(text, Separator::Comma) };
         (amount.with_point.is_some() || amount.with_comma.is_some()).then_some(amount)
     }
 
     /// Reads a number of a workbook.
     pub(crate) fn from_number(text: &str) -> Option<Self> {
-        let value = read(text, Decimal::Point)?;
+        let value = read(text, Separator::Point)?;
         Some(Self { with_point: Some(value.clone()), with_comma: Some(value) })
     }
 
@@ -69,14 +68,6 @@ impl Amount {
         }
     }
 
-    /// Returns it as a whole number, if it is one in a column with this separator.
-    pub(crate) fn whole_in(&self, column: Decimal) -> Option<i64> {
-        self.whole(Some(match column {
-            Decimal::Point => Separator::Point,
-            Decimal::Comma => Separator::Comma,
-        }))
-    }
-
     /// Returns the value with a separator; without one, the value that both give.
     pub(crate) fn value(self, separator: Option<Separator>) -> Option<String> {
         match separator {
@@ -87,7 +78,7 @@ impl Amount {
     }
 }
 
-fn read(text: &str, decimal: Decimal) -> Option<String> {
+fn read(text: &str, decimal: Separator) -> Option<String> {
     let digits = Digits::parse(text, decimal)?;
     let whole = Some(digits.whole()).filter(|whole| whole.len() <= DIGITS_MAX)?;
     let fraction = digits.fraction;

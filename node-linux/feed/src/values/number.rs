@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use symphony_model::number::{Decimal, NumberColumn, NumberText};
+use symphony_model::number::{NumberColumn, NumberText, Separator};
 
 use super::{price::has_digit, stock};
 use crate::cell::Cell;
@@ -52,10 +52,10 @@ pub(crate) struct NumberStatistics {
 /// What may tell the separator of a column whose cells do not.
 #[derive(Clone, Copy)]
 pub(crate) struct Hints<'a> {
-    pub(crate) setting: Option<Decimal>,
+    pub(crate) setting: Option<Separator>,
     /// The same column in the last list.
     pub(crate) last: Option<&'a NumberColumn>,
-    pub(crate) prices: Option<Decimal>,
+    pub(crate) prices: Option<Separator>,
 }
 
 impl NumberStatistics {
@@ -138,20 +138,20 @@ impl NumberStatistics {
             self.has_ambiguous_comma |= has_comma;
             self.has_ambiguous_point |= !has_comma;
         } else {
-            self.has_point |= number.decimal() == Some(Decimal::Point);
-            self.has_comma |= number.decimal() == Some(Decimal::Comma);
+            self.has_point |= number.decimal() == Some(Separator::Point);
+            self.has_comma |= number.decimal() == Some(Separator::Comma);
         }
     }
 
     /// Returns the separator; none if it is unknown, and no cell needs it. The error is the remedy.
-    fn decimal(&self, hints: Hints<'_>) -> Result<Option<Decimal>, &'static str> {
+    fn decimal(&self, hints: Hints<'_>) -> Result<Option<Separator>, &'static str> {
         const SET_DECIMAL: &str = "set `decimal` to \",\" or \".\"";
         const CONTRADICTED: &str = "other cells of the column contradict `decimal`, so correct them or that setting";
 
         let is_needed = self.has_ambiguous_point || self.has_ambiguous_comma;
         let own = match (self.has_point || self.has_typed_fraction, self.has_comma) {
-            (true, false) => Some(Decimal::Point),
-            (false, true) => Some(Decimal::Comma),
+            (true, false) => Some(Separator::Point),
+            (false, true) => Some(Separator::Comma),
             (false, false) => {
                 let hinted = hints.setting.or_else(|| self.remembered(hints.last)).or(hints.prices);
                 return if hinted.is_none() && is_needed { Err(SET_DECIMAL) } else { Ok(hinted) };
@@ -159,7 +159,7 @@ impl NumberStatistics {
             // The column has both separators. A typed 1.5 must keep its value, so only the point can be right. But a text
             // such as `1,234` may follow the other notation, so with such a text the setting must confirm the point.
             (true, true) if self.has_typed_fraction => {
-                Some(Decimal::Point).filter(|_| !is_needed || hints.setting.is_some())
+                Some(Separator::Point).filter(|_| !is_needed || hints.setting.is_some())
             }
             // The texts have both separators, so only the setting can decide.
             (true, true) => hints.setting,
@@ -174,16 +174,16 @@ impl NumberStatistics {
 
     /// Returns the separator of the last list, unless it would make thousands in a column that has had none. After
     /// `12.500`, a list with `12,500` has rather changed its notation than its values.
-    fn remembered(&self, last: Option<&NumberColumn>) -> Option<Decimal> {
+    fn remembered(&self, last: Option<&NumberColumn>) -> Option<Separator> {
         let last = last?;
         last.decimal.filter(|decimal| last.has_thousands || !self.makes_thousands(*decimal))
     }
 
     /// Returns whether an ambiguous cell has thousands with this decimal separator.
-    fn makes_thousands(&self, decimal: Decimal) -> bool {
+    fn makes_thousands(&self, decimal: Separator) -> bool {
         match decimal {
-            Decimal::Point => self.has_ambiguous_comma,
-            Decimal::Comma => self.has_ambiguous_point,
+            Separator::Point => self.has_ambiguous_comma,
+            Separator::Comma => self.has_ambiguous_point,
         }
     }
 }

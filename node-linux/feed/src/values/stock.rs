@@ -1,9 +1,8 @@
 //! Reads the stock in a cell, such as `12 pcs`, `>5`, `yes` or `in 3 weeks`.
 
 use serde_json::Value;
-use symphony_extract::locale::Separator;
 use symphony_model::{
-    number::{Decimal, without_minus},
+    number::{Separator, without_minus},
     stock::Stock,
     text::{Phrases, fold},
 };
@@ -91,7 +90,11 @@ pub(crate) fn is_question(heading: &str) -> bool {
 /// Returns the stock in a cell, and what the cell says beyond that: a number of pieces, or its text.
 ///
 /// `prices` and `column` are the decimal separators of the list's prices and of the cell's own column.
-pub(crate) fn read(cell: &Cell, prices: Option<Separator>, column: Option<Decimal>) -> (Option<Stock>, Option<Value>) {
+pub(crate) fn read(
+    cell: &Cell,
+    prices: Option<Separator>,
+    column: Option<Separator>,
+) -> (Option<Stock>, Option<Value>) {
     let text = cell.text.strip_prefix('\'').unwrap_or(&cell.text);
     let negative = without_minus(text);
     let digits = negative.unwrap_or(text);
@@ -100,7 +103,7 @@ pub(crate) fn read(cell: &Cell, prices: Option<Separator>, column: Option<Decima
         // and limits and exports read it by its column.
         let by_prices = amount.whole(prices);
         // An ambiguous column keeps its counts until somebody has seen to its problem.
-        let pieces = by_prices.and_then(|pieces| column.map_or(Some(pieces), |column| amount.whole_in(column)));
+        let pieces = by_prices.and_then(|pieces| column.map_or(Some(pieces), |column| amount.whole(Some(column))));
         let pieces = pieces.map(|pieces| if negative.is_some() { -pieces } else { pieces });
         let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
         return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));

@@ -1,10 +1,6 @@
 //! Finds the columns of a list that hold numbers, apart from the price.
 
-use symphony_extract::locale::Separator;
-use symphony_model::{
-    feed::ColumnRole,
-    number::{Decimal, NumberColumns},
-};
+use symphony_model::{feed::ColumnRole, number::NumberColumns};
 
 use super::{Context, Layout};
 use crate::{
@@ -38,8 +34,8 @@ impl NumberSurvey {
 
     /// Decides how the columns are read, once the `layout` has its fields and the notation of its prices.
     pub(super) fn finish(self, layout: &Layout, Context { settings, memory, .. }: Context<'_>) -> NumberColumns {
-        let setting = settings.decimal.as_deref().map(|mark| if mark == "," { Decimal::Comma } else { Decimal::Point });
-        let prices = layout.decimal_of_prices();
+        let setting = settings.separator();
+        let prices = layout.prices.separator();
         // If the prices have changed their separator, so may all other columns.
         let is_same_notation =
             |last: Option<&str>| last.zip(prices).is_none_or(|(last, now)| last.starts_with(now.mark()));
@@ -67,14 +63,6 @@ impl NumberSurvey {
 }
 
 impl Layout {
-    /// Returns the decimal separator of the prices, if their column or the setting leaves no doubt.
-    pub(super) fn decimal_of_prices(&self) -> Option<Decimal> {
-        self.prices.separator().map(|separator| match separator {
-            Separator::Point => Decimal::Point,
-            Separator::Comma => Decimal::Comma,
-        })
-    }
-
     /// Returns whether a column names things. Its `1.10` is no 1.1.
     fn is_identifier(&self, column: usize) -> bool {
         self.key.columns().any(|it| it == column)
