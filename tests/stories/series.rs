@@ -119,22 +119,29 @@ impl Series {
         cents <= target && reached.all(|earlier| cents < *earlier)
     }
 
+    /// Judges whether a price falls to 5 % below the usual one, or takes a deal 5 % below the price that was told.
     fn judge_fall(&self, cents: u32) -> Told {
         // No story lasts two weeks, so the first price stays the usual one.
         let usual = self.cents.first().copied().unwrap_or(cents);
-        if self.makes_deal(cents, usual) { Told::Always } else { Told::Never }
-    }
-
-    /// Returns whether a price falls to 5 % below the usual one, or takes a deal another 5 % down.
-    fn makes_deal(&self, cents: u32, usual: u32) -> bool {
         let is_clearly_below = |lower: u32, higher: u32| lower * 100 <= higher * 95;
         if self.cents.last().is_none_or(|last| cents >= *last) || !is_clearly_below(cents, usual) {
-            return false;
+            return Told::Never;
         }
 
+        // Optional alerts and changed wishes leave open which price of the deal was told last.
         let deals = self.cents.rsplit(|earlier| !is_clearly_below(*earlier, usual)).next().unwrap();
-        let step = |highest: u32, next: u32| if is_clearly_below(next, highest) { next } else { highest.max(next) };
-        deals.iter().copied().reduce(step).is_none_or(|highest| is_clearly_below(cents, highest))
+        let is_news_after = |told: &u32| {
+            let mut higher_since = deals.iter().rev().take_while(|earlier| *earlier > told);
+            let has_returned = cents <= *told && higher_since.any(|earlier| is_clearly_below(*told, *earlier));
+            has_returned || is_clearly_below(cents, *told)
+        };
+        if deals.iter().all(is_news_after) {
+            Told::Always
+        } else if deals.iter().any(is_news_after) {
+            Told::Maybe
+        } else {
+            Told::Never
+        }
     }
 
     /// Returns whether this price and the one before are less than 5 % above one that the user may have heard of.

@@ -2,7 +2,7 @@
 //!
 //! Amounts are in millionths. `earlier` has the prices before, in the same currency, the latest first.
 
-use super::{Event, Limit};
+use super::{CLEAR_DIFFERENCE, Event, Limit};
 use crate::{change::Change, item::Money};
 
 /// A price that returns to a low is reported again only if it has been 1 % and two cents higher in between. So 19.99,
@@ -32,12 +32,19 @@ pub(super) fn completes_fall(price: i64, least: i64, earlier: &[i64]) -> bool {
     let mut highest = oldest;
     let mut is_complete = false;
     for &next in later.iter().rev().chain([&price]) {
-        // This is `fall / highest >= least / 10,000`, without rounding or overflow.
-        let fall = i128::from(highest) - i128::from(next);
-        is_complete = fall > 0 && fall * 10_000 >= i128::from(highest) * i128::from(least);
+        is_complete = is_fall_by(least, highest, next);
         highest = if is_complete { next } else { highest.max(next) };
     }
     is_complete
+}
+
+/// Returns whether a deal is news again after its price `told`: it is clearly better, or is back from a clearly higher price.
+///
+/// After 80 was told, 76 is news, and so is 90, 80. Neither 79.90 nor 90, 85 is.
+pub(super) fn renews_deal(price: i64, told: i64, earlier: &[i64]) -> bool {
+    let mut higher_since = earlier.iter().take_while(|old| **old > told);
+    let has_returned = price <= told && higher_since.any(|old| is_fall_by(CLEAR_DIFFERENCE, *old, told));
+    has_returned || is_fall_by(CLEAR_DIFFERENCE, told, price)
 }
 
 /// Returns whether [`drop_repeats`] may remove one of these events.
@@ -72,4 +79,10 @@ pub fn drop_repeats<'a>(
 /// Returns whether a price is lower than each earlier price since the last one at or above `level`.
 fn is_lowest_since(price: i64, level: i64, earlier: &[i64]) -> bool {
     earlier.iter().take_while(|old| **old < level).all(|old| *old > price)
+}
+
+/// Returns whether `new` is below `old` by at least `least` hundredths of a percent, without rounding or overflow.
+fn is_fall_by(least: i64, old: i64, new: i64) -> bool {
+    let fall = i128::from(old) - i128::from(new);
+    fall > 0 && fall * 10_000 >= i128::from(old) * i128::from(least)
 }

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use super::{CLEAR_DIFFERENCE, Event, Limit, Rule, new_low};
+use super::{Event, Limit, Rule, new_low};
 use crate::{
     change::{Change, ChangeKind},
     item::Money,
@@ -46,8 +46,10 @@ enum Falls {
     Single,
     /// The falls of a tracked product, as a person gets them. See [`PriceMove::judged_by`].
     Judged {
-        /// The number of the latest prices in a row that are deals, including the new price.
-        deals: usize,
+        /// Whether the new price is a deal.
+        is_deal: bool,
+        /// The amount from which a further fall is measured; none if no deal goes on.
+        told: Option<i64>,
     },
 }
 
@@ -124,12 +126,43 @@ impl PriceMove {
     }
 
     /// Judges the falls of a tracked product for a person: `any_fall` must make a deal, and small falls add up to `price_fell`.
-    pub(crate) fn judged_by(self, is_deal: impl Fn(&Money) -> bool) -> Self {
+    ///
+    /// `told` is the [`PriceMove::told_deal`] of the move before.
+    pub(crate) fn judged_by(self, told: Option<&Money>, is_deal: impl Fn(&Money) -> bool) -> Self {
         let Some(price) = &self.price else { return self };
-        let amounts = [&price.micros].into_iter().chain(&self.earlier);
-        let prices = amounts.map(|micros| Money::of_micros(*micros, price.currency.clone()));
-        let deals = prices.take_while(is_deal).count();
-        Self { falls: Falls::Judged { deals }, ..self }
+        let is_deal = |micros: i64| is_deal(&Money::of_micros(micros, price.currency.clone()));
+
+        // A price that was corrected or ignored since has left the history.
+        let told = told.filter(|told| told.currency == price.currency).and_then(Money::micros);
+        let told = told.filter(|told| self.earlier.contains(told));
+        let told = match self.earlier.first().copied() {
+            // If a deal has had no alert, as when the rule is new, its last price stands in.
+            Some(last) if is_deal(last) => told.or(Some(last)),
+            // Only a rise ends a deal. The usual price follows a sliding price, which is then a deal on and off.
+            Some(last) => told.filter(|told| last <= *told),
+            None => None,
+        };
+
+        let falls = Falls::Judged { is_deal: is_deal(price.micros), told };
+        Self { falls, ..self }
+    }
+
+    /// Returns the last price of the present deal that a person was told, after this move; none if the deal has ended.
+    /// `is_told` says whether the move has raised an alert.
+    pub(crate) fn told_deal(&self, is_told: bool) -> Option<Money> {
+        let price = self.price.as_ref()?;
+        let Falls::Judged { is_deal, told } = self.falls else { return None };
+        if is_deal && is_told {
+            return Some(price.price());
+        }
+
+        let told = told.filter(|told| is_deal || price.micros <= *told)?;
+        Some(Money::of_micros(told, price.currency.clone()))
+    }
+
+    /// Returns whether the move leads to a price that counts and was judged.
+    pub(crate) fn is_judged(&self) -> bool {
+        matches!(self.falls, Falls::Judged { .. })
     }
 
     /// Returns whether the price is below the limit, and the last price was not.
@@ -159,13 +192,9 @@ impl PriceMove {
         match self.falls {
             Falls::Single => new_low::is_new_fall(price.micros, &self.earlier),
             // A fall that makes no deal is not reported, and one that begins a deal is.
-            Falls::Judged { deals: 0 } => false,
-            Falls::Judged { deals: 1 } => true,
-            // A deal that goes on must get clearly better: 80, 79.90 is one deal, and 80, 75 is another.
-            Falls::Judged { deals } => {
-                let earlier_deals = self.earlier.get(..deals - 1).unwrap_or_default();
-                new_low::completes_fall(price.micros, CLEAR_DIFFERENCE, earlier_deals)
-            }
+            Falls::Judged { is_deal: false, .. } => false,
+            Falls::Judged { told: None, .. } => true,
+            Falls::Judged { told: Some(told), .. } => new_low::renews_deal(price.micros, told, &self.earlier),
         }
     }
 

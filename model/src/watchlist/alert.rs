@@ -107,7 +107,15 @@ impl Product {
     }
 
     /// Returns the alert about an offer that is not in the history yet. Without an offer, the product is gone.
-    fn alert(&self, rule: &Rule, offer: Option<&ProductOffer>, cause: &Change, check: &Check<'_>) -> Option<Raised> {
+    ///
+    /// Notes the price of a deal that the alert tells a person.
+    fn alert(
+        &mut self,
+        rule: &Rule,
+        offer: Option<&ProductOffer>,
+        cause: &Change,
+        check: &Check<'_>,
+    ) -> Option<Raised> {
         let Some(offer) = offer else {
             // A retired item is gone only because nobody reads it any more, so it may still be on sale. A product that
             // is gone already is not reported again.
@@ -133,6 +141,12 @@ impl Product {
         }
 
         let events = self.events(rule, &moved, cause, check);
+        if moved.prices.is_judged() {
+            // A rise tells no deal: after 80 and 82, a further fall still begins at 80.
+            let is_told = events.iter().any(|event| *event != Event::PriceRose);
+            let follows_deals = rule.events.contains(&Event::AnyFall);
+            self.baseline.told_deal = moved.prices.told_deal(is_told).filter(|_| follows_deals);
+        }
         if events.is_empty() {
             return None;
         }
@@ -215,7 +229,8 @@ impl Product {
         let target = rule.target.as_ref().map(Limit::price);
         // Whether a price is a deal does not depend on how long prices were observed.
         let seen_ms = 0;
-        prices.judged_by(|price| Verdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal())
+        let told = self.baseline.told_deal.as_ref();
+        prices.judged_by(told, |price| Verdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal())
     }
 
     /// Returns whether the next `step` makes a product buyable that has shown no price, whatever its page says of the stock.

@@ -125,6 +125,9 @@ pub struct ProductBaseline {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) wanted_variant: Option<String>,
     pub(super) target: Option<Money>,
+    /// The last price of the present deal that a person was told. Release 0.2.5 drops it when it saves the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) told_deal: Option<Money>,
     /// Whether a notice has said that the target has another currency.
     pub(super) is_currency_reported: bool,
     /// The stored outages of which the product is or was a part.

@@ -92,6 +92,7 @@ impl Product {
         self.history.clear_steps();
         self.replay(&log, items, changes);
         self.history.restart_target();
+        self.baseline.told_deal = None;
 
         // Retention may have deleted all changes of the variant. Later changes are left to their check, and its alert.
         let offers = VariantOffers::before(split_after(changes, log.end()).1, items);

@@ -89,11 +89,40 @@ fn without_a_percentage_a_person_hears_of_the_falls_that_make_a_deal() {
         (&["€99.90", "€96", "€120", "€100", "€150", "€127"][..], &[][..]),
         (&["€110", "€97", "€95"], &["€95"]),
         (&["€80", "€79.90", "€78", "€76", "€100", "€90"], &["€80", "€76", "€90"]),
+        (&["€80", "€83", "€78", "!€99", "€77", "€76"], &["€80", "€76"]),
+        (&["€80", "€90", "€85", "€82", "€80"], &["€80", "€80"]),
     ] {
         let mut rug = Tracked::with_falls();
         rug.stays("€100", 20);
         assert_eq!(rug.reported(pages), told);
     }
+}
+
+#[test]
+fn a_sliding_price_is_told_at_each_5_percent_below_the_last_told_price() {
+    let mut screen = Tracked::with_falls();
+    let mut told = Vec::new();
+    for euros in (78..=100).rev().map(|tens| tens * 10) {
+        let page = format!("€{euros}");
+        told.extend(screen.reported(&[page.as_str(); 7]).iter().map(|_| euros));
+    }
+    assert_eq!(told, [920, 870, 820]);
+}
+
+#[test]
+fn a_deal_from_before_an_upgrade_is_measured_from_its_last_price() {
+    let mut rug = Tracked::with_falls();
+    rug.reported(&["€100", "€80"]);
+    rug.product.baseline.told_deal = None;
+    assert_eq!(rug.reported(&["€79", "€77", "€76"]), ["€76"]);
+}
+
+#[test]
+fn a_deal_is_new_after_a_higher_price_has_become_the_usual_one() {
+    let mut rug = Tracked::with_falls();
+    rug.reported(&["€100", "€80"]);
+    rug.stays("€94", 20);
+    assert_eq!(rug.reported(&["€85"]), ["€85"]);
 }
 
 #[test]
