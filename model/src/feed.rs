@@ -70,6 +70,9 @@ pub struct FeedSettings {
     /// Decimal separator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<String>,
+    /// How exports write the cells with numbers. Without it, the feed keeps the export that it has had.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub export_cells: Option<ExportCells>,
     /// Numbers of the rows with the headings; empty if the list has no headings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heading_rows: Option<Vec<u32>>,
@@ -118,6 +121,16 @@ impl FeedSettings {
     pub fn named_sheet(&self) -> Option<&str> {
         self.sheet.as_deref().filter(|name| *name != ALL_SHEETS)
     }
+}
+
+/// How exports write the cells of a feed that hold numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ExportCells {
+    /// `1.250,5` becomes 1250.5.
+    Numbers,
+    /// `1.250,5` stays as it is.
+    Texts,
 }
 
 /// What a column means.

@@ -79,6 +79,14 @@ COMMANDS = [
 ]
 # Release 0.2.2 has added these. Any further column must come only on request.
 ADDED_COLUMNS = {"the export changes.csv": ["reading"], "the export changes.xlsx": ["reading"]}
+# A list whose numbers differ from their texts. The upgrade comes after its first two articles.
+MEASURED = [
+    "SKU;Name;Price;Load;Rating",
+    "M1;Beam;12,50 EUR;1.250,5;4.50",
+    "M2;Post;3,10 EUR;2.500;3.25",
+    "M3;Plank;8,00 EUR;-0,75;4.00",
+    "M4;Lath;1,20 EUR;9;2.75",
+]
 
 
 @dataclass
@@ -202,6 +210,57 @@ def observe(program, folder, site, offered, settings):
     return output
 
 
+def measured_cells(program: Path, folder: Path) -> dict[str, list[str | None]]:
+    """Returns for each article its load and rating in CSV, and then each of them with its type in the workbook."""
+    for form in ("csv", "xlsx"):
+        run(program, folder, "export", "items", "-o", f"items.{form}")
+    headings, *rows = csv.reader(io.StringIO((folder / "items.csv").read_text("utf-8-sig")))
+    with zipfile.ZipFile(folder / "items.xlsx") as workbook:
+        sheet = ElementTree.fromstring(workbook.read("xl/worksheets/sheet1.xml"))
+    by_address = {cell.get("r"): cell for cell in sheet.iterfind(".//{*}c")}
+
+    articles = {}
+    for number, row in enumerate(rows, 2):
+        columns = [headings.index(name) for name in ("load", "rating")]
+        cells: list[str | None] = [row[column] for column in columns]
+        for column in columns:
+            cell = by_address[f"{chr(ord('A') + column)}{number}"]
+            cells += ["".join(cell.itertext()), cell.get("t")]
+        articles[row[headings.index("sku")]] = cells
+    return articles
+
+
+def store_measured(cluster: Cluster, articles: int) -> None:
+    def is_complete() -> bool:
+        lists = cluster.database.rows("price_lists")
+        return len(cluster.database.rows("items")) == articles and all(row["state"] == "stored" for row in lists)
+
+    (cluster.folder / f"ftp/measured-{articles}.csv").write_text("\n".join(MEASURED[: articles + 1]) + "\n")
+    wait_for(f"the list of {articles} articles", is_complete)
+
+
+def a_feed_keeps_its_export(old: Path, new: Path, folder: Path) -> None:
+    """The release stores a list, and the new program two more. The first articles must keep their cells throughout."""
+    folder.mkdir()
+    with Cluster(folder, Sqlite(folder / "symphony.db")) as cluster:
+        with open(folder / "symphony.toml", "a") as config:
+            config.write('\n[[feeds]]\nname = "measured"\npath = "measured-*.csv"\n')
+        run(old, folder, "key", "gen", "cluster.keys")
+        cluster.start(old, *NODES, "ftp", "manager")
+        cluster.leader()
+        store_measured(cluster, 2)
+        before = measured_cells(old, folder)
+        cluster.stop("manager", *NODES)
+
+        cluster.start(new, *NODES, "manager")
+        cluster.leader()
+        assert measured_cells(new, folder) == before
+        for articles in (3, 4):
+            store_measured(cluster, articles)
+            after = measured_cells(new, folder)
+            assert {sku: after[sku] for sku in before} == before, f"the export {before} became {after}"
+
+
 def the_output_stays(old, new, folder, settings):
     """`settings` are those with which today's scraper gives the output of the release."""
     offered = set(interface.command_line(old, folder))
@@ -210,3 +269,5 @@ def the_output_stays(old, new, folder, settings):
         after = observe(new, folder / "new", site, offered, settings)
     differences = list(before.differences(after))
     assert not differences, "the output differs from the release's:\n" + "\n".join(differences)
+    if "symphony export" in offered:
+        a_feed_keeps_its_export(old, new, folder / "upgraded")

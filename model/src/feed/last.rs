@@ -70,6 +70,10 @@ impl LastList {
 
     /// Takes what an earlier version has not stored from a new reading of the same file.
     pub fn complete(&mut self, again: ListReading) {
+        if self.reading.numbers.is_none() {
+            self.reading.export_cells = Some(self.reading.export_cells());
+            self.reading.numbers = again.numbers;
+        }
         if self.reading.outline.is_none() {
             self.reading.outline = again.outline;
             self.reading.sheet = again.sheet;

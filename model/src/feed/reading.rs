@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ColumnRole, outline::ListOutline};
+use super::{ColumnRole, ExportCells, outline::ListOutline};
 use crate::number::NumberColumns;
 
 /// The choices that were made for a whole list. The database stores this as JSON.
@@ -29,6 +29,9 @@ pub struct ListReading {
     /// Those of this sheet alone, if all sheets are read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet_numbers: Option<NumberColumns>,
+    /// How exports write these columns; none up to release 0.2.5. See [`ListReading::export_cells()`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub export_cells: Option<ExportCells>,
     /// The headings of all columns, if rows come and go. A list without rows must have them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub all_headings: Vec<String>,
@@ -118,6 +121,15 @@ impl FeedMemory {
         Self::Reading(last.sheets().find(|it| it.sheet.as_deref() == Some(name)).unwrap_or(last).clone())
     }
 
+    /// Returns the export that the feed has had, or that a new feed gets.
+    pub fn export_cells(&self) -> ExportCells {
+        match self {
+            Self::New => ExportCells::Numbers,
+            Self::Items => ExportCells::Texts,
+            Self::Reading(last) => last.export_cells(),
+        }
+    }
+
     /// Returns how the last list was read.
     pub fn reading(&self) -> Option<&ListReading> {
         match self {
@@ -131,6 +143,12 @@ impl ListReading {
     /// Returns the reading of each sheet. A file without sheets counts as one.
     pub fn sheets(&self) -> impl Iterator<Item = &Self> {
         [self].into_iter().chain(&self.further_sheets)
+    }
+
+    /// Returns how exports write the cells. Release 0.2.5 has exported numbers, and the earlier ones texts.
+    pub fn export_cells(&self) -> ExportCells {
+        let of_release = if self.numbers.is_some() { ExportCells::Numbers } else { ExportCells::Texts };
+        self.export_cells.unwrap_or(of_release)
     }
 
     /// Returns the heading of the column with a role.

@@ -104,10 +104,12 @@ fn read(
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, context.settings, context.memory, size_max)?;
+    let export_cells = Some(context.settings.export_cells.unwrap_or_else(|| context.memory.export_cells()));
     if matches!(table, Table::Empty) {
         report.format = table.describe(&View::Whole);
         // The document has no columns, so the feed keeps those of its last list.
-        report.reading = context.memory.reading().map(|last| ListReading { valid_until_ms: None, ..last.clone() });
+        report.reading =
+            context.memory.reading().map(|last| ListReading { valid_until_ms: None, export_cells, ..last.clone() });
         return Ok(CheckedList::without_rows(stored()));
     }
 
@@ -130,7 +132,7 @@ fn read(
         list.sheets.iter().try_for_each(|sheet| sheet.check_headings(context.memory))?;
     }
 
-    report.reading = list.reading();
+    report.reading = list.reading().map(|reading| ListReading { export_cells, ..reading });
     let joined_problems = report.reading.iter().flat_map(|reading| &reading.numbers).flat_map(NumberColumns::problems);
     for (field, problem) in joined_problems {
         // The problem of a single sheet is reported below, with the name of that sheet.

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    feed::{ItemSummary, LastList, PriceList, link},
+    feed::{ExportCells, ItemSummary, LastList, ListReading, PriceList, link},
     item::Money,
     number::NumberColumns,
     records::Token,
@@ -70,7 +70,20 @@ impl Store {
 
     /// Returns the columns with numbers of each feed, by its name.
     pub async fn number_columns(&self) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
-        let rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
+        self.number_columns_where(|_| true).await
+    }
+
+    /// Works like [`Store::number_columns`] for the feeds whose exports have numbers.
+    pub async fn exported_number_columns(&self) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
+        self.number_columns_where(|reading| reading.export_cells() == ExportCells::Numbers).await
+    }
+
+    async fn number_columns_where(
+        &self,
+        is_chosen: fn(&ListReading) -> bool,
+    ) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
+        let mut rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
+        rows.retain(|row| is_chosen(&row.list.reading));
         Ok(rows.into_iter().filter_map(|row| Some((row.feed, row.list.reading.numbers?))).collect())
     }
 

@@ -81,7 +81,7 @@ impl List for ItemSelection {
         let scan = client.wait_for(async {
             let scan = database.scan_items(&self.without_blanks(), note_fields).await?;
             // The scan comes first, because it may find the items of a list that is stored meanwhile.
-            numbers = database.number_columns().await?;
+            numbers = database.exported_number_columns().await?;
             Ok::<_, DatabaseError>(scan)
         });
         let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));

@@ -20,7 +20,7 @@ const ATTEMPTS_MAX: i64 = 2;
 
 /// Returns what is known of the `last` list before `list`; none if this version has read it.
 ///
-/// Gives `last` its outline if it has none.
+/// Gives `last` its outline and its columns of numbers, if it lacks them.
 pub(super) async fn read(
     database: &Store,
     token: &Token,
